@@ -31,7 +31,7 @@ func TestContractsFindBreaches(t *testing.T) {
 		"parameter names of public functions are plain":                        "create function pgqueue.careless(p_name text) returns int language sql as 'select 1'",
 		"every parameter has a name":                                           "create function pgqueue.careless(text) returns int language sql as 'select 1'",
 		"parameters of internal functions begin with p_":                       "create function pgqueue._careless(name text) returns int language sql as 'select 1'",
-		"namespace is the last parameter, and optional":                        "create function pgqueue.careless(namespace text) returns int language sql as 'select 1'",
+		"a public function takes an optional namespace":                        "create function pgqueue.careless(namespace text) returns int language sql as 'select 1'",
 		"an enqueue function needs its first argument only":                    "create function pgqueue.enqueue_careless(a text, namespace text) returns int language sql as 'select 1'",
 		"the enqueue functions take the same arguments":                        "create function pgqueue.try_enqueue(a text, namespace text default null) returns int language sql as 'select 1'",
 		"a public function is parallel unsafe, because _refuse_maintenance is": "alter function pgqueue.claim parallel safe",

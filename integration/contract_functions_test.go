@@ -98,9 +98,10 @@ var functionRules = map[string]string{
 		select signature from function where pronargs > 0 and (parameters is null or '' = any (parameters))`,
 	"parameters of internal functions begin with p_": functionsSQL + `
 		select format('%s: %s', signature, a) from function, unnest(parameters) a where not public and a !~ '^p_[a-z_]*[a-z]$'`,
-	"namespace is the last parameter, and optional": functionsSQL + `
+	"a public function takes an optional namespace": functionsSQL + `
 		select signature from function
-		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'distribute') and (parameters[pronargs] <> 'namespace' or pronargdefaults = 0)`,
+		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'distribute')
+			and coalesce(array_position(parameters, 'namespace'), 0) <= pronargs - pronargdefaults`,
 	"an enqueue function needs its first argument only": functionsSQL + `
 		select signature from function where name ~ '^(try_)?enqueue' and pronargdefaults <> pronargs - 1`,
 	"the enqueue functions take the same arguments": functionsSQL + `

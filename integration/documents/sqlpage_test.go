@@ -16,7 +16,7 @@ const sqlPreface = `<!-- Written by go test ./integration/documents -run Documen
 # SQL functions
 
 Everything the queue does is a function of schema ` + "`pgqueue`" + `, callable from any language. Arguments may be given by name
-(` + "`active_key => 'order:42'`" + `); those in brackets are optional, and null takes the default, too. The last one is always the namespace:
+(` + "`active_key => 'order:42'`" + `); those in brackets are optional, and null takes the default, too. Nearly all take a namespace:
 ` + "`default`" + ` where none is given, unless the function says otherwise.
 
 Call functions that return rows in FROM. For ` + "`select (pgqueue.enqueue(...)).*`" + ` PostgreSQL calls the function once for each column.
@@ -90,7 +90,7 @@ func (f function) section(types []rowType) string {
 		about, explained := cutNames(line, f.Arguments)
 		for _, argument := range explained {
 			meaning, more := argument.meaning, ""
-			if argument.names == "namespace" { // always the last, so that what follows its sentence is about the whole
+			if argument.names == "namespace" { // it takes one sentence, and what follows is about the whole
 				meaning, more, _ = strings.Cut(meaning, ". ")
 			}
 			if strings.TrimSuffix(meaning, ".") != "default 'default'" {
