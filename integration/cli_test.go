@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -51,6 +50,7 @@ func TestCommandLine(t *testing.T) {
 		"scopes":         cliScopes,
 		"schedules":      cliSchedules,
 		"sql":            cliSQL,
+		"sql extension":  cliSQLExtension,
 		"ui":             cliUI,
 		"uninstall":      cliUninstall,
 		"sweep":          cliSweep,
@@ -195,7 +195,7 @@ func (s site) start(t *testing.T, stdin string, args ...string) *process {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
 	p := &process{cmd: osexec.CommandContext(ctx, s.bin, args...), cancel: cancel}
 	p.cmd.Env = s.env
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: s.group}
+	p.cmd.SysProcAttr = processGroup(s.group)
 	p.cmd.Stdin = strings.NewReader(stdin)
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
 	p.cmd.WaitDelay = 10 * time.Second

@@ -48,13 +48,13 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 	if len(requests) == 0 {
 		return nil, nil
 	}
-	return c.through(ctx, requests, func(ctx context.Context, requests []Request) ([]Outcome, error) {
+	return c.through(ctx, requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		p, err := c.batch(requests, options)
 		if err != nil {
 			return nil, err
 		}
 		return outcomesFrom(send(ctx, p))
-	})
+	}))
 }
 
 func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {

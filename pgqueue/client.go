@@ -30,6 +30,10 @@ type Config struct {
 	NoCoalescing bool
 	// Logger for what has no caller to return to. Defaults to slog.Default().
 	Logger *slog.Logger
+	// Hooks for tracing and metrics.
+	//
+	// Deprecated: Use Middleware.
+	Hooks Hooks
 }
 
 // Client enqueues tasks and looks at them. It is safe for concurrent use and keeps no connection of its own.
@@ -39,6 +43,7 @@ type Client struct {
 	role       string // of the database, that the pool connects as
 	log        *slog.Logger
 	middleware []Middleware
+	hooks      Hooks
 	// plain tells that the sessions of the pool are READ COMMITTED by default, so that single statements need no transaction
 	// around them to be that.
 	plain bool
@@ -55,7 +60,7 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")
 	}
-	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Middleware}
+	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
 	if c.namespace == "" {
 		c.namespace = "default"
 	}

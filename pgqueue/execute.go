@@ -63,7 +63,7 @@ func (w *Worker) execute(r *run) {
 		}
 		w.conclude(r, cause)
 	}()
-	r.err = w.client.handle(ctx, r, h)
+	r.err = w.client.handle(ctx, r, w.client.hooks.wrapHandler(w.config.Name, h))
 }
 
 // panicked keeps where a handler panicked, and returns the error that it ends with.

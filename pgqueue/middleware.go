@@ -56,11 +56,12 @@ func (c *Client) through(ctx context.Context, requests []Request, send EnqueueFu
 
 // throughOne is through for a single request.
 func (c *Client) throughOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
+	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {
-		return send(ctx, r)
+		return hooked(ctx, r)
 	}
 	outcomes, err := c.through(ctx, []Request{r}, func(ctx context.Context, requests []Request) ([]Outcome, error) {
-		receipt, err := send(ctx, requests[0])
+		receipt, err := hooked(ctx, requests[0])
 		if err != nil {
 			return nil, err
 		}

@@ -1,0 +1,183 @@
+//nolint:staticcheck // these tests call the deprecated API on purpose
+package integration_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/cmd/pgqueue/ui"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func hookedClient(t *testing.T, e *env, hooks pgqueue.Hooks) *pgqueue.Client {
+	t.Helper()
+	c, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Hooks: hooks})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestDeprecatedEnqueueHooks(t *testing.T) {
+	t.Parallel()
+	e, ctx := newEnv(t), t.Context()
+	trace := map[string]string{"traceparent": "hook"}
+	var calls []string
+	c := hookedClient(t, e, pgqueue.Hooks{
+		Enqueue: func(ctx context.Context, r *pgqueue.Request) (context.Context, func(pgqueue.Receipt, error)) {
+			r.SetTrace(trace)
+			return ctx, func(receipt pgqueue.Receipt, err error) {
+				calls = append(calls, fmt.Sprintf("single %s failed=%t", receipt.Disposition, err != nil))
+			}
+		},
+		EnqueueMany: func(ctx context.Context, requests []pgqueue.Request) (context.Context, func([]pgqueue.Outcome, error)) {
+			requests[0].SetTrace(trace)
+			return ctx, func(outcomes []pgqueue.Outcome, err error) {
+				calls = append(calls, fmt.Sprintf("batch of %d failed=%t", len(outcomes), err != nil))
+			}
+		},
+	})
+	keyed, batch := pgqueue.Request{TaskName: "a", ActiveKey: "k"}, []pgqueue.Request{{TaskName: "b"}}
+	if _, err := c.Enqueue(ctx, keyed); err != nil {
+		t.Fatal(err)
+	}
+	if err := pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error {
+		_, err := c.EnqueueTx(ctx, tx, keyed)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Enqueue(ctx, pgqueue.Request{}); !errors.Is(err, pgqueue.ErrInvalidArgument) {
+		t.Fatalf("a request without a name: %v", err)
+	}
+	if _, err := c.EnqueueMany(ctx, batch, pgqueue.BatchOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"single CREATED failed=false", "single REUSED failed=false", "single  failed=true", "batch of 1 failed=false"}
+	if !slices.Equal(calls, want) {
+		t.Errorf("calls are %q, want %q", calls, want)
+	}
+	if batch[0].Metadata != nil {
+		t.Error("the hook changed the caller's requests")
+	}
+	if n := value[int](t, e.pool, "select count(*) from pgqueue.task_view where metadata->>'traceparent' = 'hook'"); n != 2 {
+		t.Errorf("%d tasks have the hooks' metadata, want 2", n)
+	}
+}
+
+func TestDeprecatedWorkerHooks(t *testing.T) {
+	t.Parallel()
+	type key struct{}
+	var claimed, written atomic.Int64
+	var results watched
+	c := hookedClient(t, newEnv(t), pgqueue.Hooks{
+		Execute: func(ctx context.Context, x pgqueue.Execution) (context.Context, func(pgqueue.ExecutionResult)) {
+			return context.WithValue(ctx, key{}, x.ID), func(r pgqueue.ExecutionResult) {
+				fmt.Fprintf(&results, "%s %s %d/%d: %v, %t\n", x.Worker, x.Name, x.Attempt, x.MaxAttempts, r.Err, r.BrokenOff)
+			}
+		},
+		Claimed: func(_ context.Context, _ string, n int, _ time.Duration, _ error) { claimed.Add(int64(n)) },
+		Written: func(_ context.Context, _ string, n int, _ time.Duration, err error) {
+			if err == nil {
+				written.Add(int64(n))
+			}
+		},
+	})
+	ctx, stop := context.WithTimeout(t.Context(), patience)
+	defer stop()
+	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{Name: "w", Concurrency: 1, DrainTimeout: time.Millisecond})
+	for i, name := range []string{"succeeds", "panics", "interrupted"} {
+		taskType := pgqueue.Define(name, pgqueue.TaskOptions[int]{MaxAttempts: 1, Priority: -i})
+		if _, err := taskType.Enqueue(ctx, c, 0); err != nil {
+			t.Fatal(err)
+		}
+		pgqueue.Handle(w, taskType, func(ctx context.Context, task *pgqueue.Task[int]) error {
+			if ctx.Value(key{}) != task.ID {
+				t.Error("the handler does not have the hook's context")
+			}
+			switch name {
+			case "panics":
+				panic("boom")
+			case "interrupted":
+				stop()
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		})
+	}
+	if err := w.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	const want = "w succeeds 1/1: <nil>, false\nw panics 1/1: panic: boom, false\nw interrupted 1/1: context canceled, true\n"
+	if got := results.String(); got != want {
+		t.Errorf("results:\n%swant:\n%s", got, want)
+	}
+	if claimed.Load() != 3 || written.Load() != 2 {
+		t.Errorf("%d claimed and %d written, want 3 and 2", claimed.Load(), written.Load())
+	}
+}
+
+func TestDeprecatedUI(t *testing.T) {
+	t.Parallel()
+	c := hookedClient(t, newEnv(t), pgqueue.Hooks{})
+	receipt, err := c.Enqueue(t.Context(), pgqueue.Request{TaskName: "a", Payload: json.RawMessage(`"the payload"`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		token, bearer, host string
+		status              int
+	}{
+		{"", "", "localhost", http.StatusOK},
+		{"", "", "example.com", http.StatusMisdirectedRequest},
+		{"secret", "wrong", "localhost", http.StatusUnauthorized},
+		{"secret", "secret", "example.com", http.StatusOK},
+	} {
+		request, response := httptest.NewRequest(http.MethodGet, "/tasks/"+receipt.TaskID.String(), nil), httptest.NewRecorder()
+		request.Host = test.host
+		request.Header.Set("Authorization", "Bearer "+test.bearer)
+		server := ui.New(c, ui.Options{Token: test.token})
+		server.ServeHTTP(response, request)
+		server.Close()
+		if shown := strings.Contains(response.Body.String(), "the payload"); response.Code != test.status || shown != (test.status == http.StatusOK) {
+			t.Errorf("%+v: status %d, payload shown: %t", test, response.Code, shown)
+		}
+	}
+}
+
+// cliSQLExtension: sql --extension, and with it sql.Extension, writes exactly the extension's files of sql --files.
+func cliSQLExtension(t *testing.T, bin string) {
+	s, all, extension := onURL(bin, ""), t.TempDir(), t.TempDir()
+	s.run(t, "", "sql", "--files", all)
+	scripts, err := filepath.Glob(filepath.Join(all, "pgqueue--*.sql"))
+	if err != nil || len(scripts) == 0 {
+		t.Fatalf("extension scripts: %q, %v", scripts, err)
+	}
+	printed, wantPrinted := s.run(t, "", "sql", "--extension", extension), ""
+	for _, original := range append(scripts, filepath.Join(all, "pgqueue.control")) {
+		path := filepath.Join(extension, filepath.Base(original))
+		wantPrinted += path + "\n"
+		got, gotErr := os.ReadFile(path)
+		want, wantErr := os.ReadFile(original)
+		if err := errors.Join(gotErr, wantErr); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s differs from %s (%v)", path, original, err)
+		}
+	}
+	if printed != wantPrinted {
+		t.Errorf("output:\n%swant:\n%s", printed, wantPrinted)
+	}
+	s.fails(t, 2, "", "--extension: it is empty", "sql", "--extension", "")
+}
