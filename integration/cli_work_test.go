@@ -129,7 +129,7 @@ func awaitEnd(t *testing.T, pid string) {
 		t.Fatal(err)
 	}
 	eventually(t, patience, func() bool {
-		if syscall.Kill(n, 0) != nil {
+		if signalPID(n, 0) != nil {
 			return true
 		}
 		stat, err := os.ReadFile("/proc/" + pid + "/stat")

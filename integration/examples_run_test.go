@@ -193,7 +193,7 @@ func exampleCtrlC(t *testing.T, s shop, l language) {
 	locked := s.lockedOrder(t, 151)
 	wantCreated(t, enqueue(t, s.pool, invoiceOf(151)))
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
-	if err := syscall.Kill(-w.cmd.Process.Pid, syscall.SIGINT); err != nil {
+	if err := signalPID(-w.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
 	if l.stopping != "" {

@@ -76,12 +76,9 @@ func waitGone(t *testing.T, pid int) {
 
 // alive counts a process that ended and that nobody has waited for as gone.
 func alive(pid int) bool {
-	if err := syscall.Kill(pid, 0); errors.Is(err, syscall.ESRCH) {
-		return false
-	}
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	if err != nil {
-		return !errors.Is(err, os.ErrNotExist)
+	if err != nil { // the process is gone, or the system has no /proc
+		return !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 	}
 	return !strings.Contains(string(stat), ") Z ")
 }

@@ -91,3 +91,14 @@ func TestFindProgramsSaysWhatToInstall(t *testing.T) {
 		t.Errorf("wrong PGBIN: %v", err)
 	}
 }
+
+func TestFindProgramsShowsLoaderError(t *testing.T) {
+	const message = "libc.so.6: version GLIBC_2.36 not found"
+	dir := fakePrograms(t, t.TempDir(), "18.1", all...)
+	if err := os.WriteFile(filepath.Join(dir, "postgres"), []byte("#!/bin/sh\necho '"+message+"' >&2\nexit 1\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (search{pgbin: dir}).find(t.Context()); err == nil || !strings.Contains(err.Error(), message) {
+		t.Errorf("the error lacks the loader's message: %v", err)
+	}
+}
