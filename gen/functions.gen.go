@@ -1108,7 +1108,8 @@ type DeclareScopeParams struct {
 //
 // capacity: how many may run at once, 0 to 1000; default 1, or 1000 where there is a rate. rate, per: how many may start within
 // any time of this length, retries included, as in rate => 100, per => '1 minute'. With neither capacity nor rate the
-// declaration is removed. namespace: default 'default'.
+// declaration is removed; for the key *, that ends the exemption from limits which an upgrade from schema 3 sets. namespace:
+// default 'default'.
 //
 // Errors: 22023 bad argument.
 func DeclareScope(ctx context.Context, db DB, p DeclareScopeParams) error {
@@ -1215,6 +1216,7 @@ func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64
 type DiagnoseParams struct {
 	Thorough  *bool
 	Namespace *string
+	Retention *time.Duration
 }
 
 // Diagnose calls pgqueue.diagnose.
@@ -1223,12 +1225,14 @@ type DiagnoseParams struct {
 // first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the
 // catalog, and a bounded number of tasks.
 //
-// thorough: check_invariants too, which reads every task several times; default false. namespace: only the checks of its tasks;
-// default all, with those of the database and its server.
+// thorough: check_invariants too, which reads every task several times; default false. retention: deprecated, use
+// set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of
+// its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.
 func Diagnose(ctx context.Context, db DB, p DiagnoseParams) ([]Finding, error) {
 	var a args
 	optional(&a, "thorough", "boolean", p.Thorough)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "retention", "interval", p.Retention)
 	return many(ctx, db, findingColumns, "pgqueue.diagnose", &a, findingTargets)
 }
 
@@ -2350,11 +2354,13 @@ func PreviewPrune(ctx context.Context, db DB, p PreviewPruneParams) ([]Prunable,
 
 // PruneParams are the arguments of pgqueue.prune. What is nil is left out and takes the function's default.
 type PruneParams struct {
-	Retention       *time.Duration
-	FailedRetention *time.Duration
-	MaxTasks        *int
-	After           *uuid.UUID
-	Namespace       *string
+	Retention          *time.Duration
+	FailedRetention    *time.Duration
+	MaxTasks           *int
+	After              *uuid.UUID
+	Namespace          *string
+	DiscardedRetention *time.Duration
+	LostRetention      *time.Duration
 }
 
 // Prune calls pgqueue.prune.
@@ -2366,6 +2372,8 @@ type PruneParams struct {
 // retention: age since the end for SUCCESSFUL tasks, 0 to 200 years; default what is in force, see set_retention.
 // failed_retention: the same for FAILED, LOST and DISCARDED ones.
 //
+// discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and for LOST tasks.
+//
 // max_tasks: default 10000. after: begin after this task, the last_id of the batch before, which spares the walk over kept
 // rows; default from the oldest on. namespace: default all; give one with after. Waits for no lock: rows that others hold are
 // passed over, so two at once do no harm. Errors: 22023 bad argument.
@@ -2376,6 +2384,8 @@ func Prune(ctx context.Context, db DB, p PruneParams) (Pruned, error) {
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "after", "uuid", p.After)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "discarded_retention", "interval", p.DiscardedRetention)
+	optional(&a, "lost_retention", "interval", p.LostRetention)
 	return one(ctx, db, prunedColumns, "pgqueue.prune", &a, prunedTargets)
 }
 

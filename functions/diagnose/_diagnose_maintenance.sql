@@ -1,11 +1,11 @@
 -- What maintenance should have cleared away in a namespace. Each look is bounded: it tells that there is something, not how much.
-create or replace function pgqueue._diagnose_maintenance(p_namespace text, p_now timestamptz)
+create or replace function pgqueue._diagnose_maintenance(p_namespace text, p_now timestamptz, p_retention interval)
 returns setof pgqueue.finding
 language plpgsql
 stable
 as $$
 declare
-	v_before uuid := pgqueue._expired_before(p_namespace, p_now - interval '1 day', null, null);
+	v_before uuid := pgqueue._expired_before(p_namespace, p_now - interval '1 day', p_retention, null);
 	v_overdue interval;
 	v_old record;
 begin
@@ -17,7 +17,8 @@ begin
 		group by o.status, o.name, o.queue
 	loop
 		v_overdue := greatest(v_overdue,
-			p_now - v_old.finished_at - (select r.length from pgqueue._retention(p_namespace, v_old.status, v_old.name, v_old.queue) r));
+			p_now - v_old.finished_at - coalesce(case when v_old.status = 'SUCCESSFUL' then p_retention end,
+				(select r.length from pgqueue._retention(p_namespace, v_old.status, v_old.name, v_old.queue) r)));
 	end loop;
 	return query
 	select 'expired_leases', 'WARNING'::pgqueue.severity, p_namespace,

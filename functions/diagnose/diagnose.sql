@@ -1,6 +1,7 @@
 create or replace function pgqueue.diagnose(
 	thorough boolean default null,
-	namespace text default null)
+	namespace text default null,
+	retention interval default null)
 returns setof pgqueue.finding
 language plpgsql
 stable
@@ -13,7 +14,11 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;
 	v_found pgqueue.finding[] := array[]::pgqueue.finding[];
+	v_error text := pgqueue._retention_error('retention', diagnose.retention);
 begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop
 		v_found := v_found
 			|| array(select f from pgqueue._diagnose_queues(v_namespace, v_now) f)
@@ -21,7 +26,7 @@ begin
 			|| array(select f from pgqueue._diagnose_schedules(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_groups(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_failures(v_namespace, v_now) f)
-			|| array(select f from pgqueue._diagnose_maintenance(v_namespace, v_now) f);
+			|| array(select f from pgqueue._diagnose_maintenance(v_namespace, v_now, diagnose.retention) f);
 	end loop;
 	if diagnose.thorough then
 		v_found := v_found || array(
@@ -50,4 +55,4 @@ end
 $$;
 comment on function pgqueue.diagnose is
 'Looks for what makes the queue stand still, slow or large, and says what to do about it: a row for each finding, the worst first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the catalog, and a bounded number of tasks.
-thorough: check_invariants too, which reads every task several times; default false. namespace: only the checks of its tasks; default all, with those of the database and its server.';
+thorough: check_invariants too, which reads every task several times; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.';

@@ -1,7 +1,8 @@
 -- Deletes tasks after one id and up to another that are past their retention, p_max at most, with their attempts, expired windows, and the closed
 -- sessions that no task names any more. See _expired.
 create or replace function pgqueue._prune(
-	p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval, p_after uuid, p_until uuid, p_max bigint)
+	p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval, p_after uuid, p_until uuid, p_max bigint,
+	p_discarded_retention interval default null, p_lost_retention interval default null)
 returns pgqueue.pruned
 language plpgsql
 volatile
@@ -16,7 +17,8 @@ begin
 	-- Once, unless others hold some of the rows: then it looks for more.
 	while v_after is not null and v_pruned.tasks < p_max loop
 		select array_agg(e.id), array_agg(e.finished_at) into v_ids, v_ends
-		from pgqueue._expired(p_namespace, p_now, p_retention, p_failed_retention, v_after, p_until, p_max - v_pruned.tasks) e;
+		from pgqueue._expired(p_namespace, p_now, p_retention, p_failed_retention, v_after, p_until, p_max - v_pruned.tasks,
+			p_discarded_retention, p_lost_retention) e;
 		with old as materialized (
 			select h.place
 			from unnest(v_ids, v_ends) e (id, finished_at)

@@ -3,7 +3,9 @@ create or replace function pgqueue.prune(
 	failed_retention interval default null,
 	max_tasks integer default null,
 	after uuid default null,
-	namespace text default null)
+	namespace text default null,
+	discarded_retention interval default null,
+	lost_retention interval default null)
 returns pgqueue.pruned
 language plpgsql
 volatile
@@ -15,7 +17,8 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 as $$
 declare
-	v_error text := coalesce(pgqueue._retention_error('retention', prune.retention), pgqueue._retention_error('failed_retention', prune.failed_retention));
+	v_error text := coalesce(pgqueue._retention_error('retention', prune.retention), pgqueue._retention_error('failed_retention', prune.failed_retention),
+		pgqueue._retention_error('discarded_retention', prune.discarded_retention), pgqueue._retention_error('lost_retention', prune.lost_retention));
 	v_max integer := coalesce(prune.max_tasks, 10000);
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;
@@ -29,7 +32,9 @@ begin
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(pgqueue._authorized('prune', prune.namespace, null)) n loop
 		v_part := pgqueue._prune(v_namespace, v_now, prune.retention, prune.failed_retention, coalesce(prune.after, '00000000-0000-0000-0000-000000000000'),
-			pgqueue._expired_before(v_namespace, v_now, prune.retention, prune.failed_retention), v_max - v_pruned.tasks);
+			greatest(pgqueue._expired_before(v_namespace, v_now, prune.retention, prune.failed_retention),
+				pgqueue._expired_before(v_namespace, v_now, prune.retention, least(prune.failed_retention, prune.discarded_retention, prune.lost_retention))),
+			v_max - v_pruned.tasks, prune.discarded_retention, prune.lost_retention);
 		v_pruned.tasks := v_pruned.tasks + v_part.tasks;
 		v_pruned.windows := v_pruned.windows + v_part.windows;
 		v_pruned.last_id := coalesce(v_part.last_id, v_pruned.last_id);
@@ -42,4 +47,5 @@ $$;
 comment on function pgqueue.prune is
 'Deletes settled tasks that are past their retention with their attempts, expired windows and stale locks, in one bounded batch; call it until it returns fewer tasks than max_tasks. Go workers do this by themselves, see prune_step. Pending tasks are never deleted, and open windows outlive their tasks. preview_prune tells beforehand what would be deleted.
 retention: age since the end for SUCCESSFUL tasks, 0 to 200 years; default what is in force, see set_retention. failed_retention: the same for FAILED, LOST and DISCARDED ones.
+discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and for LOST tasks.
 max_tasks: default 10000. after: begin after this task, the last_id of the batch before, which spares the walk over kept rows; default from the oldest on. namespace: default all; give one with after. Waits for no lock: rows that others hold are passed over, so two at once do no harm. Errors: 22023 bad argument.';

@@ -6,9 +6,32 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+	v_object record;
 begin
 	perform pgqueue._authorized('renew_grants', null, null);
 	lock table pgqueue.role_grant in share row exclusive mode;
+	-- An extension update copies privileges to the objects that it recreates. PostgreSQL records them as part of the extension, and pg_dump omits
+	-- those. Adding the object to the extension again, without them, makes them ordinary privileges.
+	for v_object in
+		select o.type, o.identity, case when o.type = 'view' then 'table' else o.type end as kind, coalesce(p.proacl, c.relacl) as acl,
+			coalesce(p.proowner, c.relowner) as owner
+		from pg_init_privs i
+		left join pg_proc p on i.classoid = 'pg_proc'::regclass and p.oid = i.objoid
+		left join pg_class c on i.classoid = 'pg_class'::regclass and c.oid = i.objoid and c.relkind = 'v'
+		cross join lateral pg_identify_object(i.classoid, i.objoid, 0) o
+		where coalesce(p.pronamespace, c.relnamespace) = 'pgqueue'::regnamespace and i.objsubid = 0
+			and exists (select from aclexplode(i.initprivs) a where a.grantee not in (0, a.grantor))
+	loop
+		execute (
+			select concat_ws('; ',
+				string_agg(format('revoke all on %s %s from %s cascade', v_object.kind, v_object.identity, a.grantee::regrole), '; '),
+				format('alter extension pgqueue drop %1$s %2$s; alter extension pgqueue add %1$s %2$s', v_object.type, v_object.identity),
+				string_agg(format('grant %s on %s %s to %s %s', a.privilege_type, v_object.kind, v_object.identity, a.grantee::regrole,
+					case when a.is_grantable then 'with grant option' end), '; '))
+			from aclexplode(v_object.acl) a
+			where a.grantee not in (0, v_object.owner));
+	end loop;
 	return pgqueue._apply_grants(null);
 end
 $$;
