@@ -56,8 +56,10 @@ func cliSQL(t *testing.T, bin string) {
 	if out := onURL(bin, installed.URL()).run(t, "", "migrate"); !strings.HasSuffix(out, ": up to date\n") {
 		t.Errorf("migrate after psql prints %q", out)
 	}
-	exec(t, installed.Conn(t), "update pgqueue.schema_migration set version = 3")
-	psql(t, installed.URL(), onURL(bin, "").run(t, "", "sql", "--from", "3"), "-1")
+	partial := pgtest.Empty(t)
+	psql(t, partial.URL(), "", "-c", "create schema pgqueue; create table pgqueue.schema_migration as select 1 as version", "-f", "../sql/001_types.sql")
+	psql(t, partial.URL(), onURL(bin, "").run(t, "", "sql", "--from", "1"), "-1")
+	onURL(bin, partial.URL()).created(t, "t")
 
 	folder := filepath.Join(t.TempDir(), "release")
 	written := strings.Fields(onURL(bin, "").run(t, "", "sql", "--files", folder))

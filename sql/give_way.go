@@ -25,9 +25,7 @@ const (
 // giveWay tries to change the schema until nobody keeps it from the locks that this takes. After each try in vain the queue has a rest, which ends
 // early when those who were in the way are gone. notify is told who they are; nil logs it.
 func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
-	if notify == nil {
-		notify = func(text string) { slog.WarnContext(ctx, "pgqueue: "+text) }
-	}
+	notify = orLog(ctx, notify)
 	blocked := ""
 	defer func() {
 		if err != nil && ctx.Err() != nil && blocked != "" {
@@ -51,6 +49,13 @@ func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try 
 			}
 		}
 	}
+}
+
+func orLog(ctx context.Context, notify func(text string)) func(text string) {
+	if notify != nil {
+		return notify
+	}
+	return func(text string) { slog.WarnContext(ctx, "pgqueue: "+text) }
 }
 
 // inTheWay takes a moment. It returns "" when nobody is.

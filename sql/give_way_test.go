@@ -116,7 +116,6 @@ func TestMigrateAfterDeadlock(t *testing.T) {
 	execute(t, reader, "commit")
 	other := s.as("postgres").connect(t)
 	execute(t, other, "set deadlock_timeout = '1h'; begin; lock table pgqueue.lease") // so it is not the one that the server ends
-	next[len(next)-1].text = pinned + "lock table pgqueue.task; lock table pgqueue.lease"
 	migrator := s.connect(t)
 	var migration errgroup.Group
 	migration.Go(func() error { return migrateTo(t.Context(), migrator, next, func(string) {}) })

@@ -29,11 +29,32 @@ func TestReleased(t *testing.T) {
 		if err := os.WriteFile(releasedFile, []byte(noteReleased(string(text), loaded)), 0o644); err != nil {
 			t.Fatal(err)
 		}
+		if shape(len(loaded)) == "" {
+			line := fmt.Sprintf("%d %s\n", len(loaded), shapeOf(t, loaded))
+			if err := os.WriteFile("shapes.txt", []byte(shapes+line), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
 		return
+	}
+	for _, version := range releases(string(text)) {
+		if got := shapeOf(t, loaded[:min(version, len(loaded))]); got != shape(version) {
+			t.Errorf("shapes.txt does not have the shape of version %d: %s", version, got)
+		}
 	}
 	for _, problem := range releaseProblems(string(text), loaded) {
 		t.Error(problem)
 	}
+}
+
+func shapeOf(t *testing.T, loaded []migration) string {
+	t.Helper()
+	conn := newDatabase(t).connect(t)
+	execute(t, conn, "create schema pgqueue;"+must(t)(script{}.render("version table")))
+	for _, m := range loaded {
+		execute(t, conn, m.text)
+	}
+	return value[string](t, conn, "select array_to_string(array("+must(t)(script{}.render("shape"))+"), ' ')")
 }
 
 func digest(text string) string {

@@ -17,6 +17,8 @@ var scriptFiles embed.FS
 
 var scripts = template.Must(template.New("").Funcs(template.FuncMap{
 	"functionNames": functionNames,
+	"shape":         shape,
+	"schema4":       schema4,
 	"lockTimeout":   func() string { return lockTimeout },
 }).ParseFS(scriptFiles, "script/*"))
 
@@ -28,16 +30,21 @@ type script struct {
 	Version    int
 	From       int // the version that an upgrade begins with
 	Migrations string
+	Signatures []signature
+	After      []afterStep
 }
 
-// newScript puts migrations into a script. The scripts for psql are PL/pgSQL blocks, so a migration must not have a query whose rows
-// nobody takes; it wraps that into "do $$ begin perform ... end $$".
-func newScript(loaded []migration, from int) script {
-	var b strings.Builder
-	for _, m := range loaded[from:] {
-		fmt.Fprintf(&b, "\n-- %s\n\n%s", m.name, strings.TrimPrefix(m.text, pinned))
+// renderScript puts all steps of an install or upgrade into the named template.
+func renderScript(loaded []migration, from int, name string) (string, error) {
+	steps, err := plan(loaded, from, false)
+	if err != nil {
+		return "", err
 	}
-	return script{Version: len(loaded), From: from, Migrations: b.String()}
+	var b strings.Builder
+	for _, s := range steps {
+		fmt.Fprintf(&b, "\n-- %s\n\n%s", s.name, s.text)
+	}
+	return script{Version: len(loaded), From: from, Migrations: b.String()}.render(name)
 }
 
 func (s script) render(name string) (string, error) {
@@ -55,7 +62,7 @@ func Script() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return newScript(loaded, 0).render("install.sql")
+	return renderScript(loaded, 0, "install.sql")
 }
 
 // UpgradeScript returns the SQL that brings a schema from an older version to this program's, as Migrate would: one statement, which
@@ -77,7 +84,7 @@ func upgradeScript(loaded []migration, from int, name string) (string, error) {
 	case from > newest:
 		return "", fmt.Errorf("schema version %d is newer than this program's (%d)", from, newest)
 	}
-	return newScript(loaded, from).render(name)
+	return renderScript(loaded, from, name)
 }
 
 // Files returns by name the SQL files that a release publishes, for those who have no Go: scripts for psql that install, uninstall, and
@@ -87,32 +94,33 @@ func Files() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return files(loaded, releases(released))
+	return files(loaded, append([]int{legacyVersion}, releases(released)...))
 }
 
 func files(loaded []migration, releases []int) (map[string]string, error) {
-	newest := newScript(loaded, 0)
+	newest := len(loaded)
 	templates := map[string]string{
-		"pgqueue-install.sql":                          "install.sql",
-		"pgqueue-uninstall.sql":                        "uninstall.sql",
-		"pgqueue.control":                              "pgqueue.control",
-		fmt.Sprintf("pgqueue--%d.sql", newest.Version): "extension.sql",
+		"pgqueue-install.sql":                  "install.sql",
+		"pgqueue-uninstall.sql":                "uninstall.sql",
+		"pgqueue-prepare-upgrade.sql":          "prepare.sql",
+		"pgqueue.control":                      "pgqueue.control",
+		fmt.Sprintf("pgqueue--%d.sql", newest): "extension.sql",
 	}
 	files := map[string]string{}
 	var err error
 	for name, template := range templates {
-		if files[name], err = newest.render(template); err != nil {
+		if files[name], err = renderScript(loaded, 0, template); err != nil {
 			return nil, err
 		}
 	}
 	for _, from := range releases {
-		if from == newest.Version {
+		if from == newest {
 			continue
 		}
 		if files[fmt.Sprintf("pgqueue-upgrade-%d.sql", from)], err = upgradeScript(loaded, from, "upgrade.sql"); err != nil {
 			return nil, err
 		}
-		if files[fmt.Sprintf("pgqueue--%d--%d.sql", from, newest.Version)], err = upgradeScript(loaded, from, "extension_update.sql"); err != nil {
+		if files[fmt.Sprintf("pgqueue--%d--%d.sql", from, newest)], err = upgradeScript(loaded, from, "extension_update.sql"); err != nil {
 			return nil, err
 		}
 	}

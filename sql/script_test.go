@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -99,13 +100,14 @@ func TestScriptsRefuse(t *testing.T) {
 			execute(t, s.connect(t), then)
 		}
 	}
+	current := fmt.Sprintf("has pgqueue version %d", len(mustLoad(t)))
 	install, upgrade := must(t)(Script()), must(t)(UpgradeScript(2))
 	for name, test := range map[string]struct {
 		before func(*testing.T, site)
 		script string
 		want   []string
 	}{
-		"installed":           {installed(""), install, []string{"has pgqueue version 4 already", "nothing to do"}},
+		"installed":           {installed(""), install, []string{current + " already", "nothing to do"}},
 		"function missing":    {installed("drop function pgqueue.prune, pgqueue.get_task"), install, []string{"half installed: it has no function get_task, prune", "drop schema pgqueue cascade"}},
 		"version gone":        {installed("delete from pgqueue.schema_migration"), install, []string{"half installed: it has no version", "drop schema pgqueue cascade"}},
 		"version table gone":  {installed("drop table pgqueue.schema_migration"), install, []string{"half installed: it has no version", "drop schema pgqueue cascade"}},
@@ -115,7 +117,7 @@ func TestScriptsRefuse(t *testing.T) {
 		"another's schema":    {func(t *testing.T, s site) { execute(t, s.as("postgres").connect(t), "create schema pgqueue") }, install, []string{"belongs to role postgres", "role owner", "set role"}},
 		"old server":          {nil, strings.Replace(install, "140000", "990000", 1), []string{"the server is PostgreSQL", "needs 14 or newer"}},
 		"upgrade of nothing":  {nil, upgrade, []string{"no pgqueue that could be upgraded", "pgqueue sql"}},
-		"upgrade of the same": {installed(""), upgrade, []string{"has pgqueue version 4", "nothing to do"}},
+		"upgrade of the same": {installed(""), upgrade, []string{current, "nothing to do"}},
 		"upgrade of another":  {installed("update pgqueue.schema_migration set version = 77"), upgrade, []string{"has pgqueue version 77; this file upgrades version 2", "newer"}},
 		"upgrade by another": {func(t *testing.T, s site) {
 			s.as("postgres").psql(t, install)

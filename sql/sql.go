@@ -29,9 +29,8 @@ const (
 	functionsHere = "{{ .functions }}"
 
 	minimumServer = 140000
-	// pinned begins a migration: it must not depend on the search path of whoever migrates, nor wait long for a lock. One without a
-	// transaction, which builds an index concurrently, waits as long as it takes: nobody waits for it. It all stands in the line of the
-	// first statement, so that line numbers stay those of the file.
+	// pinned begins a migration: it must not depend on the search path of whoever migrates, nor wait long for a lock.
+	// It shares a line with the first statement, so that line numbers stay those of the file.
 	pinned = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
 )
 
@@ -44,9 +43,10 @@ type migration struct {
 	text   string // as it runs
 	// functions is their text in the migration that installs them, "" in all others.
 	functions string
+	after     []afterStep
 }
 
-// load renders the migrations. Only the newest one that installs functions gets their text: an older one would install today's
+// load renders the migrations. Only the newest one installs the functions: an older one would install today's
 // functions over tables that a later migration makes.
 func load() ([]migration, error) {
 	code, err := migrate.LoadCodePackage(functions.Files)
@@ -62,7 +62,6 @@ func load() ([]migration, error) {
 		return nil, fmt.Errorf("list migrations: %w", err)
 	}
 	loaded := make([]migration, len(names))
-	newest := -1
 	for i, name := range names {
 		if !strings.HasPrefix(name, fmt.Sprintf("%03d_", i+1)) {
 			return nil, fmt.Errorf("migration %s: its number should be %03d", name, i+1)
@@ -71,20 +70,12 @@ func load() ([]migration, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read migration: %w", err)
 		}
-		loaded[i] = migration{name: name, source: string(source)}
-		if strings.Contains(loaded[i].source, functionsHere) {
-			newest = i
-		}
+		loaded[i] = migration{name: name, source: string(source), text: pinned + strings.ReplaceAll(string(source), functionsHere, "")}
 	}
-	for i := range loaded {
-		m := &loaded[i]
-		install := ""
-		if i == newest {
-			m.functions, install = text, text
-		}
-		m.text = pinned + strings.ReplaceAll(m.source, functionsHere, install)
-	}
-	return loaded, nil
+	newest := &loaded[len(loaded)-1]
+	before, after, _ := strings.Cut(newest.source, functionsHere)
+	newest.functions, newest.text = text, pinned+before+"\n"+text+after
+	return loaded, loadAfterSteps(afterFiles, loaded)
 }
 
 // Version returns the number of the newest migration in this program.
@@ -99,9 +90,10 @@ func Version() (int, error) {
 //
 // It may run while the queue is in use. A transaction that has been open on the queue's tables for long can keep it from a lock: then it
 // tries again until ctx ends, so that enqueues and workers never wait for long, and logs with slog who that is.
+// It leaves the settings of conn unchanged.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
-// MigrateNotify is Migrate with another place for the lines that say who is in its way.
+// MigrateNotify is Migrate with another place for its messages: who blocks it, and which settings an upgrade chose.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	loaded, err := load()
 	if err != nil {
@@ -123,26 +115,20 @@ func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify f
 	if err := createSchema(ctx, conn); err != nil {
 		return err
 	}
-	m, err := migrate.NewMigrator(ctx, conn, VersionTable)
+	current, err := currentVersion(ctx, conn)
 	if err != nil {
-		return fmt.Errorf("open %s: %w", VersionTable, err)
+		return err
 	}
-	for _, l := range loaded {
-		m.AppendMigration(l.name, l.text, "")
+	if current > len(loaded) {
+		return checkCompatible(ctx, conn, current, len(loaded))
 	}
-	current, err := m.GetCurrentVersion(ctx)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", VersionTable, err)
-	}
-	if int(current) > len(loaded) {
-		return checkCompatible(ctx, conn, int(current), len(loaded))
-	}
-	if int(current) < len(loaded) {
-		if err := checkOwner(ctx, conn); err != nil {
+	m := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}
+	if current < len(loaded) {
+		if err := m.upgrade(ctx, current); err != nil {
 			return err
 		}
 	}
-	return giveWay(ctx, conn, notify, func() error { return explain(m.Migrate(ctx)) })
+	return m.finish(ctx)
 }
 
 // server is what a migration needs to know of the server.

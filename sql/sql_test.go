@@ -67,23 +67,17 @@ func TestOnlyTheNewestMigrationInstallsFunctions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	installing := -1
-	for i, m := range loaded {
+	installing := len(loaded) - 1
+	for _, m := range loaded {
 		if !strings.HasPrefix(m.text, pinned) {
 			t.Errorf("%s runs without the pinned path", m.name)
 		}
 		if strings.Contains(m.text, "{{") {
 			t.Errorf("%s has a template that nothing fills", m.name)
 		}
-		if strings.Contains(m.source, functionsHere) {
-			installing = i
-		}
-	}
-	if installing < 0 {
-		t.Fatal("no migration installs the functions")
 	}
 	for i, m := range loaded {
-		if installs := strings.Contains(m.text, "function pgqueue._gate("); installs != (i == installing) || installs != (m.functions != "") {
+		if installs := strings.Contains(m.text, "function pgqueue.enqueue("); installs != (i == installing) || installs != (m.functions != "") {
 			t.Errorf("%s installs functions: %v", m.name, installs)
 		}
 	}

@@ -124,8 +124,8 @@ func explain(err error) problem {
 		return explainConnect(connect, server)
 	case errors.Is(err, context.Canceled):
 		return problem{Message: "interrupted"}
-	case isServer && (server.Code == "3F000" || server.Code == "42883" || server.Code == "42P01"):
-		return problem{Code: server.Code, Message: "this database has no pgqueue schema, or only a part of it (" + server.Message + ")", Hint: migrateHint}
+	case isServer && (server.Code == "3F000" || server.Code == "42883" || server.Code == "42P01" || server.Code == "42703"):
+		return problem{Code: server.Code, Message: "this database has no pgqueue schema, or only a part of it, or an older version (" + server.Message + ")", Hint: migrateHint}
 	case isServer && server.Code == "42501":
 		hint := "The role of this connection lacks rights on the queue; its owner, or a superuser, can grant them."
 		return problem{Code: server.Code, Message: server.Message, Hint: cmp.Or(server.Hint, hint)}

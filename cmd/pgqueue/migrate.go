@@ -26,6 +26,7 @@ extension is refused: there "alter extension pgqueue update" does it.
 
 The queue may be in use meanwhile. When a transaction that stays open keeps a table
 from being changed, it says which session that is, and tries again until Ctrl-C.
+If it is interrupted, run it again. A schema that matches no release is left unchanged.
 
 It needs a direct connection, not one through a transaction pooler, and
 PostgreSQL 14 or newer.`,

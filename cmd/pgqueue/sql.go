@@ -26,10 +26,10 @@ what to do, where it does not fit: on a database that has the schema already, or
 half of it, or a newer one. With --from, on one that has any other version.
 
 With --files it writes all that a release publishes into a folder instead: scripts for
-psql that install, uninstall, and upgrade from each release, and the files of a
-PostgreSQL extension.`,
+psql that install, uninstall, prepare a running queue for an upgrade, and upgrade from
+each release, and the files of a PostgreSQL extension.`,
 		Example: `  pgqueue sql | psql -X -v ON_ERROR_STOP=1 mydb
-  pgqueue sql --from 1 | psql -X -v ON_ERROR_STOP=1 mydb
+  pgqueue sql --from 4 | psql -X -v ON_ERROR_STOP=1 mydb
   pgqueue sql --files ./release`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

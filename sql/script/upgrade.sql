@@ -5,6 +5,7 @@ do $pgqueue$
 declare
 	v_search_path constant text := pg_catalog.current_setting('search_path');
 	v_lock_timeout constant text := pg_catalog.current_setting('lock_timeout');
+	v_check_bodies constant text := pg_catalog.current_setting('check_function_bodies');
 	v_version integer;
 begin
 	perform pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
@@ -27,6 +28,7 @@ begin
 {{ .Migrations }}
 
 	update pgqueue.schema_migration set version = {{ .Version }};
+	perform pg_catalog.set_config('check_function_bodies', v_check_bodies, true);
 	perform pg_catalog.set_config('lock_timeout', v_lock_timeout, true);
 	perform pg_catalog.set_config('search_path', v_search_path, true);
 {{ template "give way" }}

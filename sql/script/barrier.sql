@@ -1,0 +1,128 @@
+{{- /*
+The barrier keeps old function bodies from running on a new schema. Each public function first takes a shared lock on schema_migration,
+which the upgrade locks exclusively. If _upgrade_barrier is gone once it has the lock, it calls its own new version. That test reads
+the catalog, so it does not depend on the caller's snapshot.
+*/ -}}
+
+{{- /* The statements with which function p (pg_proc) passes its call on to the function named n.name. */ -}}
+{{- define "forward" -}}
+format(case
+				when p.prokind = 'p' then 'call %s; return;'
+				when p.prorettype = 'void'::regtype then 'perform %s; return;'
+				when p.proretset then 'return query select %2$s from %1$s forwarded; return;'
+				else 'return %s;'
+			end,
+			format('pgqueue.%I(%s)', n.name,
+				(select string_agg(format('%I => $%s', p.proargnames[i], i), ', ' order by i) from generate_series(1, p.pronargs) i)),
+			(select coalesce(string_agg(format('forwarded.%I', a.attname), ', ' order by a.attnum), '*')
+				from pg_type t join pg_attribute a on a.attrelid = t.typrelid
+				where t.oid = p.prorettype and a.attnum > 0 and not a.attisdropped))
+{{- end }}
+
+{{- /* Citus needs one connection per node to change both tables and functions in a transaction. */ -}}
+{{- define "sequential" }}
+	if exists (select from pg_extension e where e.extname = 'citus') then
+		perform set_config('citus.multi_shard_modify_mode', 'sequential', true);
+	end if;
+{{- end }}
+
+{{- define "add barrier" }}
+do $barrier$
+declare
+	v_definition text;
+begin
+	if to_regproc('pgqueue._upgrade_barrier') is not null or to_regproc('pgqueue.schema_version') is null then
+		return;
+	end if;
+{{- template "sequential" }}
+	-- A concurrent grant would update the same catalog rows.
+	lock table pgqueue.role_grant in share row exclusive mode;
+	create function pgqueue._upgrade_barrier() returns void language plpgsql as 'begin end';
+	revoke all on function pgqueue._upgrade_barrier from public;
+	for v_definition in
+		select replace(pg_get_functiondef(p.oid), p.prosrc, format($body$%sbegin -- upgrade barrier
+	perform from pgqueue.schema_migration where false;
+	if to_regproc('pgqueue._upgrade_barrier') is null then
+		%s
+	end if; -- upgrade barrier
+%s; end -- upgrade barrier
+$body$, n.options, {{ template "forward" }},
+			substr(p.prosrc, length(n.options) + 1)))
+		from pg_proc p
+		cross join lateral (select p.proname, substring(p.prosrc from '^(?:\s*#[^\n]*\n)*')) n (name, options)
+		where p.pronamespace = 'pgqueue'::regnamespace and p.prokind = 'f' and p.proname !~ '^_' and p.prosrc ~ '\mend\s*$'
+			and p.proname = any ('{ {{- functionNames -}} }')
+	loop
+		execute v_definition;
+	end loop;
+end
+$barrier$;
+{{ end }}
+
+{{- define "remove barrier" }}
+do $$
+declare
+	v_definition text;
+begin
+{{- template "sequential" }}
+	for v_definition in
+		select regexp_replace(pg_get_functiondef(p.oid), 'begin -- upgrade barrier.*end if; -- upgrade barrier\n(.*); end -- upgrade barrier\n', '\1')
+		from pg_proc p
+		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~ 'begin -- upgrade barrier'
+	loop
+		execute v_definition;
+	end loop;
+	drop function if exists pgqueue._upgrade_barrier;
+end
+$$;
+{{ end }}
+
+{{- /*
+A transaction can go on using the function definitions that it had cached when it began. The wait is bounded, because a long
+transaction may have nothing to do with the queue. One that has used the queue holds table locks, which the upgrade waits for.
+*/ -}}
+{{- define "await transactions" }}
+do $$
+declare
+	v_until constant timestamptz := clock_timestamp() + interval '3 seconds';
+	v_open constant text[] := array(
+		select l.virtualxid
+		from pg_locks l
+		join pg_stat_activity a on a.pid = l.pid
+		where l.locktype = 'virtualxid' and l.granted and l.pid <> pg_backend_pid() and a.datname = current_database() and a.usesysid is not null);
+begin
+	while clock_timestamp() < v_until and exists (select from pg_locks l where l.virtualxid = any (v_open)) loop
+		perform pg_sleep(0.02);
+	end loop;
+end
+$$;
+{{ end }}
+
+{{- define "close barrier" }}
+-- Validation would prolong the locks, and would reject enum values that this transaction adds.
+set local check_function_bodies = off;
+do $$
+declare
+	v_tables constant regclass[] := array(
+		select c.oid::regclass
+		from pg_class c
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and pg_has_role(c.relowner, 'usage')
+		order by c.relname <> 'schema_migration', c.relname <> 'task', c.relname);
+	v_table regclass;
+	v_until timestamptz;
+begin
+{{- template "sequential" }}
+	if to_regproc('pgqueue._upgrade_barrier') is null then
+		return;
+	end if;
+	-- This mode blocks no call, so there is time for the server to cancel autovacuum.
+	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
+	-- One budget for all tables, shorter than deadlock_timeout: in a deadlock the upgrade gives way, not the application.
+	v_until := clock_timestamp() + interval '750 milliseconds';
+	foreach v_table in array v_tables loop
+		perform set_config('lock_timeout', greatest(extract(epoch from v_until - clock_timestamp()) * 1000, 10)::integer::text, true);
+		execute format('lock table %s', v_table);
+	end loop;
+end
+$$;
+{{ end }}

@@ -1,0 +1,23 @@
+-- Prepares a queue that is in use for an upgrade by psql or "alter extension": calls will wait for the upgrade and then run in
+-- the new functions. Run it shortly before the upgrade, outside a transaction. "pgqueue migrate" does this itself.
+begin;
+set local search_path = pg_catalog, pg_temp;
+set local lock_timeout = '{{ lockTimeout }}';
+do $$
+begin
+{{- template "checks" }}
+{{- template "owner" }}
+	if to_regclass('pgqueue.schema_migration') is null then
+		raise exception 'this database has no pgqueue that could be upgraded';
+	elsif (select m.version from pgqueue.schema_migration m) >= {{ .Version }} then
+		raise exception 'this database has pgqueue version {{ .Version }} or newer' using hint = 'There is nothing to do.';
+	end if;
+end
+$$;
+{{- template "add barrier" }}
+commit;
+
+begin;
+set local search_path = pg_catalog, pg_temp;
+{{- template "await transactions" }}
+commit;
