@@ -63,7 +63,7 @@
 {{ template "key/_derived_key.sql" . }}
 {{ template "key/_active_key.sql" . }}
 {{ template "key/_fingerprint.sql" . }}
-{{ template "key/_key_error.sql" . }}
+{{ template "common/_key_error.sql" . }}
 {{ template "key/_keeps_rules.sql" . }}
 {{ template "key/_in_order.sql" . }}
 {{ template "key/_holder.sql" . }}
@@ -97,7 +97,7 @@
 {{ template "enqueue/_gate.sql" . }}
 {{ template "group/_not_open.sql" . }}
 {{ template "group/_add_members.sql" . }}
-{{ template "group/_join.sql" . }}
+{{ template "enqueue/_join.sql" . }}
 {{ template "enqueue/_guarded_gate.sql" . }}
 {{ template "enqueue/_race.sql" . }}
 {{ template "enqueue/_fresh_read.sql" . }}
@@ -112,15 +112,15 @@
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
-{{ template "batch/_take_keys.sql" . }}
+{{ template "key/_take_keys.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
-{{ template "batch/_item.sql" . }}
+{{ template "type/_item.sql" . }}
 {{ template "batch/_batch_plain.sql" . }}
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}
 {{ template "batch/_array_length.sql" . }}
-{{ template "batch/_excerpt.sql" . }}
-{{ template "batch/_items_error.sql" . }}
+{{ template "common/_excerpt.sql" . }}
+{{ template "type/_items_error.sql" . }}
 {{ template "batch/_batch_create.sql" . }}
 {{ template "batch/_batch_look.sql" . }}
 {{ template "batch/_batch_sequence.sql" . }}
@@ -131,8 +131,8 @@
 {{ template "batch/enqueue_many.sql" . }}
 
 -- claim
-{{ template "claim/_listened.sql" . }}
-{{ template "claim/_notify.sql" . }}
+{{ template "common/_listened.sql" . }}
+{{ template "common/_notify.sql" . }}
 {{ template "claim/_claim_queue.sql" . }}
 {{ template "claim/_claim_onward.sql" . }}
 {{ template "claim/_claim_strictly.sql" . }}
@@ -169,12 +169,12 @@
 {{ template "scope/_let_wait.sql" . }}
 {{ template "scope/_put_first.sql" . }}
 {{ template "scope/_wake.sql" . }}
-{{ template "scope/_end_superseded.sql" . }}
+{{ template "maintenance/_end_superseded.sql" . }}
 {{ template "group/_groups_of.sql" . }}
 {{ template "group/_pending_members.sql" . }}
 {{ template "group/_release_groups.sql" . }}
 {{ template "group/_sweep_groups.sql" . }}
-{{ template "group/open_group.sql" . }}
+{{ template "enqueue/open_group.sql" . }}
 {{ template "group/seal_group.sql" . }}
 {{ template "group/group_results.sql" . }}
 {{ template "scope/_pass_on.sql" . }}
@@ -182,7 +182,7 @@
 {{ template "scope/_admit.sql" . }}
 {{ template "scope/_release_resource_keys.sql" . }}
 {{ template "scope/_waiting_keys.sql" . }}
-{{ template "scope/wake_step.sql" . }}
+{{ template "maintenance/wake_step.sql" . }}
 {{ template "scope/_scope_error.sql" . }}
 {{ template "scope/declare_scope.sql" . }}
 {{ template "scope/close_scope.sql" . }}
@@ -250,7 +250,7 @@
 {{ template "maintenance/_retention_error.sql" . }}
 {{ template "maintenance/_expired_before.sql" . }}
 {{ template "maintenance/_expired.sql" . }}
-{{ template "maintenance/_take_chore.sql" . }}
+{{ template "common/_take_chore.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
 {{ template "maintenance/set_retention.sql" . }}
 {{ template "maintenance/list_retention.sql" . }}
