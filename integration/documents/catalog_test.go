@@ -72,6 +72,10 @@ func rows[T any](t *testing.T, conn *pgx.Conn, query string) []T {
 // folderOf is the folder of functions/ that a function lives in.
 func folderOf(t *testing.T, function string) string {
 	t.Helper()
+	// These are filed by what they call, but readers look for them by subject.
+	if subject, found := map[string]string{"open_group": "group", "wake_step": "scope"}[function]; found {
+		return subject
+	}
 	for _, folder := range folders(t) {
 		if _, err := functions.Files.Open(folder.name + "/" + function + ".sql"); err == nil {
 			return folder.name
