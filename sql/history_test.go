@@ -1,0 +1,213 @@
+package sql
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var history = flag.Bool("history", false, "run the tests that build released commits from git history")
+
+func command(t testing.TB, dir, program string, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s", program, args, err, out)
+	}
+	return string(out)
+}
+
+// checkout returns a copy of the release with this schema version.
+func checkout(t testing.TB, version int) string {
+	t.Helper()
+	commit, known := map[int]string{3: "056ffbd", 4: "c1ebf1b"}[version]
+	if !known { // a later release is the commit that recorded it
+		commit = strings.TrimSpace(command(t, ".", "git", "log", "-1", "--format=%H", fmt.Sprintf("-G^%s %d$", releaseMark, version), "--", releasedFile))
+	}
+	dir := t.TempDir()
+	command(t, "..", "git", "archive", "-o", filepath.Join(dir, "source.tar"), commit)
+	command(t, dir, "tar", "-xf", "source.tar")
+	return dir
+}
+
+func build(t testing.TB, dir, pkg string) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), filepath.Base(pkg))
+	command(t, dir, "go", "build", "-trimpath", "-buildvcs=false", "-o", program, pkg)
+	return program
+}
+
+// olderReleases returns the released versions, from 4 on, that need an upgrade.
+func olderReleases(t testing.TB) []int {
+	t.Helper()
+	if !*history {
+		t.Skip("needs git history: run .ci/upgrade")
+	}
+	newest := len(mustLoad(t))
+	return slices.DeleteFunc(releases(released), func(version int) bool { return version == newest })
+}
+
+func (s site) cli(t testing.TB, program string, args ...string) string {
+	t.Helper()
+	return command(t, ".", program, append(args, "--database-url", s.url(t))...)
+}
+
+// catalog is the schema dump without the order of table columns, their comments, and grants.
+func (s site) catalog(t testing.TB) string {
+	t.Helper()
+	unordered := regexp.MustCompile(`(?m)^CREATE TABLE pgqueue\.(task|lease|task_type) \(\n(    .*\n)+|(^(COMMENT ON COLUMN|GRANT) .*\n)+`)
+	return unordered.ReplaceAllStringFunc(s.dump(t, "--schema-only"), func(block string) string {
+		return strings.Join(slices.Sorted(strings.Lines(strings.ReplaceAll(block, ",\n", "\n"))), "")
+	})
+}
+
+func (s site) grantEverything(t testing.TB) {
+	t.Helper()
+	execute(t, s.as("postgres").connect(t), `do $$ begin create role shop; create role tenant; exception when duplicate_object then null; end $$;
+		create publication everything for all tables`)
+	execute(t, s.connect(t), `select pgqueue.grant_admin('shop'), pgqueue.grant_producer('tenant', namespace => 'b');
+		grant execute on function pgqueue.prune, pgqueue.claim to tenant; grant select on pgqueue.metrics to tenant`)
+}
+
+const storedRows = `select string_agg(r, E'\n' order by r) from (
+	select row(namespace, id, name, queue, status, priority, attempt, max_attempts, run_after, created_at, started_at, finished_at, lease_id,
+		lease_number, active_key, payload, metadata, resource_keys, policy, result)::text from pgqueue.task_view
+	union all select row(task_id, attempt, outcome, worker, finished_at, error, error_trace)::text from pgqueue.attempt
+	union all select row(id, worker, length, expires_at)::text from pgqueue.lease
+	union all select row(key, task_id, expires_at)::text from pgqueue.unique_window
+	union all select row(name, paused_at)::text from pgqueue.queue) rows (r)`
+
+func TestHistoryUpgrade(t *testing.T) {
+	versions := append([]int{legacyVersion}, olderReleases(t)...)
+	current := build(t, "..", "./cmd/pgqueue")
+	data, err := os.ReadFile("testdata/released_data.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	fresh := newDatabase(t)
+	fresh.cli(t, current, "migrate")
+	fresh.grantEverything(t)
+	for _, version := range versions {
+		old := build(t, checkout(t, version), "./cmd/pgqueue")
+		for _, way := range []string{"migrate", "psql", "extension"} {
+			t.Run(fmt.Sprintf("%d/%s", version, way), func(t *testing.T) {
+				s := newDatabase(t)
+				s.installRelease(t, old, version, way)
+				s.grantEverything(t)
+				conn := s.connect(t)
+				execute(t, conn, string(data))
+				wantAnswer(t, conn, "select count(distinct status) from pgqueue.task", "6")
+				before := value[string](t, conn, storedRows)
+
+				said := s.upgradeRelease(t, current, version, way)
+				if told := strings.Contains(said, "namespaces: b, default."); told != (version == legacyVersion) {
+					t.Errorf("the upgrade said:\n%s", said)
+				}
+				if way == "extension" {
+					if !strings.Contains(s.dump(t, "--schema-only"), "GRANT SELECT ON TABLE pgqueue.metrics TO tenant") {
+						t.Error("pg_dump omits a grant on a view of the extension")
+					}
+					setFree(t, conn)
+				}
+				differ(t, "catalog", s.catalog(t), fresh.catalog(t))
+				differ(t, "rows", value[string](t, conn, storedRows), before)
+				wantDataWorks(t, conn)
+				if version == legacyVersion {
+					wantLegacyBehavior(t, conn)
+				}
+				execute(t, conn, "select pgqueue.resume_queue('paused'), pgqueue.revoke_grants('tenant')") // or doctor warns
+				failed := value[string](t, conn, "select id::text from pgqueue.task where name = 'failed'")
+				for _, line := range []string{"migrate", "enqueue old", "work --exec true --drain", "stats", "tasks", "task " + failed, "retry " + failed,
+					"workers", "windows", "reap", "prune --failed-retention 30d", "doctor"} {
+					s.cli(t, old, strings.Fields(line)...)
+				}
+				wantAnswer(t, conn, "select status from pgqueue.task where name = 'old'", "SUCCESSFUL")
+				if out := s.cli(t, current, "demo", "--limit", "200", "--spread", "1s"); !strings.HasSuffix(out, ": ok\n") {
+					t.Errorf("the demo does not end in ok:\n%s", out)
+				}
+			})
+		}
+	}
+}
+
+func (s site) installRelease(t testing.TB, program string, version int, way string) {
+	t.Helper()
+	switch way {
+	case "migrate":
+		s.cli(t, program, "migrate")
+	case "psql":
+		s.psql(t, s.cli(t, program, "sql"))
+	default:
+		option := "--files"
+		if version == legacyVersion {
+			option = "--extension"
+		}
+		s.cli(t, program, "sql", option, s.extension)
+		s.psql(t, "create extension pgqueue")
+	}
+}
+
+// upgradeRelease returns what the operator is told.
+func (s site) upgradeRelease(t testing.TB, program string, version int, way string) string {
+	t.Helper()
+	if way == "migrate" {
+		return s.cli(t, program, "migrate")
+	}
+	s.cli(t, program, "sql", "--files", s.extension)
+	args := []string{"-Xq", "-v", "ON_ERROR_STOP=1", "-d", s.url(t)}
+	if way == "psql" {
+		args = append(args, "-f", fmt.Sprintf("pgqueue-upgrade-%d.sql", version))
+	} else {
+		args = append(args, "-c", "alter extension pgqueue update; select pgqueue.renew_grants()")
+	}
+	return command(t, s.extension, s.programs.Path("psql"), args...)
+}
+
+func wantAnswer(t testing.TB, conn *pgx.Conn, query, want string) {
+	t.Helper()
+	if got := value[string](t, conn, "select coalesce(("+query+")::text, 'null')"); got != want {
+		t.Errorf("%s: got %s, want %s", query, got, want)
+	}
+}
+
+func wantDataWorks(t testing.TB, conn *pgx.Conn) {
+	t.Helper()
+	wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	wantAnswer(t, conn, "select disposition from pgqueue.enqueue('ready', active_key => 'ready')", "REUSED")
+	wantAnswer(t, conn, "select disposition from pgqueue.enqueue_unique('derived', '[1]', namespace => 'b')", "REUSED")
+	wantAnswer(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('typed', '{"id": "a"}')`, "(REUSED,f)")
+	wantAnswer(t, conn, `select (disposition, policy_drift) from pgqueue.enqueue('failed', '"failed"', queue => 'failed', active_key => 'failed',
+		window_key => 'failed', window_length => '1 day', max_attempts => 1, resource_keys => '{failed}', metadata => '{"a": 1}')`, "(REUSED,f)")
+	wantAnswer(t, conn, "select window_length = '3 days' from pgqueue.task_type", "true")
+	wantAnswer(t, conn, "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), queues => '{paused}')", "0")
+	wantAnswer(t, conn, "select r.renewed from pgqueue.lease l, pgqueue.renew_lease(l.id) r where l.worker = 'alive'", "true")
+	wantAnswer(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.task where name = 'running'", "OK")
+}
+
+// wantLegacyBehavior checks that nothing is pruned or throttled until the operator runs the statements that the upgrade printed.
+func wantLegacyBehavior(t testing.TB, conn *pgx.Conn) {
+	t.Helper()
+	execute(t, conn, `begin;
+		create or replace function pgqueue._now() returns timestamptz language sql as $$ select clock_timestamp() + interval '5 years' $$`)
+	wantAnswer(t, conn, "select tasks from pgqueue.prune_step()", "0")
+	execute(t, conn, "select pgqueue.set_retention(namespace => 'default')")
+	wantAnswer(t, conn, "select tasks from pgqueue.prune()", "5")
+
+	const enqueue = "select pgqueue.enqueue('limited', resource_keys => '{%s}') from generate_series(1, 3)"
+	const claim = "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), max_tasks => 3)"
+	execute(t, conn, fmt.Sprintf(enqueue, "unseen,tenant:1"))
+	wantAnswer(t, conn, claim, "3")
+	execute(t, conn, "select pgqueue.declare_scope('*', namespace => 'default');"+fmt.Sprintf(enqueue, "other"))
+	wantAnswer(t, conn, claim, "1")
+	execute(t, conn, "rollback")
+}
