@@ -22,6 +22,7 @@ declare
 	v_keys uuid[];
 	v_look boolean;
 	v_held boolean[];
+	v_taken uuid[];
 	v_answers pgqueue.receipt[];
 	v_created pgqueue.receipt[];
 begin
@@ -47,11 +48,19 @@ begin
 			if not p_wait then
 				perform pgqueue._limit_waits('10ms'); -- see _batch_create
 			end if;
-			insert into pgqueue.unique_lock (namespace, key, task_id)
-			select p_namespace, i.key, i.id
-			from unnest(v_keys, v_ids, v_held) i (key, id, held)
-			where i.key is not null and i.held is not true
-			order by i.key; -- as in _take_keys
+			if current_setting('citus.version', true) is null then
+				insert into pgqueue.unique_lock (namespace, key, task_id)
+				select p_namespace, i.key, i.id
+				from unnest(v_keys, v_ids, v_held) i (key, id, held)
+				where i.key is not null and i.held is not true
+				order by i.key; -- as in _take_keys
+			else
+				-- Citus runs the insert above as COPY, which reports every error as XX000. _take_keys uses ON CONFLICT, which is slower but keeps the SQLSTATE.
+				v_taken := pgqueue._take_keys(p_namespace, v_ids, v_keys, array(select not h from unnest(v_held) h));
+				if cardinality(v_taken) < (select count(i.key) from unnest(v_keys, v_held) i (key, held) where i.held is not true) then
+					raise unique_violation;
+				end if;
+			end if;
 			if not p_wait then
 				perform pgqueue._limit_waits(v_lock_timeout);
 			end if;
