@@ -227,6 +227,8 @@
 -- schedule
 {{ template "schedule/_cron_field.sql" . }}
 {{ template "schedule/_tick_of_day.sql" . }}
+{{ template "schedule/_cron_length_error.sql" . }}
+{{ template "schedule/_next_tick.sql" . }}
 {{ template "schedule/next_tick.sql" . }}
 {{ template "schedule/schedule_warning.sql" . }}
 {{ template "schedule/_unknown_schedule.sql" . }}

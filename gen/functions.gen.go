@@ -1036,14 +1036,16 @@ type DeclareScheduleParams struct {
 // Enqueues a task again and again, at the times of a cron expression or at intervals. Returns the next time. Declaring the same
 // again changes nothing, so a program can do it whenever it starts; a new task or catch_up leaves the next time as it is.
 //
-// name: 1 to 200 bytes. task: an item of pgqueue.enqueue_many, as in {"task_name": "report", "active_key": "daily"}. With an
-// active key a time is passed over while the task before it waits or runs. The task's scheduled_at is the time it is for.
+// name: 1 to 200 bytes. task: an item of pgqueue.enqueue_many without after, run_after and scheduled_at, as in {"task_name":
+// "report", "active_key": "daily"}. With an active key a time is passed over while the task before it waits or runs. The task's
+// scheduled_at is the time it is for.
 //
 // cron: an expression such as '0 9 * * mon-fri', see pgqueue.next_tick, in the time zone of a region (zone, as in
-// Europe/Berlin; default UTC). every: an interval of a second or more, which counts from now. Give one of the two.
+// Europe/Berlin; default UTC). every: an interval of a second or more, counted in elapsed time from now, and so the same in
+// every zone. Give one of the two.
 //
 // catch_up: what to do with times that passed while nobody called run_schedules(). Default: the latest one is made up for,
-// once. With an interval each one is that is no older.
+// once. With an interval, every missed run within it is enqueued. A run counts as missed after one minute.
 //
 // owner: who declares it; see declare_schedules. namespace: default 'default'.
 //
@@ -1142,6 +1144,7 @@ type DeclareTaskParams struct {
 	ResourceKeys      []string
 	OnDuplicate       *string
 	Namespace         *string
+	KeepLimits        *bool
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -1161,8 +1164,10 @@ type DeclareTaskParams struct {
 //
 // resource_keys: keys that every task of the type has besides those of its enqueue, see declare_scope. 'api:acme' is a key as
 // it stands. In 'tenant:{$.tenant_id}' the braces hold an SQL/JSON path over the payload; each string, number or boolean that
-// it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for every enqueue of the type, see
-// enqueue. namespace: default 'default'.
+// it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for enqueues that do not pass
+// their own, see enqueue. namespace: default 'default'.
+//
+// keep_limits: true keeps the stored resource_keys and max_payload_bytes if this call omits them; default false.
 //
 // Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 when active_key_selector changes while pending
 // tasks have keys made by the old one.
@@ -1185,6 +1190,7 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optionalSlice(&a, "resource_keys", "text[]", p.ResourceKeys)
 	optional(&a, "on_duplicate", "text", p.OnDuplicate)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "keep_limits", "boolean", p.KeepLimits)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
@@ -2197,7 +2203,7 @@ type NextTickParams struct {
 // cron: minute, hour, day of month, month and day of week, as in '0 9 * * mon-fri'. Each is *, or a list of values, ranges
 // (1-5) and steps (*/15, 8-18/2). Months and days of the week have English names of three letters; Sunday is 0 or 7. Where
 // neither of the two day fields begins with *, one of them is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly
-// and @annually work too.
+// and @annually work too. At most 1,000 bytes.
 //
 // zone: a region such as Europe/Berlin; default UTC. after: default now.
 //

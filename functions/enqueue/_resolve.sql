@@ -19,6 +19,10 @@ begin
 	end if;
 	select y.* into v_type from pgqueue.task_type y where y.namespace = p_namespace and y.name = p_request.task_name;
 	r := pgqueue._typed(p_request, v_type);
+	if r.on_duplicate = 'BY_PAYLOAD' then
+		r.on_duplicate := v_type.on_duplicate;
+		r."unique" := true;
+	end if;
 	r.payload := coalesce(r.payload, 'null');
 	r.metadata := nullif(r.metadata, 'null');
 	r.resolved := true;
@@ -34,7 +38,8 @@ begin
 	v_active := pgqueue._declared_key(r.task_name, 'active_key', v_type.active_required and not v_whole,
 		case when not v_whole then v_type.active_selector end, r.payload, r.active_key);
 	v_window := pgqueue._declared_key(r.task_name, 'window_key', v_type.window_required, v_type.window_selector, r.payload, r.window_key);
-	r."unique" := v_whole or coalesce(r."unique", false) and num_nonnulls(v_active.key, v_window.key) = 0;
+	-- A window key replaces the derived key, unless on_duplicate asks for an active key.
+	r."unique" := v_whole or (r."unique" and v_active.key is null and (v_window.key is null or p_request.on_duplicate in ('LATEST', 'BY_PAYLOAD'))) is true;
 	r.active_key := case when not r."unique" then v_active.key end;
 	r.window_key := v_window.key;
 	r.window_length := coalesce(v_type.window_length, r.window_length);
@@ -51,6 +56,8 @@ begin
 		case
 			when p_request.on_duplicate = 'LATEST' and r.active_key is null and not r."unique" then
 				pgqueue._refusal('22023', 'on_duplicate is LATEST, which needs an active key')
+			when p_request.on_duplicate = 'BY_PAYLOAD' and p_request.active_key is not null then
+				pgqueue._refusal('22023', 'on_duplicate is BY_PAYLOAD, which cannot be combined with active_key')
 			when r.window_key is null and r.window_length is not null then
 				pgqueue._refusal('PQ007', 'invalid_window: window_length is given without window_key')
 			when r.window_key is not null and r.window_length is null then

@@ -6,9 +6,9 @@ volatile
 as $$
 begin
 	if p_schedule.cron is not null then
-		return pgqueue.next_tick(p_schedule.cron, p_schedule.zone, p_after);
+		return pgqueue._next_tick(p_schedule.cron, p_schedule.zone, p_after);
 	end if;
-	return p_schedule.next_at
-		+ p_schedule.every * (floor(extract(epoch from p_after - p_schedule.next_at) / extract(epoch from p_schedule.every)) + 1)::double precision;
+	return pgqueue._later(p_schedule.next_at,
+		p_schedule.every * (floor(extract(epoch from p_after - p_schedule.next_at) / extract(epoch from p_schedule.every)) + 1)::double precision);
 end
 $$;

@@ -6,8 +6,11 @@ stable
 as $$
 declare
 	s alias for p_schedule;
+	v_error text;
+	v_type pgqueue.task_type;
+	r pgqueue._request;
 begin
-	return coalesce(
+	v_error := coalesce(
 		pgqueue._name_error('namespace', s.namespace, 48),
 		pgqueue._name_error('name', s.name, 200),
 		pgqueue._name_error('owner', coalesce(s.owner, 'none'), 200),
@@ -17,9 +20,19 @@ begin
 			when s.catch_up < interval '0' then format('catch_up is %s, it must not be negative', s.catch_up)
 			when jsonb_typeof(s.task) is distinct from 'object' then format('task must be a JSON object, it is %s', coalesce(jsonb_typeof(s.task), 'NULL'))
 			when s.task ?| '{run_after,scheduled_at}' then 'task has run_after or scheduled_at, which are for the schedule to set'
+			when s.task -> 'after' not in ('null', '[]') then 'task has after, but a scheduled task has no earlier items to wait for'
 		end,
+		pgqueue._cron_length_error(s.cron),
 		pgqueue._length_error('every', s.every),
-		pgqueue._items_error(jsonb_build_array(s.task)),
-		(select coalesce((r.refusal).error_message, (pgqueue._argument_error(s.namespace, r)).error_message) from pgqueue._item(s.task, 1) r));
+		pgqueue._items_error(jsonb_build_array(s.task)));
+	if v_error is not null then
+		return v_error;
+	end if;
+	-- The type counts only where it allows more. Its requirements may change before the first run, so each run checks those.
+	r := pgqueue._item(s.task, 1);
+	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
+	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);
+	return coalesce((r.refusal).error_message, (pgqueue._argument_error(s.namespace, r, greatest(v_type.max_payload_bytes, 1048576))).error_message,
+		(pgqueue._key_error('active_key', r.active_key)).error_message, (pgqueue._key_error('window_key', r.window_key)).error_message);
 end
 $$;

@@ -13,6 +13,7 @@ declare
 	v_namespace text := pgqueue._authorized('declare_schedules', declare_schedules.namespace);
 	v_error text := pgqueue._name_error('owner', declare_schedules.owner, 200);
 	v_unknown text;
+	v_repeated jsonb;
 	v_now timestamptz := pgqueue._now();
 	s pgqueue.schedule;
 begin
@@ -29,6 +30,10 @@ begin
 	limit 1;
 	if found then
 		raise exception using errcode = '22023', message = format('a schedule has an unknown member %s', to_jsonb(v_unknown));
+	end if;
+	select i -> 'name' into v_repeated from jsonb_array_elements(declare_schedules.schedules) i where i ? 'name' group by 1 having count(distinct i) > 1 limit 1;
+	if found then
+		raise exception using errcode = '22023', message = format('two different schedules have the name %s', v_repeated);
 	end if;
 	-- All rows are locked in the order of their names, so that programs which start at the same time don't wait for each other in a circle.
 	perform from pgqueue.schedule k where k.namespace = v_namespace and k.owner = declare_schedules.owner order by k.name for update;

@@ -11,7 +11,7 @@ select row(p_request.task_name, p_request.payload, coalesce(p_request.queue, p_t
 	coalesce(p_request.max_attempts, p_type.max_attempts), coalesce(p_request.backoff, p_type.backoff),
 	coalesce(p_request.max_backoff, p_type.max_backoff), coalesce(p_request.timeout, p_type.timeout), coalesce(p_request.lease, p_type.lease),
 	case when p_type.resource_keys is null then p_request.resource_keys else pgqueue._declared_resources(p_type.resource_keys, p_request) end,
-	p_request.metadata, p_request.scheduled_at, coalesce(p_type.on_duplicate, p_request.on_duplicate),
+	p_request.metadata, p_request.scheduled_at, coalesce(p_request.on_duplicate, p_type.on_duplicate),
 	p_request.delay_at_most, p_request.group_id, p_request.grouped, p_request.awaits, p_request."unique" or coalesce(p_type.active_selector::text = '$', false),
 	p_request.ordinal, (p_request.refusal).error_code is null and num_nonnulls(p_request.window_key, p_request.window_length) = 0
 		and not coalesce(p_type.window_required, false) and pgqueue._size_error('payload', p_request.payload, p_type.max_payload_bytes) is null

@@ -15,7 +15,8 @@ create or replace function pgqueue.declare_task(
 	max_payload_bytes integer default null,
 	resource_keys text[] default null,
 	on_duplicate text default null,
-	namespace text default null)
+	namespace text default null,
+	keep_limits boolean default null)
 returns void
 language plpgsql
 volatile
@@ -69,7 +70,7 @@ begin
 				to_jsonb(declare_task.task_name)),
 			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
 	end if;
-	insert into pgqueue.task_type (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
+	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
 		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,
@@ -78,10 +79,11 @@ begin
 	on conflict on constraint task_type_pkey do update
 	set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts,
 		backoff = excluded.backoff, max_backoff = excluded.max_backoff, timeout = excluded.timeout, lease = excluded.lease,
-		max_payload_bytes = excluded.max_payload_bytes,
+		max_payload_bytes = coalesce(excluded.max_payload_bytes, case when declare_task.keep_limits then y.max_payload_bytes end),
+		resource_keys = coalesce(excluded.resource_keys, case when declare_task.keep_limits then y.resource_keys end),
 		active_required = excluded.active_required, active_selector = excluded.active_selector,
 		window_required = excluded.window_required, window_selector = excluded.window_selector,
-		window_length = excluded.window_length, resource_keys = excluded.resource_keys, on_duplicate = excluded.on_duplicate,
+		window_length = excluded.window_length, on_duplicate = excluded.on_duplicate,
 		declared_at = excluded.declared_at;
 end
 $$;
@@ -90,5 +92,6 @@ comment on function pgqueue.declare_task is
 queue, priority, max_attempts, backoff, max_backoff, timeout, lease: defaults of the type, as in enqueue.
 active_key_required: the caller must give active_key (PQ004 otherwise). active_key_selector: an SQL/JSON path over the payload that gives the key; ''$'' makes the whole payload the key, as unique_key does. A string is the key itself, a number or boolean its JSON text, an object or array the SHA-256 of its canonical JSON. Nothing or null: PQ004; an error, or more than one value: PQ005.
 window_key_required, window_key_selector: the same for the window key, with window_length. max_payload_bytes: size of the payload''s JSON text; default 1 MiB.
-resource_keys: keys that every task of the type has besides those of its enqueue, see declare_scope. ''api:acme'' is a key as it stands. In ''tenant:{$.tenant_id}'' the braces hold an SQL/JSON path over the payload; each string, number or boolean that it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for every enqueue of the type, see enqueue. namespace: default ''default''.
+resource_keys: keys that every task of the type has besides those of its enqueue, see declare_scope. ''api:acme'' is a key as it stands. In ''tenant:{$.tenant_id}'' the braces hold an SQL/JSON path over the payload; each string, number or boolean that it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for enqueues that do not pass their own, see enqueue. namespace: default ''default''.
+keep_limits: true keeps the stored resource_keys and max_payload_bytes if this call omits them; default false.
 Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 when active_key_selector changes while pending tasks have keys made by the old one.';
