@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"pgregory.net/rapid"
@@ -18,8 +19,10 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// The kinds of items: fit for the set-based path; almost so, or of declared types; everything, mistakes included.
+// The kinds of items: fit for the fast paths; competing under LATEST; fit for the set-based path; almost so, or of declared types; everything, mistakes included.
 const (
+	plainItems    = "plain"
+	latestItems   = "latest"
 	simpleItems   = "simple"
 	declaredItems = "declared"
 	allItems      = "all"
@@ -56,11 +59,22 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	if m := text("metadata", 3, `{"m": 1}`, `[]`); m != nil {
 		item.Metadata = json.RawMessage(*m)
 	}
-	if kind == simpleItems {
+	switch kind {
+	case plainItems:
+		item.Unique, item.Delay, item.MaxAttempts = false, nil, number("attempts", 3, 3)
+		return item
+	case simpleItems:
+		return item
+	case latestItems:
+		item.TaskName = rapid.SampledFrom([]string{"send", "latest"}).Draw(t, "type")
+		item.ActiveKey, item.OnDuplicate = text("key", 1, "a", "b"), text("on_duplicate", 2, "LATEST", "LATEST", "REUSE")
+		if item.Delay != nil {
+			item.DelayAtMost = length("at most", 2, time.Hour)
+		}
 		return item
 	}
 	if rapid.Bool().Draw(t, "typed") {
-		item.TaskName = rapid.SampledFrom([]string{"active", "whole", "window", "required", "defaults"}).Draw(t, "type")
+		item.TaskName = rapid.SampledFrom([]string{"active", "whole", "window", "required", "defaults", "latest"}).Draw(t, "type")
 	}
 	if kind == declaredItems {
 		// One thing that the set-based path leaves to the other.
@@ -79,6 +93,8 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 			item.WindowLength = ptr(time.Hour)
 		case 6:
 			item.RunAfter = ptr(at)
+		case 7:
+			item.ScheduledAt = ptr(at)
 		}
 		return item
 	}
@@ -100,6 +116,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	if rapid.IntRange(0, 5).Draw(t, "start") == 0 {
 		item.RunAfter = ptr(at)
 	}
+	item.OnDuplicate = text("on_duplicate", 3, "LATEST", "REUSE", "BY_PAYLOAD", "latest")
 	item.MaxAttempts = number("attempts", 4, 3, 1, 0)
 	item.Backoff = length("backoff", 4, time.Second, 2*time.Second, 0)
 	item.Timeout = length("timeout", 4, time.Minute)
@@ -114,6 +131,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 type twin struct {
 	*env
 	labels map[string]string // of ids
+	group  *uuid.UUID        // that all items join, or nil
 }
 
 var uuidText = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
@@ -147,8 +165,9 @@ func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt,
 // stored is everything in the namespace. Keys are hashes, the same for both twins, and written such that they get no label.
 func (w *twin) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
-		select 'task ' || (to_jsonb(t) || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex')))::text from pgqueue.task t where t.namespace = $1::text
+		select 'task ' || (to_jsonb(t) || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true))::text from pgqueue.task t where t.namespace = $1::text
 		union all select 'lock ' || (to_jsonb(l) || jsonb_build_object('key', encode(uuid_send(l.key), 'hex')))::text from pgqueue.unique_lock l where l.namespace = $1::text
+		union all select 'member ' || (to_jsonb(m) - 'joined_at')::text from pgqueue.group_member m where m.namespace = $1::text
 		union all select 'window ' || to_jsonb(w)::text from pgqueue.unique_window w where w.namespace = $1::text`, w.ns)
 	if err != nil {
 		return nil, err
@@ -168,35 +187,64 @@ func (w *twin) labelled(stored []string) string {
 	return strings.Join(all, "\n")
 }
 
-// before brings one of several states about: pending, settled and forgotten holders.
-func (w *twin) before(ctx context.Context, items []batchItem, discard []bool) error {
-	for i, item := range items {
-		got, err := w.single(ctx, w.pool, item)
+// before creates READY, RUNNING and settled holders, and optionally an open group.
+func (w *twin) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
+	ctx := t.Context()
+	check := func(_ any, err error) {
 		if err != nil {
-			return err
-		}
-		w.label(show(got))
-		if discard[i] && got.Disposition == gen.DispositionCreated {
-			if err := gen.Discard(ctx, w.pool, gen.DiscardParams{TaskID: *got.TaskID, Namespace: &w.ns}); err != nil {
-				return err
-			}
+			t.Fatal(err)
 		}
 	}
-	return nil
+	for statement := range strings.SplitSeq(differentialTypes, ";") {
+		check(w.pool.Exec(ctx, statement, w.ns))
+	}
+	lease, err := gen.OpenLease(ctx, w.pool, gen.OpenLeaseParams{Worker: "w", Namespace: &w.ns})
+	check(w.label(lease.String()), err)
+	for i, item := range items {
+		if states[i] == gen.TaskStatusRunning { // alone in its queue, so that both twins claim the same task
+			item.Queue, item.Delay, item.DelayAtMost = ptr(fmt.Sprint("running", i)), nil, nil
+		}
+		got, err := w.gate(ctx, item)
+		check(w.label(show(got)), err)
+		switch {
+		case got.Disposition != gen.DispositionCreated:
+		case states[i] == gen.TaskStatusRunning:
+			check(gen.Claim(ctx, w.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{*item.Queue}, Namespace: &w.ns}))
+		case states[i] == gen.TaskStatusDiscarded:
+			check(nil, gen.Discard(ctx, w.pool, gen.DiscardParams{TaskID: *got.TaskID, Namespace: &w.ns}))
+		}
+	}
+	if grouped {
+		got, err := gen.OpenGroup(ctx, w.pool, gen.OpenGroupParams{Task: json.RawMessage(`{"task_name": "last"}`), Namespace: &w.ns})
+		check(w.label(show(got)), err)
+		w.group = got.TaskID
+	}
 }
 
 const differentialTypes = `
 	select pgqueue.declare_task('active', active_key_selector => '$.id', queue => 'typed', namespace => $1::text);
 	select pgqueue.declare_task('whole', active_key_selector => '$', priority => 7, namespace => $1::text);
 	select pgqueue.declare_task('window', window_key_selector => '$.id', window_length => '1 hour', namespace => $1::text);
+	select pgqueue.declare_task('latest', on_duplicate => 'LATEST', resource_keys => '{api}', namespace => $1::text);
 	select pgqueue.declare_task('required', active_key_required => true, namespace => $1::text);
 	select pgqueue.declare_task('defaults', queue => 'typed', priority => 3, max_attempts => 4, backoff => '7 s', max_payload_bytes => 10, namespace => $1::text)`
 
-// B1, B2, B3: one batch through enqueue_many in one database, and item by item through try_enqueue and try_enqueue_unique in
-// another, with the same clock and the same state before: the same answers and the same rows in all but the ids. A
-// part of the batches goes the set-based way.
+// B1, B2, B3: each enqueue path in one database, and _gate item by item in another, with the same clock and the same initial state,
+// return the same receipts and store the same rows, except for ids.
 func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	t.Parallel()
+	for name, path := range map[string]enqueuePath{
+		"try_enqueue": {send: (*twin).singles}, "enqueue_many": {send: (*twin).many, atomic: true}, "enqueue_arrays": {send: (*twin).arrays, atomic: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			compareWithGate(t, path)
+		})
+	}
+}
+
+func compareWithGate(t *testing.T, path enqueuePath) {
+	t.Helper()
 	var twins [2]*env
 	for i := range twins {
 		e, clock := newClockEnv(t)
@@ -207,26 +255,21 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var sides [2]*twin
 		for i := range sides {
-			sides[i] = &twin{twins[i].scope(), map[string]string{}}
-			for statement := range strings.SplitSeq(differentialTypes, ";") {
-				if _, err := sides[i].pool.Exec(ctx, statement, sides[i].ns); err != nil {
-					rt.Fatal(err)
-				}
-			}
+			sides[i] = &twin{env: twins[i].scope(), labels: map[string]string{}}
 		}
 		batch, single := sides[0], sides[1]
 		ns := &batch.ns // the same in both
-		kind := rapid.SampledFrom([]string{simpleItems, declaredItems, allItems, allItems}).Draw(rt, "kind")
+		kind := rapid.SampledFrom([]string{plainItems, allItems, latestItems, declaredItems, simpleItems, plainItems, allItems}).Draw(rt, "kind")
 		draw := rapid.Custom(func(t *rapid.T) batchItem { return drawItem(t, ns, kind) })
 		early := rapid.SliceOfN(draw, 0, 4).Draw(rt, "before")
-		discard := rapid.SliceOfN(rapid.Bool(), len(early), len(early)).Draw(rt, "discarded")
+		state := rapid.SampledFrom([]gen.TaskStatus{gen.TaskStatusReady, gen.TaskStatusRunning, gen.TaskStatusDiscarded})
+		states := rapid.SliceOfN(state, len(early), len(early)).Draw(rt, "states")
+		grouped := rapid.IntRange(0, 2).Draw(rt, "group") == 2
 		items := rapid.SliceOfN(draw, 1, 8).Draw(rt, "items")
-		onConflict := rapid.Bool().Draw(rt, "continue")
+		onConflict := !path.atomic || rapid.Bool().Draw(rt, "continue")
 
 		for _, side := range sides {
-			if err := side.before(ctx, early, discard); err != nil {
-				rt.Fatal(err)
-			}
+			side.before(rt, early, states, grouped)
 		}
 		emptyHanded, err := batch.stored(ctx)
 		if err != nil {
@@ -235,7 +278,7 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 		want := make([]gen.Receipt, len(items))
 		refused := -1
 		for i, item := range items {
-			if want[i], err = single.single(ctx, single.pool, item); err != nil {
+			if want[i], err = single.gate(ctx, item); err != nil {
 				rt.Fatalf("item %d: %v", i+1, err)
 			}
 			want[i].Ordinal = i + 1
@@ -243,9 +286,7 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 				refused = i
 			}
 		}
-		p := batch.batch(items)
-		p.ContinueOnConflict = &onConflict
-		got, err := gen.EnqueueMany(ctx, batch.pool, p)
+		got, err := path.send(batch, ctx, items, onConflict)
 		stored, storedErr := batch.stored(ctx)
 		if storedErr != nil {
 			rt.Fatal(storedErr)
@@ -274,6 +315,6 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 		if b, s := batch.labelled(stored), single.labelled(other); b != s {
 			rt.Fatalf("the batch stores\n%s\nitem by item\n%s", b, s)
 		}
-		checkInvariants(t, batch.pool)
 	})
+	checkInvariants(t, twins[0].pool)
 }

@@ -37,7 +37,7 @@ func (i batchItem) MarshalJSON() ([]byte, error) {
 	if i.Unique {
 		members["unique"] = true
 	}
-	for name, text := range map[string]*string{"queue": i.Queue, "active_key": i.ActiveKey, "window_key": i.WindowKey} {
+	for name, text := range map[string]*string{"queue": i.Queue, "active_key": i.ActiveKey, "window_key": i.WindowKey, "on_duplicate": i.OnDuplicate} {
 		if text != nil {
 			members[name] = *text
 		}
@@ -48,7 +48,7 @@ func (i batchItem) MarshalJSON() ([]byte, error) {
 		}
 	}
 	for name, length := range map[string]*time.Duration{"delay": i.Delay, "window_length": i.WindowLength, "backoff": i.Backoff,
-		"max_backoff": i.MaxBackoff, "timeout": i.Timeout, "lease": i.Lease} {
+		"max_backoff": i.MaxBackoff, "timeout": i.Timeout, "lease": i.Lease, "delay_at_most": i.DelayAtMost} {
 		if length != nil {
 			members[name] = gen.Interval(*length)
 		}

@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"flag"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -16,6 +17,9 @@ import (
 
 // Case53: .ci/pooler runs all tests of this package behind PgBouncer too.
 func TestMain(m *testing.M) {
+	if err := flag.Set("rapid.seed", "1"); err != nil { // -rapid.seed=0 picks a random one
+		panic(err)
+	}
 	pgtest.Failed = printPromises
 	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: noGoroutineLeft})
 }

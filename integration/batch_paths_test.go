@@ -1,0 +1,139 @@
+package integration_test
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// enqueuePath is one way to enqueue items. An atomic one can fail as a whole.
+type enqueuePath struct {
+	send   func(w *twin, ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error)
+	atomic bool
+}
+
+// gate enqueues an item through the general path: it is fully validated first, which disables the gate's own shortcuts.
+func (w *twin) gate(ctx context.Context, i batchItem) (gen.Receipt, error) {
+	rows, err := w.pool.Query(ctx, `
+		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
+			coalesce(g.status::text, ''), g.priority, g.run_after, g.attempt, g.created_at, g.error_code, g.error_message, g.error_detail,
+			g.conflicting_task_id, g.conflicting_holder_id
+		from pgqueue._resolve($1::text, pgqueue._item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1)) r,
+			unnest(array[case when (r.refusal).error_code is null then pgqueue._gate($1::text, r, true) else r.refusal end]) g`,
+		w.ns, show(i), show(w.group))
+	if err != nil {
+		return gen.Receipt{}, err
+	}
+	return pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[gen.Receipt])
+}
+
+func (w *twin) singles(ctx context.Context, items []batchItem, _ bool) (receipts []gen.Receipt, err error) {
+	receipts = make([]gen.Receipt, len(items))
+	for n, i := range items {
+		i.GroupID = w.group
+		if receipts[n], err = w.single(ctx, w.pool, i); err != nil {
+			return nil, err
+		}
+		receipts[n].Ordinal = n + 1
+	}
+	return receipts, nil
+}
+
+func (w *twin) many(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
+	p := w.batch(items)
+	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
+	return gen.EnqueueMany(ctx, w.pool, p)
+}
+
+func (w *twin) arrays(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
+	p := w.asArrays(items)
+	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
+	return gen.EnqueueArrays(ctx, w.pool, p)
+}
+
+// asArrays omits the arrays that no item uses, as the fast path requires.
+func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
+	return gen.EnqueueArraysParams{
+		TaskNames:     itemColumn(items, func(i batchItem) string { return i.TaskName }),
+		Payloads:      itemJSON(items, func(i batchItem) any { return i.Payload }),
+		Metadata:      itemJSON(items, func(i batchItem) any { return i.Metadata }),
+		ResourceKeys:  itemJSON(items, func(i batchItem) any { return i.ResourceKeys }),
+		Queues:        itemColumn(items, func(i batchItem) *string { return i.Queue }),
+		Priorities:    itemColumn(items, func(i batchItem) *int { return i.Priority }),
+		RunAfters:     itemColumn(items, func(i batchItem) *time.Time { return i.RunAfter }),
+		Delays:        itemColumn(items, func(i batchItem) *time.Duration { return i.Delay }),
+		ActiveKeys:    itemColumn(items, func(i batchItem) *string { return i.ActiveKey }),
+		WindowKeys:    itemColumn(items, func(i batchItem) *string { return i.WindowKey }),
+		WindowLengths: itemColumn(items, func(i batchItem) *time.Duration { return i.WindowLength }),
+		MaxAttempts:   itemColumn(items, func(i batchItem) *int { return i.MaxAttempts }),
+		Backoffs:      itemColumn(items, func(i batchItem) *time.Duration { return i.Backoff }),
+		MaxBackoffs:   itemColumn(items, func(i batchItem) *time.Duration { return i.MaxBackoff }),
+		Timeouts:      itemColumn(items, func(i batchItem) *time.Duration { return i.Timeout }),
+		Leases:        itemColumn(items, func(i batchItem) *time.Duration { return i.Lease }),
+		ScheduledAts:  itemColumn(items, func(i batchItem) *time.Time { return i.ScheduledAt }),
+		OnDuplicates:  itemColumn(items, func(i batchItem) *string { return i.OnDuplicate }),
+		DelaysAtMost:  itemColumn(items, func(i batchItem) *time.Duration { return i.DelayAtMost }),
+		Uniques:       itemColumn(items, func(i batchItem) *bool { return map[bool]*bool{true: ptr(true)}[i.Unique] }),
+		Namespace:     &e.ns,
+	}
+}
+
+// itemColumn has one field of each item, or is nil if the field is null in all.
+func itemColumn[T any](items []batchItem, field func(batchItem) T) (values []T) {
+	if slices.ContainsFunc(items, func(i batchItem) bool { return show(field(i)) != "null" }) {
+		for _, i := range items {
+			values = append(values, field(i))
+		}
+	}
+	return values
+}
+
+func itemJSON(items []batchItem, field func(batchItem) any) json.RawMessage {
+	if values := itemColumn(items, field); values != nil {
+		return json.RawMessage(show(values))
+	}
+	return nil
+}
+
+// The fast path of enqueue_arrays takes keys differently on Citus. Without a cluster, a placeholder setting selects that branch.
+func TestB1_PlainBatchDuplicatesOnCitus(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	e.create(t, e.active("held"))
+	other := e.session(t, readCommitted)
+	exec(t, other, "begin")
+	enqueue(t, other, e.active("uncommitted"))
+	conn := e.session(t, readCommitted)
+	for keys, want := range map[string]string{
+		"a b": "CREATED CREATED", "a a": "CREATED REUSED", "a held": "CREATED REUSED", "held a": "REUSED CREATED", "a uncommitted": "CREATED 40001",
+	} {
+		exec(t, conn, "begin")
+		if os.Getenv(pgtest.CitusURLEnv) == "" {
+			exec(t, conn, "set local citus.version = 'test'")
+		}
+		p := e.asArrays(e.actives(strings.Fields(keys)...))
+		p.ContinueOnConflict, p.Wait = ptr(true), ptr(keys != "a uncommitted")
+		receipts, err := gen.EnqueueArrays(t.Context(), conn, p)
+		var got []string
+		for _, r := range receipts {
+			if r.ErrorCode != nil {
+				got = append(got, *r.ErrorCode)
+			} else {
+				got = append(got, string(r.Disposition))
+			}
+		}
+		if err != nil || strings.Join(got, " ") != want {
+			t.Errorf("keys %s: %v, %v; want %s", keys, got, err, want)
+		}
+		exec(t, conn, "rollback")
+	}
+}
