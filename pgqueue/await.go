@@ -14,7 +14,7 @@ import (
 
 // Await waits until a task has ended, and returns the value that its handler gave to SetResult. It works for every receipt, also one of a task that somebody
 // else had enqueued: a thousand callers of one key share one run. A task that was not successful is ErrUnsuccessful, with its last error; one that was pruned
-// is ErrUnknownTask. The end of ctx ends the wait and not the task.
+// is ErrUnknownTask, so awaited tasks need a retention above 0. The end of ctx ends the wait and not the task.
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	settled, err := c.Await(ctx, id)
 	if err != nil {
@@ -118,8 +118,9 @@ func (a *awaiter) ask(ctx context.Context, ids []TaskID) {
 
 func (c *Client) found(t *SettledTask) (TaskID, awaited) {
 	if t.Status == "" {
-		_, err := known[SettledTask](c, t.TaskID, nil, nil)
-		return t.TaskID, awaited{err: err}
+		return t.TaskID, awaited{err: &Error{Code: codeUnknownTask, err: ErrUnknownTask, Message: fmt.Sprintf(
+			"unknown task: there is no task %s in namespace %q; if it existed, its retention has passed (a retention of 0 deletes a task and its result on completion)",
+			t.TaskID, c.namespace)}}
 	}
 	return t.TaskID, awaited{settled: t}
 }

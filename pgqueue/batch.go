@@ -3,8 +3,8 @@ package pgqueue
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -27,7 +27,7 @@ type Outcome struct {
 }
 
 // EnqueueMany enqueues many tasks in one call and one transaction, as if one after another, and returns an outcome for each in
-// their order. An item whose key an earlier one took is REUSED with that one's task.
+// their order. An item whose key an earlier one took is REUSED with that one's task. A batch of more than 250,000 items is ErrInvalidArgument.
 func (c *Client) EnqueueMany(ctx context.Context, requests []Request, options BatchOptions) ([]Outcome, error) {
 	return c.enqueueMany(ctx, requests, options, func(ctx context.Context, p gen.EnqueueArraysParams) ([]gen.Receipt, error) {
 		return call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueArrays(ctx, db, p) })
@@ -49,12 +49,43 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 		return nil, nil
 	}
 	return c.through(ctx, requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
-		p, err := c.batch(requests, options)
-		if err != nil {
-			return nil, err
-		}
-		return outcomesFrom(send(ctx, p))
+		return c.sendValid(ctx, requests, options, send)
 	}))
+}
+
+// sendValid checks the requests and sends them. With ContinueOnConflict, one that fails its check gets the error as its outcome, as if the
+// server had rejected it.
+func (c *Client) sendValid(ctx context.Context, requests []Request, options BatchOptions,
+	send func(context.Context, gen.EnqueueArraysParams) ([]gen.Receipt, error),
+) ([]Outcome, error) {
+	rejected := map[int]error{}
+	for i := range requests {
+		if err := requests[i].Check(); err != nil {
+			if rejected[i] = fmt.Errorf("item %d: %w", i+1, err); !options.ContinueOnConflict {
+				return nil, rejected[i]
+			}
+		}
+	}
+	group, err := batchGroup(requests)
+	if err != nil {
+		return nil, err
+	}
+	if len(rejected) > 0 {
+		requests = slices.Clone(requests)
+		for i := range rejected {
+			requests[i] = Request{} // keeps the other items' positions; the server rejects its empty name
+		}
+	}
+	p := c.arrays(requests)
+	p.GroupID, p.ContinueOnConflict, p.Wait = group, &options.ContinueOnConflict, new(!options.NoWait)
+	outcomes, err := outcomesFrom(send(ctx, p))
+	if err != nil {
+		return nil, err
+	}
+	for i, err := range rejected {
+		outcomes[i].Err = err
+	}
+	return outcomes, nil
 }
 
 func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {
@@ -71,7 +102,11 @@ func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {
 // EnqueueMany enqueues tasks in one call; see Client.EnqueueMany. The first refusal fails the whole batch. It returns a receipt for
 // each in their order.
 func (t *TaskType[T]) EnqueueMany(ctx context.Context, c *Client, args []T, options ...EnqueueOption) ([]Receipt, error) {
-	outcomes, err := c.EnqueueMany(ctx, t.Requests(args, options...), BatchOptions{})
+	return receiptsFrom(c.EnqueueMany(ctx, t.Requests(args, options...), BatchOptions{}))
+}
+
+// receiptsFrom converts the outcomes of an all-or-nothing batch.
+func receiptsFrom(outcomes []Outcome, err error) ([]Receipt, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -82,25 +117,21 @@ func (t *TaskType[T]) EnqueueMany(ctx context.Context, c *Client, args []T, opti
 	return receipts, nil
 }
 
-func (c *Client) batch(requests []Request, options BatchOptions) (gen.EnqueueArraysParams, error) {
+// batchGroup returns the group that a batch joins, or nil. It rejects the fields that cannot differ between items.
+func batchGroup(requests []Request) (group *TaskID, err error) {
+	first := -1
 	for i := range requests {
-		if err := requests[i].Check(); err != nil {
-			return gen.EnqueueArraysParams{}, fmt.Errorf("item %d: %w", i+1, err)
-		}
-		if requests[i].NoWait {
-			return gen.EnqueueArraysParams{}, fmt.Errorf("item %d: %w", i+1, errNoWait)
-		}
-		if requests[i].GroupID != requests[0].GroupID {
-			return gen.EnqueueArraysParams{}, invalidArgument("item %d: its group is not that of item 1, and a batch joins one group", i+1)
+		switch r := &requests[i]; {
+		case r.err != nil: // its options were never applied
+		case r.NoWait:
+			return nil, invalidArgument("item %d: NoWait is an option of the whole batch", i+1)
+		case first < 0:
+			first, group = i, optional(r.GroupID)
+		case r.GroupID != requests[first].GroupID:
+			return nil, invalidArgument("item %d: its GroupID is not that of item %d, and a batch joins one group", i+1, first+1)
 		}
 	}
-	p := c.arrays(requests)
-	p.ContinueOnConflict = &options.ContinueOnConflict
-	if options.NoWait {
-		wait := false
-		p.Wait = &wait
-	}
-	return p, nil
+	return group, nil
 }
 
 // arrays has the requests by columns, without those that none of them uses.
@@ -130,7 +161,6 @@ func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
 		OnDuplicates:  column(requests, (*Request).onDuplicate),
 		DelaysAtMost:  column(requests, func(r *Request) *time.Duration { return optional(r.DelayAtMost) }),
 		Uniques:       column(requests, func(r *Request) *bool { return optional(r.Unique) }),
-		GroupID:       optional(requests[0].GroupID),
 		Namespace:     &c.namespace,
 	}
 }
@@ -194,5 +224,3 @@ func resourceKeys(requests []Request) json.RawMessage {
 	}
 	return text
 }
-
-var errNoWait = errors.New("pgqueue: NoWait is an option of the whole batch")

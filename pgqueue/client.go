@@ -94,6 +94,14 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 // Namespace returns the namespace of the client's tasks.
 func (c *Client) Namespace() string { return c.namespace }
 
+// ownNamespace returns the client's namespace for an options struct, and rejects options that name another one.
+func (c *Client) ownNamespace(given *string) (*string, error) {
+	if name := value(given); name != "" && name != c.namespace {
+		return nil, invalidArgument("Namespace is %q, but the client's is %q: leave it nil, or use a client with that Config.Namespace", name, c.namespace)
+	}
+	return &c.namespace, nil
+}
+
 // call runs one statement at READ COMMITTED, whatever the session's default says.
 func call[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (result T, err error) {
 	if c.contact != nil {

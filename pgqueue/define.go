@@ -28,7 +28,8 @@ type TaskOptions[T any] struct {
 
 	// UniqueWhileActive makes the active key: while a task of it waits or runs, an enqueue returns that task.
 	UniqueWhileActive func(args T) string
-	// UniquePayload derives the active key from name, queue and payload. It excludes UniqueWhileActive.
+	// UniquePayload derives the active key from name, queue and payload. It excludes UniqueWhileActive. Arguments with invalid UTF-8
+	// are rejected, because JSON would make different strings equal.
 	UniquePayload bool
 	// UniqueRequest makes the window key: for Window after the first acceptance, the same request returns the same task, and
 	// another request with the key is refused with ErrConflict.
@@ -86,7 +87,7 @@ func (t *TaskType[T]) Request(args T, options ...EnqueueOption) Request {
 
 // fill makes a request where it is to stay: one is large, and a batch has many.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
-	payload, err := json.Marshal(args)
+	payload, err := t.encode(args)
 	if err != nil {
 		r.err = fmt.Errorf("pgqueue: arguments of task %s: %w", t.name, err)
 		return
@@ -95,6 +96,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	*r = Request{
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
+		byPayload: o.UniquePayload,
 	}
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
@@ -140,7 +142,7 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	p := gen.DeclareTaskParams{
 		TaskName: t.name, Queue: optional(o.Queue), Priority: optional(o.Priority), MaxAttempts: optional(o.MaxAttempts),
 		Backoff: optional(o.Backoff), MaxBackoff: optional(o.MaxBackoff), Timeout: optional(o.Timeout), Lease: optional(o.Lease),
-		WindowLength: optional(o.Window),
+		WindowLength: optional(o.Window), KeepLimits: new(true),
 	}
 	yes, whole := true, "$"
 	if o.UniqueWhileActive != nil {
@@ -156,8 +158,9 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	return p
 }
 
-// Register stores what the database can know of the types: their defaults, and that their keys are required. From then on an
-// enqueue from SQL or from another language that leaves a key out is refused too. Registering a type again replaces it.
+// Register declares the types in the database: their defaults, and that their active and window keys are required, also of enqueues from
+// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys and max_payload_bytes, which only
+// pgqueue.declare_task can set. TaskOptions.ResourceKeys is a Go function, so it applies only to enqueues through the Go type.
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
 		p := t.declaration()

@@ -53,6 +53,8 @@ type Request struct {
 	NoWait bool
 
 	err error // see TaskType.Request
+	// byPayload makes Unique apply together with a window key; see TaskOptions.UniquePayload.
+	byPayload bool
 }
 
 // Enqueue enqueues one task and commits it, together with what others enqueue at the same moment; see Config.NoCoalescing.
@@ -124,15 +126,17 @@ func (c *Client) try(ctx context.Context, db gen.DB, r Request) (gen.Receipt, er
 }
 
 func (r *Request) onDuplicate() *string {
-	if !r.Latest {
-		return nil
+	switch {
+	case r.Latest:
+		return new("LATEST")
+	case r.byPayload && r.Unique && r.ActiveKey == "" && r.WindowKey != "":
+		return new("BY_PAYLOAD")
 	}
-	latest := "LATEST"
-	return &latest
+	return nil
 }
 
-// item is the request as an item of enqueue_many.
-func (r Request) item() (json.RawMessage, error) {
+// item is the request as an item of enqueue_many. Items have no GroupID and NoWait: the caller must pass these on or reject them.
+func (r Request) item() (map[string]any, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
@@ -150,7 +154,7 @@ func (r Request) item() (json.RawMessage, error) {
 	}
 	for name, at := range map[string]time.Time{"run_after": r.RunAfter, "scheduled_at": r.ScheduledAt} {
 		if !at.IsZero() {
-			item[name] = at
+			item[name] = start(at)
 		}
 	}
 	if r.Priority != nil {
@@ -164,6 +168,14 @@ func (r Request) item() (json.RawMessage, error) {
 	}
 	if r.Metadata != nil {
 		item["metadata"] = r.Metadata
+	}
+	return item, nil
+}
+
+func (r Request) itemJSON() (json.RawMessage, error) {
+	item, err := r.item()
+	if err != nil {
+		return nil, err
 	}
 	return json.Marshal(item)
 }

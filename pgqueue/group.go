@@ -19,7 +19,7 @@ type GroupOptions struct {
 
 // EnqueueGroup enqueues tasks and one more that starts when all of them have ended. All are committed together. The id of the last one is that of the group.
 func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Request, options GroupOptions) (receipt Receipt, err error) {
-	err = pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
+	err = pgx.BeginTxFunc(ctx, c.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		receipt, err = c.EnqueueGroupTx(ctx, tx, last, members, options)
 		return err
 	})
@@ -27,8 +27,13 @@ func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Reque
 }
 
 // EnqueueGroupTx is EnqueueGroup in the caller's transaction. A refusal aborts it. Where last has an active key and its task exists already (REUSED), that task's group
-// stays as it is, and no member is enqueued.
+// stays as it is, and no member is enqueued. Members cannot have a GroupID of their own.
 func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, members []Request, options GroupOptions) (Receipt, error) {
+	for i := range members {
+		if members[i].GroupID != (TaskID{}) {
+			return Receipt{}, invalidArgument("member %d: GroupID (WithGroup) is set, but an enqueue joins only one group; set it on the last task instead", i+1)
+		}
+	}
 	group, err := c.OpenGroupTx(ctx, tx, last)
 	if err != nil || group.Disposition == Reused {
 		return group, err
@@ -61,7 +66,7 @@ func (c *Client) OpenGroupTx(ctx context.Context, tx DB, last Request) (Receipt,
 }
 
 func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Receipt, error) {
-	task, err := last.item()
+	task, err := last.itemJSON()
 	if err != nil {
 		return gen.Receipt{}, err
 	}

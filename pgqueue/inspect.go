@@ -125,9 +125,15 @@ func (c *Client) Retention(ctx context.Context) ([]RetentionRule, error) {
 	})
 }
 
-// PreviewPrune counts what Prune would delete with the same options, by type and state.
-func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) ([]Prunable, error) {
-	p := gen.PreviewPruneParams{Retention: options.Retention, FailedRetention: options.FailedRetention, Namespace: &c.namespace}
+// PreviewPrune counts what Prune would delete with the same options, by type and state. It does not support After.
+func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts []Prunable, err error) {
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return nil, err
+	}
+	if value(options.After) != (TaskID{}) {
+		return nil, invalidArgument("PreviewPrune does not support After: it counts from the oldest task")
+	}
+	p := gen.PreviewPruneParams{Retention: options.Retention, FailedRetention: options.FailedRetention, Namespace: options.Namespace}
 	return call(ctx, c, func(db gen.DB) ([]Prunable, error) { return gen.PreviewPrune(ctx, db, p) })
 }
 
@@ -140,14 +146,18 @@ func (c *Client) Workers(ctx context.Context) ([]WorkerSession, error) {
 
 // Errors tells why tasks are FAILED or LOST: a row for each error, the most frequent first, of the newest 10,000 tasks that have had a failure. Errors that differ in numbers and ids
 // alone are one. TaskFilter.Error finds the tasks of a row.
-func (c *Client) Errors(ctx context.Context, options ErrorsOptions) ([]ErrorGroup, error) {
-	options.Namespace = &c.namespace
+func (c *Client) Errors(ctx context.Context, options ErrorsOptions) (groups []ErrorGroup, err error) {
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return nil, err
+	}
 	return call(ctx, c, func(db gen.DB) ([]ErrorGroup, error) { return gen.ListErrors(ctx, db, options) })
 }
 
 // Activity counts what happened, by queue, by type and by steps of time; see pgqueue.queue_activity. What is nil in the options takes its defaults: the last hour, by the minute.
-func (c *Client) Activity(ctx context.Context, options ActivityOptions) ([]Activity, error) {
-	options.Namespace = &c.namespace
+func (c *Client) Activity(ctx context.Context, options ActivityOptions) (activity []Activity, err error) {
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return nil, err
+	}
 	return call(ctx, c, func(db gen.DB) ([]Activity, error) { return gen.QueueActivity(ctx, db, options) })
 }
 

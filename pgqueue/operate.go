@@ -72,9 +72,11 @@ type RetentionOptions = gen.SetRetentionParams
 
 // SetRetention says how long tasks are kept after their end: those of a type, of a queue, or all of the namespace; see pgqueue.set_retention.
 // Where nothing is set, SUCCESSFUL tasks are kept for 7 days and others for 30. A Retention of 0 deletes a task as it completes.
-func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) error {
-	options.Namespace = &c.namespace
-	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.SetRetention(ctx, db, options) })
+func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (err error) {
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return err
+	}
+	_, err = call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.SetRetention(ctx, db, options) })
 	return err
 }
 
@@ -103,7 +105,10 @@ func (c *Client) PruneBatch(ctx context.Context, options PruneOptions) (part Pru
 	if options.MaxTasks != nil {
 		batch = *options.MaxTasks
 	}
-	options.MaxTasks, options.Namespace = &batch, &c.namespace
+	options.MaxTasks = &batch
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return part, false, err
+	}
 	part, err = call(ctx, c, func(db gen.DB) (Pruned, error) { return gen.Prune(ctx, db, options) })
 	more = err == nil && (part.Tasks >= int64(batch) || part.Windows >= int64(batch))
 	return part, more, err

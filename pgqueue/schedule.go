@@ -14,7 +14,7 @@ type ScheduleOptions struct {
 	Name string
 	// Cron is an expression such as "0 9 * * mon-fri", in the time zone of a region such as "Europe/Berlin". Zone defaults to UTC.
 	Cron, Zone string
-	// Every is a second or more, and counts from the first declaration.
+	// Every is a second or more, and counts elapsed time from the first declaration, in any Zone.
 	Every time.Duration
 	// CatchUp is for times that passed while no worker ran. Nil makes up for the latest one, once; else for each that is no older than this.
 	CatchUp *time.Duration
@@ -34,9 +34,17 @@ func (t *TaskType[T]) Schedule(o ScheduleOptions, args T, options ...EnqueueOpti
 // Schedule makes a schedule for this request.
 func (r Request) Schedule(o ScheduleOptions) Schedule { return Schedule{options: o, task: r} }
 
+// item is the schedule's task as JSON. NoWait needs no member, because a scheduled enqueue never waits for a key.
+func (s Schedule) item() (json.RawMessage, error) {
+	if s.task.GroupID != (TaskID{}) {
+		return nil, invalidArgument("schedule %q: GroupID (WithGroup) is set, but a scheduled task cannot join a group", s.options.Name)
+	}
+	return s.task.itemJSON()
+}
+
 // Schedule stores a schedule and returns its next time. Storing the same again changes nothing. It goes on until Client.EndSchedule.
 func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err error) {
-	task, err := s.task.item()
+	task, err := s.item()
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -53,7 +61,7 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items := make([]map[string]any, len(all))
 	for i, s := range all {
-		task, err := s.task.item()
+		task, err := s.item()
 		if err != nil {
 			return err
 		}

@@ -14,9 +14,11 @@ type ScopeOptions = gen.DeclareScopeParams
 
 // DeclareScope limits how many tasks with a resource key run at once, or start within a time. It replaces what was declared before, and holds
 // at once for all workers; see pgqueue.declare_scope. Without limits it takes the declaration back. A key that nobody declared has capacity 1.
-func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) error {
-	options.Namespace = &c.namespace
-	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
+func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err error) {
+	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
+		return err
+	}
+	_, err = call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
 	return err
 }
 

@@ -53,11 +53,11 @@ type (
 	WorkerSession = gen.WorkerSession
 	// Activity counts what happened in a queue, or to a task type, within a time.
 	Activity = gen.Activity
-	// ActivityOptions narrow Activity down. Their namespace is the client's.
+	// ActivityOptions narrow Activity down. Namespace must be nil or the client's.
 	ActivityOptions = gen.QueueActivityParams
 	// ErrorGroup are tasks that ended with the same error.
 	ErrorGroup = gen.ErrorGroup
-	// ErrorsOptions narrow Errors down. Their namespace is the client's.
+	// ErrorsOptions narrow Errors down. Namespace must be nil or the client's.
 	ErrorsOptions = gen.ListErrorsParams
 	// Finding is what a check of Diagnose found.
 	Finding = gen.Finding

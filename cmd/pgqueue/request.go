@@ -39,7 +39,7 @@ const (
 var members = []member{
 	{"task", kindText, func(r *pgqueue.Request) any { return &r.TaskName }, "", ""},
 	{"payload", kindJSON, func(r *pgqueue.Request) any { return &r.Payload }, "", "any JSON value, or - to read it from stdin (default null)"},
-	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "be the same task as one that waits or runs with the same name, queue and payload"},
+	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "without a key, be the same task as one that waits or runs with the same name, queue and payload"},
 	{"active_key", kindText, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "be the same task as one that waits or runs with this key"},
 	{"window_key", kindText, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "be the same request as an earlier one with this key, for --window"},
 	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key stands for this request"},

@@ -1,0 +1,203 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantInvalid expects ErrInvalidArgument, from the client or the server, with the given text.
+func wantInvalid(t testing.TB, err error, text string) {
+	t.Helper()
+	if !errors.Is(err, pgqueue.ErrInvalidArgument) || !strings.Contains(err.Error(), text) {
+		t.Errorf("the error is %v, want ErrInvalidArgument with %q", err, text)
+	}
+}
+
+func TestOnDuplicateOverridesDeclaredType(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	for _, c := range []struct {
+		declared string
+		given    *string
+		want     gen.Disposition
+	}{
+		{"REUSE", ptr("LATEST"), gen.DispositionReplaced},
+		{"LATEST", ptr("REUSE"), gen.DispositionReused},
+		{"LATEST", nil, gen.DispositionReplaced},
+		{"LATEST", ptr("BY_PAYLOAD"), gen.DispositionReplaced},
+		{"LATEST", ptr("nonsense"), ""},
+	} {
+		e := e.scope()
+		e.declare(t, gen.DeclareTaskParams{TaskName: "send", OnDuplicate: &c.declared})
+		r := e.typed("send", "1")
+		e.create(t, r)
+		r.OnDuplicate = c.given
+		if got := tryEnqueue(t, e.pool, r); got.Disposition != c.want {
+			t.Errorf("declared %s, given %s: %s, want %q", c.declared, show(c.given), show(got), c.want)
+		}
+	}
+	r := e.active("k")
+	r.OnDuplicate = ptr("BY_PAYLOAD")
+	wantRefusal(t, tryEnqueue(t, e.pool, r), "22023")
+}
+
+func TestUniquePayloadWithWindowKey(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	for latest, duplicate := range map[bool]pgqueue.Disposition{false: pgqueue.Reused, true: pgqueue.Replaced} {
+		e := e.scope()
+		client, send := e.client(t), pgqueue.Define("send", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: latest})
+		old := e.window("old", time.Hour) // as an earlier release of the client sent it
+		old.Payload = json.RawMessage("1")
+		e.create(t, old)
+		for _, c := range []struct {
+			key  string
+			want pgqueue.Disposition
+		}{{"old", pgqueue.Reused}, {"first", pgqueue.Created}, {"second", duplicate}} {
+			got, err := send.Enqueue(t.Context(), client, 1, pgqueue.WithWindowKey(c.key, time.Hour))
+			if err != nil || got.Disposition != c.want {
+				t.Errorf("latest %t, window key %s: %+v, %v; want %s", latest, c.key, got, err, c.want)
+			}
+		}
+	}
+}
+
+func TestD4_RegisterKeepsDeclaredLimits(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	e.declare(t, gen.DeclareTaskParams{TaskName: "part", ResourceKeys: []string{"tenant:{$.n}"}, MaxPayloadBytes: ptr(10)})
+	noError(t, e.client(t).Register(t.Context(), pgqueue.Define("part", pgqueue.TaskOptions[job]{Queue: "parts"})))
+	if task := e.task(t, e.create(t, e.typed("part", `{"n": 1}`))); show(task.ResourceKeys) != `["tenant:1"]` || task.Queue != "parts" {
+		t.Errorf("after Register: %s", show(task))
+	}
+	large := e.typed("part", `{"n": 123456789}`)
+	wantRefusal(t, tryEnqueue(t, e.pool, large), "22023")
+	e.declare(t, gen.DeclareTaskParams{TaskName: "part"})
+	if task := e.task(t, e.create(t, large)); task.ResourceKeys != nil {
+		t.Errorf("declare_task alone must replace everything: %s", show(task))
+	}
+}
+
+// Every method of Client whose options have a Namespace rejects one that is not the client's.
+func TestOptionsNamespace(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	client, tested := e.client(t), 0
+	for method, call := range reflect.ValueOf(client).Methods() {
+		kind := call.Type()
+		if kind.NumIn() != 2 || kind.In(1).Kind() != reflect.Struct || method.Name == "Diagnose" {
+			continue
+		}
+		options := reflect.New(kind.In(1)).Elem()
+		namespace := options.FieldByName("Namespace")
+		if !namespace.IsValid() {
+			continue
+		}
+		tested++
+		for name, rejected := range map[string]bool{"other": true, e.ns: false} {
+			namespace.Set(reflect.ValueOf(&name))
+			results := call.Call([]reflect.Value{reflect.ValueOf(t.Context()), options})
+			if got := fmt.Sprint(results[len(results)-1]); strings.Contains(got, "Namespace") != rejected {
+				t.Errorf("%s with namespace %s: %s", method.Name, name, got)
+			}
+		}
+	}
+	if tested < 7 {
+		t.Errorf("only %d methods were tested", tested)
+	}
+	wantInvalid(t, errorOf(client.PreviewPrune(t.Context(), pgqueue.PruneOptions{After: &pgqueue.TaskID{1}})), "After")
+}
+
+func TestB2_ContinuePastItemsThatTheClientRejects(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	client := e.client(t)
+	requests := []pgqueue.Request{{TaskName: "t", ActiveKey: "\x00"}, {TaskName: "t"}}
+	if _, err := client.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{}); !errors.Is(err, pgqueue.ErrInvalidKey) {
+		t.Errorf("without ContinueOnConflict: %v", err)
+	}
+	got, err := client.EnqueueMany(t.Context(), requests, pgqueue.BatchOptions{ContinueOnConflict: true})
+	if err != nil || !errors.Is(got[0].Err, pgqueue.ErrInvalidKey) || !got[1].Created() || e.tasks(t) != 1 {
+		t.Errorf("outcomes %+v, %v, %d tasks", got, err, e.tasks(t))
+	}
+}
+
+func TestAwaitNamesRetention(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	client := e.client(t)
+	noError(t, client.SetRetention(t.Context(), pgqueue.RetentionOptions{Retention: new(time.Duration)}))
+	id := e.create(t, e.active("k"))
+	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), id))
+	if _, err := client.Await(t.Context(), id); !errors.Is(err, pgqueue.ErrUnknownTask) || !strings.Contains(err.Error(), "retention of 0") {
+		t.Errorf("Await: %v", err)
+	}
+}
+
+func TestScheduleArguments(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.declare_task('big', on_duplicate => 'LATEST', max_payload_bytes => 2000000)")
+	const one = `{"name": "s", "task": {"task_name": "t"}, "cron": "@daily"}`
+	for call, want := range map[string]string{
+		`declare_schedule('s', '{"task_name": "t", "after": [1]}', '@daily')`:                                              "after",
+		`declare_schedule('s', '{"task_name": "t", "after": [], "needs_success": true}', '@daily')`:                        "",
+		`declare_schedule('s', '{"task_name": "t", "active_key": ""}', '@daily')`:                                          "active_key",
+		`declare_schedule('s', '{"task_name": "big", "active_key": "k", "delay": "1s", "delay_at_most": "2s"}', '@daily')`: "",
+		`declare_schedule('s', jsonb_build_object('task_name', 'big', 'payload', repeat('x', 1100000)), '@daily')`:         "",
+		`declare_schedule('s', '{"task_name": "t"}', repeat('1,', 495) || '10 * * * *')`:                                   "",
+		`declare_schedule('s', '{"task_name": "t"}', repeat('1,', 496) || '1 * * * *')`:                                    "cron has 1001 bytes",
+		`next_tick(repeat('1,', 496) || '1 * * * *')`:                                                                      "cron has 1001 bytes",
+		`declare_schedules('o', '[` + one + `,` + one + `]')`:                                                              "",
+		`declare_schedules('o', '[` + one + `,` + strings.Replace(one, "daily", "hourly", 1) + `]')`:                       `the name "s"`,
+	} {
+		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(wantError(t, err, "22023").Message, want) {
+			t.Errorf("%s: %v, want %q", call, err, want)
+		}
+	}
+}
+
+func TestStoredCronOverTheLimitKeepsRunning(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	exec(t, e.pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', '1 * * * *', namespace => $1::text)`, e.ns)
+	exec(t, e.pool, "update pgqueue.schedule set cron = repeat('1,', 600) || cron")
+	clock.forward(t, time.Hour)
+	exec(t, e.pool, "select pgqueue.run_schedules(namespace => $1::text)", e.ns)
+	if n := e.tasks(t); n != 1 {
+		t.Errorf("%d tasks, want 1", n)
+	}
+}
+
+func TestScheduleIntervalIgnoresSessionTimeZone(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	beforeDST := time.Date(2030, time.March, 30, 12, 0, 0, 0, time.UTC)
+	clock.stop(t, beforeDST)
+	conn := e.session(t, readCommitted)
+	exec(t, conn, "begin")
+	exec(t, conn, "set local timezone = 'Europe/Berlin'")
+	next := value[time.Time](t, conn, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '1 day')`)
+	if got := next.Sub(beforeDST); got != 24*time.Hour {
+		t.Errorf("the next run is in %s, want 24h", got)
+	}
+}

@@ -1,0 +1,64 @@
+package pgqueue
+
+import (
+	"iter"
+	"reflect"
+	"testing"
+	"time"
+)
+
+// eachField yields, for each exported field of T, a T in which only that field is set.
+func eachField[T any]() iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		for field := range reflect.TypeFor[T]().Fields() {
+			if !field.IsExported() {
+				continue
+			}
+			var one T
+			reflect.ValueOf(&one).Elem().FieldByIndex(field.Index).Set(nonZero(field.Type))
+			if !yield(field.Name, one) {
+				return
+			}
+		}
+	}
+}
+
+func nonZero(kind reflect.Type) reflect.Value {
+	if kind.Kind() == reflect.Func {
+		return reflect.MakeFunc(kind, func([]reflect.Value) []reflect.Value { return []reflect.Value{nonZero(kind.Out(0))} })
+	}
+	for _, sample := range []any{"1", 1, true, new(1), []string{"1"}, time.Unix(1, 0), TaskID{1}} {
+		if v := reflect.ValueOf(sample); v.CanConvert(kind) {
+			return v.Convert(kind)
+		}
+	}
+	panic("add a sample of " + kind.String())
+}
+
+func TestCoalescingDropsNoField(t *testing.T) {
+	t.Parallel()
+	c := &Client{}
+	for name, r := range eachField[Request]() {
+		if r.coalescible() && reflect.DeepEqual(c.arrays([]Request{{}, r}), c.arrays([]Request{{}, {}})) {
+			t.Errorf("a coalesced enqueue drops Request.%s", name)
+		}
+	}
+}
+
+func TestTaskTypeDropsNoOption(t *testing.T) {
+	t.Parallel()
+	for name, options := range eachField[TaskOptions[int]]() {
+		with, without := &TaskType[int]{options: options}, &TaskType[int]{}
+		if name == "Window" {
+			key := func(int) string { return "k" }
+			with.options.UniqueRequest, without.options.UniqueRequest = key, key
+		}
+		if reflect.DeepEqual(with.Request(1), without.Request(1)) {
+			t.Errorf("Request drops TaskOptions.%s", name)
+		}
+		// The database cannot call a Go function, and the function may return no keys, so they cannot be required either.
+		if name != "ResourceKeys" && reflect.DeepEqual(with.declaration(), without.declaration()) {
+			t.Errorf("Register drops TaskOptions.%s", name)
+		}
+	}
+}
