@@ -45,7 +45,7 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	h := &hands{stop: ctx.Done(), hold: make(chan struct{})}
-	alone := make(chan struct{})
+	alone := make(chan error, 1)
 	go func() {
 		lines := bufio.NewScanner(orders)
 		for lines.Scan() {
@@ -57,15 +57,15 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 				return
 			}
 		}
-		close(alone)
+		alone <- errors.Join(errAlone, lines.Err())
 	}()
 	ended := make(chan error, 1)
 	go func() { ended <- h.work(ctx, url, namespace, name) }()
 	select {
 	case err := <-ended:
 		return err
-	case <-alone:
-		return errAlone
+	case err := <-alone:
+		return err
 	}
 }
 
