@@ -32,6 +32,7 @@ func TestCommandLine(t *testing.T) {
 		"completion":     cliCompletion,
 		"dev":            cliDev,
 		"doctor":         cliDoctor,
+		"doctor flag":    cliDoctorRetention,
 		"enqueue":        cliEnqueue,
 		"environment":    cliEnvironment,
 		"errors":         cliErrors,

@@ -158,6 +158,43 @@ func TestDeprecatedUI(t *testing.T) {
 	}
 }
 
+func TestDeprecatedPruneOptions(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	c := hookedClient(t, e, pgqueue.Hooks{})
+	e.old(t, 1, pgqueue.Lost, time.Hour)
+	e.old(t, 2, pgqueue.Discarded, time.Hour)
+	e.old(t, 4, pgqueue.Failed, time.Hour)
+	for want, options := range map[int64]pgqueue.PruneOptions{1: {LostRetention: new(time.Minute)}, 2: {DiscardedRetention: new(time.Minute)}} {
+		if found, err := c.PreviewPrune(t.Context(), options); !errors.Is(err, pgqueue.ErrInvalidArgument) {
+			t.Errorf("the preview ignores an option: %v, %v", found, err)
+		}
+		if pruned, err := c.Prune(t.Context(), options); err != nil || pruned.Tasks != want {
+			t.Errorf("pruned %d tasks, want %d (%v)", pruned.Tasks, want, err)
+		}
+	}
+}
+
+// cliDoctorRetention: doctor --retention decides whether old tasks count as overdue for pruning.
+func cliDoctorRetention(t *testing.T, bin string) {
+	s, e := onEnv(t, bin)
+	e.old(t, 1, pgqueue.Successful, 20*24*time.Hour)
+	for retention, wantOK := range map[string]bool{"1d": false, "30d": true} {
+		p := s.start(t, "", "doctor", "--json", "--namespace", e.ns, "--retention", retention)
+		p.wait(t)
+		severities := map[string]string{}
+		for line := range strings.Lines(p.stdout.String()) {
+			var finding struct{ Check, Severity string }
+			decode(t, line, &finding)
+			severities[finding.Check] = finding.Severity
+		}
+		if got := severities["retention"]; got == "" || (got == "OK") != wantOK {
+			t.Errorf("--retention %s: %v\n%s", retention, severities, &p.stderr)
+		}
+	}
+	s.fails(t, 2, "", "must not be negative", "doctor", "--retention", "-1s")
+}
+
 // cliSQLExtension: sql --extension, and with it sql.Extension, writes exactly the extension's files of sql --files.
 func cliSQLExtension(t *testing.T, bin string) {
 	s, all, extension := onURL(bin, ""), t.TempDir(), t.TempDir()

@@ -125,13 +125,17 @@ func (c *Client) Retention(ctx context.Context) ([]RetentionRule, error) {
 	})
 }
 
-// PreviewPrune counts what Prune would delete with the same options, by type and state. It does not support After.
+// PreviewPrune counts what Prune would delete with the same options, by type and state. It does not support After, or the deprecated
+// DiscardedRetention and LostRetention.
 func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts []Prunable, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err
 	}
 	if value(options.After) != (TaskID{}) {
 		return nil, invalidArgument("PreviewPrune does not support After: it counts from the oldest task")
+	}
+	if options.DiscardedRetention != nil || options.LostRetention != nil {
+		return nil, invalidArgument("PreviewPrune does not support DiscardedRetention or LostRetention: use FailedRetention")
 	}
 	p := gen.PreviewPruneParams{Retention: options.Retention, FailedRetention: options.FailedRetention, Namespace: options.Namespace}
 	return call(ctx, c, func(db gen.DB) ([]Prunable, error) { return gen.PreviewPrune(ctx, db, p) })

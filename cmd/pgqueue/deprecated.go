@@ -1,19 +1,38 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
 // Deprecated flags are hidden from the help. They are not marked with pflag's MarkDeprecated, because cobra would print its warning
 // into the output that scripts parse.
+
+// addRetentionFlag adds --retention, which the configured retention replaces, to the doctor command.
+func addRetentionFlag(cmd *cobra.Command, options *pgqueue.DiagnoseOptions) {
+	cmd.Flags().Func("retention", "deprecated: use pgqueue.set_retention()", func(text string) error {
+		var retention duration
+		if err := retention.Set(text); err != nil {
+			return err
+		}
+		if retention < 0 {
+			return errors.New("a retention must not be negative")
+		}
+		options.Retention = new(time.Duration(retention))
+		return nil
+	})
+	cmd.Flag("retention").Hidden = true
+}
 
 // withExtensionFlag adds --extension, which --files replaces, to the sql command.
 func withExtensionFlag(a *app, cmd *cobra.Command) *cobra.Command {

@@ -18,6 +18,7 @@ import (
 
 func newDoctorCommand(a *app) *cobra.Command {
 	var thorough bool
+	var options pgqueue.DiagnoseOptions
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Look for what makes the queue stand still or slow",
@@ -32,7 +33,7 @@ exit code is 1 when a check ends with WARNING or CRITICAL.`,
   pgqueue doctor --json | jq 'select(.severity != "OK")'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			options := pgqueue.DiagnoseOptions{Thorough: &thorough}
+			options.Thorough = &thorough
 			if cmd.Flags().Changed("namespace") {
 				options.Namespace = &a.namespace
 			}
@@ -40,6 +41,7 @@ exit code is 1 when a check ends with WARNING or CRITICAL.`,
 		},
 	}
 	cmd.Flags().BoolVar(&thorough, "thorough", false, "also look for rows that must not exist, which reads every task")
+	addRetentionFlag(cmd, &options)
 	return cmd
 }
 
