@@ -1,0 +1,222 @@
+package main
+
+import (
+	"cmp"
+	"go/ast"
+	"go/types"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
+)
+
+// constructor matches the function that builds a command, and captures the command's name.
+var constructor = regexp.MustCompile(`^new(\w+)Command$`)
+
+// declaration is the source of a function or of a package-level variable.
+type declaration struct {
+	node ast.Node
+	info *types.Info
+}
+
+// jsonFacts lists the JSON fields of each command, with their types. It follows references from the command's constructor to the values
+// that are encoded, and so also finds fields that only a rare outcome prints. Errors, which all commands share, are listed under "main".
+func jsonFacts(loaded []*packages.Package) []string {
+	declared := declarations(loaded)
+	var facts []string
+	for object := range declared {
+		command := object.Name()
+		if match := constructor.FindStringSubmatch(command); match != nil {
+			command = strings.ToLower(match[1])
+		} else if command != "main" {
+			continue
+		}
+		for _, field := range reachableFields(declared, object, map[types.Object]bool{}) {
+			facts = append(facts, command+" "+field)
+		}
+	}
+	return facts
+}
+
+func declarations(loaded []*packages.Package) map[types.Object]declaration {
+	declared := map[types.Object]declaration{}
+	for _, p := range loaded {
+		if !strings.HasPrefix(p.PkgPath, module+"/cmd/") {
+			continue
+		}
+		for _, file := range p.Syntax {
+			ast.Inspect(file, func(node ast.Node) bool {
+				var names []*ast.Ident
+				switch node := node.(type) {
+				case *ast.FuncDecl:
+					names = []*ast.Ident{node.Name}
+				case *ast.ValueSpec:
+					names = node.Names
+				}
+				for _, name := range names {
+					declared[p.TypesInfo.Defs[name]] = declaration{node, p.TypesInfo}
+				}
+				return names == nil
+			})
+		}
+	}
+	return declared
+}
+
+func reachableFields(declared map[types.Object]declaration, from types.Object, seen map[types.Object]bool) []string {
+	d, ok := declared[from]
+	if !ok || seen[from] {
+		return nil
+	}
+	seen[from] = true
+	var fields []string
+	for node := range ast.Preorder(d.node) {
+		switch node := node.(type) {
+		case *ast.Ident:
+			// The root command refers to all others, whose fields are not its own.
+			if from.Name() != "newRootCommand" || !constructor.MatchString(node.Name) {
+				fields = append(fields, reachableFields(declared, d.info.Uses[node], seen)...)
+			}
+		case *ast.CallExpr:
+			for _, value := range encodedArguments(declared, d.info, node, nil) {
+				fields = append(fields, d.valueFields("", value)...)
+			}
+		case *ast.CompositeLit:
+			// The table of the fields that "pgqueue enqueue" accepts in a line of input.
+			if d.info.TypeOf(node).String() == module+"/cmd/pgqueue.member" && len(node.Elts) > 0 {
+				fields = append(fields, "reads ."+stringValue(d.info.Types[node.Elts[0]]))
+			}
+		}
+	}
+	return fields
+}
+
+// encodedArguments returns the arguments of a call that reach encoding/json, directly or through the "any" parameters of helpers.
+func encodedArguments(declared map[types.Object]declaration, info *types.Info, call *ast.CallExpr, callers []*types.Func) []ast.Expr {
+	f := typeutil.StaticCallee(info, call)
+	if f == nil || slices.Contains(callers, f) {
+		return nil
+	}
+	if f.FullName() == "encoding/json.Marshal" || f.FullName() == "(*encoding/json.Encoder).Encode" {
+		return call.Args
+	}
+	helper, ok := declared[f]
+	parameters := slices.Collect(f.Signature().Params().Variables())
+	if !ok || len(call.Args) != len(parameters) {
+		return nil
+	}
+	var encoded []ast.Expr
+	for i, parameter := range parameters {
+		if t, ok := parameter.Type().Underlying().(*types.Interface); !ok || !t.Empty() {
+			continue
+		}
+		isParameter := func(e ast.Expr) bool {
+			name, ok := e.(*ast.Ident)
+			return ok && helper.info.Uses[name] == parameter
+		}
+		for node := range ast.Preorder(helper.node) {
+			inner, ok := node.(*ast.CallExpr)
+			if ok && slices.ContainsFunc(encodedArguments(declared, helper.info, inner, append(callers, f)), isParameter) {
+				encoded = append(encoded, call.Args[i])
+			}
+		}
+	}
+	return encoded
+}
+
+// valueFields describes an encoded expression. The keys of a map are not in its type, so they come from its literal and from assignments.
+func (d declaration) valueFields(path string, value ast.Expr) []string {
+	t := d.info.TypeOf(value)
+	fields := typeFields(path, t, nil)
+	if _, isMap := t.Underlying().(*types.Map); !isMap {
+		return fields
+	}
+	entry := func(key, element ast.Expr) {
+		if name := stringValue(d.info.Types[key]); name != "" {
+			fields = append(fields, d.valueFields(path+"."+name, element)...)
+		}
+	}
+	literal := func(e ast.Expr) {
+		if l, ok := e.(*ast.CompositeLit); ok {
+			for _, element := range l.Elts {
+				pair := element.(*ast.KeyValueExpr)
+				entry(pair.Key, pair.Value)
+			}
+		}
+	}
+	literal(value)
+	for node := range ast.Preorder(d.node) {
+		assign, ok := node.(*ast.AssignStmt)
+		if !ok || len(assign.Lhs) != len(assign.Rhs) {
+			continue
+		}
+		for i, left := range assign.Lhs {
+			if index, ok := left.(*ast.IndexExpr); ok && d.sameVariable(index.X, value) {
+				entry(index.Index, assign.Rhs[i])
+			} else if d.sameVariable(left, value) {
+				literal(assign.Rhs[i])
+			}
+		}
+	}
+	return fields
+}
+
+func (d declaration) sameVariable(a, b ast.Expr) bool {
+	x, xOK := a.(*ast.Ident)
+	y, yOK := b.(*ast.Ident)
+	return xOK && yOK && d.info.ObjectOf(x) == d.info.ObjectOf(y)
+}
+
+// typeFields describes how encoding/json encodes a type. outer holds the enclosing types, to stop at recursive ones.
+func typeFields(path string, t types.Type, outer []types.Type) []string {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	outer = append(outer, t)
+	leaf := func(kind string) []string {
+		if !strings.Contains(path, ".") {
+			return nil
+		}
+		return []string{"prints " + path + " as " + kind}
+	}
+	switch methods := types.NewMethodSet(t); {
+	case methods.Lookup(nil, "MarshalText") != nil:
+		return leaf("string")
+	case methods.Lookup(nil, "MarshalJSON") != nil:
+		return leaf("JSON")
+	}
+	switch t := t.Underlying().(type) {
+	case *types.Pointer:
+		return typeFields(path, t.Elem(), outer)
+	case *types.Slice:
+		return typeFields(path+"[]", t.Elem(), outer)
+	case *types.Map:
+		return leaf("object")
+	case *types.Struct:
+		return append(leaf("object"), structFields(path, t, outer)...)
+	case *types.Basic:
+		if t.Info()&types.IsNumeric != 0 {
+			return leaf("number")
+		}
+		return leaf(types.Default(t).String())
+	}
+	return leaf("JSON")
+}
+
+func structFields(path string, s *types.Struct, outer []types.Type) []string {
+	var fields []string
+	for i := range s.NumFields() {
+		field := s.Field(i)
+		name, _, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
+		switch {
+		case field.Embedded() && name == "":
+			fields = append(fields, typeFields(path, field.Type(), outer)...)
+		case field.Exported() && name != "-":
+			fields = append(fields, typeFields(path+"."+cmp.Or(name, field.Name()), field.Type(), outer)...)
+		}
+	}
+	return fields
+}

@@ -1,0 +1,104 @@
+// Command compat fails if the working tree breaks the interface of a release: its Go API, SQL functions, CLI or web routes.
+//
+//	compat ROOT
+//
+// It builds each commit of releases.txt from the git history of ROOT and compares it with the working tree, so there is no
+// snapshot to update. It creates one database for each, on the server that psql's environment variables name; .ci/compat
+// starts a temporary one.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "usage: compat ROOT")
+		os.Exit(2)
+	}
+	if err := check(os.Args[1]); err != nil {
+		fmt.Fprintln(os.Stderr, "compat:", err)
+		os.Exit(1)
+	}
+}
+
+func check(root string) (err error) {
+	if root, err = filepath.Abs(root); err != nil {
+		return err
+	}
+	releases, err := readList(filepath.Join(root, "tools/compat/releases.txt"))
+	if err != nil {
+		return err
+	}
+	if len(releases) == 0 {
+		return errors.New("releases.txt lists no release")
+	}
+	work, err := os.MkdirTemp("", "pgqueue-compat-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
+
+	current, err := readSurface(root, work, "current")
+	if err != nil {
+		return fmt.Errorf("working tree: %w", err)
+	}
+	total := 0
+	for _, commit := range releases {
+		released, err := readRelease(root, work, commit)
+		if err != nil {
+			return fmt.Errorf("release %s: %w", commit, err)
+		}
+		accepted, err := readList(filepath.Join(root, "tools/compat/accepted", commit+".txt"))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		found := problems(breaks(released, current), accepted)
+		fmt.Printf("%s: %d Go packages and %d SQL, CLI and web properties checked; %d accepted differences, %d problems\n",
+			commit, len(released.packages), len(released.facts), len(accepted), len(found))
+		for _, problem := range found {
+			fmt.Println("  " + problem)
+		}
+		total += len(found)
+	}
+	if total > 0 {
+		return errors.New(`the working tree is incompatible with a release: see "Compatibility" in CONTRIBUTING.md`)
+	}
+	return nil
+}
+
+// problems returns the breaks that are not accepted, and the accepted ones that no longer occur.
+func problems(breaks, accepted []string) []string {
+	found := without(breaks, accepted)
+	for _, stale := range without(accepted, breaks) {
+		found = append(found, "remove from tools/compat/accepted: "+stale)
+	}
+	return found
+}
+
+// without returns the elements of a that are not in b.
+func without(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
+}
+
+func readList(path string) ([]string, error) {
+	text, err := os.ReadFile(path)
+	return lines(string(text)), err
+}
+
+// lines splits text, dropping blank lines and comments.
+func lines(text string) []string {
+	var list []string
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			list = append(list, line)
+		}
+	}
+	return list
+}

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"go/constant"
+	"go/types"
+	"regexp"
+
+	"golang.org/x/tools/go/packages"
+)
+
+var (
+	routePattern = regexp.MustCompile(`^(GET|HEAD|POST|PUT|PATCH|DELETE) /\S*$`)
+	wildcardName = regexp.MustCompile(`\{\w+`)
+)
+
+// routeFacts finds the http.ServeMux patterns in the source, because a mux cannot list them. Clients do not see the names of wildcards.
+func routeFacts(loaded []*packages.Package) []string {
+	var facts []string
+	for _, p := range loaded {
+		for _, expression := range p.TypesInfo.Types {
+			if text := stringValue(expression); routePattern.MatchString(text) {
+				facts = append(facts, wildcardName.ReplaceAllString(text, "{"))
+			}
+		}
+	}
+	return facts
+}
+
+// stringValue returns the value of a string constant, and "" for any other expression.
+func stringValue(expression types.TypeAndValue) string {
+	if expression.Value == nil || expression.Value.Kind() != constant.String {
+		return ""
+	}
+	return constant.StringVal(expression.Value)
+}
