@@ -38,6 +38,10 @@ tasks:
     desc: Run the integration tests on the Citus cluster whose coordinator PGQUEUE_TEST_CITUS_URL names (task test:citus -- -run N2)
     cmd: bash .ci/citus {{.CLI_ARGS}}
 
+  test:upgrade:
+    desc: Upgrade databases of the released commits, idle and under load; needs the git history
+    cmd: bash .ci/upgrade {{.CLI_ARGS}}
+
   test:examples:
     desc: Run the examples in every language, each with what the others have produced; on Debian, with the packages of .ci/install
     cmd: bash .ci/examples
@@ -86,6 +90,22 @@ tasks:
     desc: Run plpgsql_check over every function, on Debian's PostgreSQL 15
     cmd: bash .ci/plpgsql-check
 
+  lint:platforms:
+    desc: Vet the code and its tests for macOS and Windows
+    cmd: bash .ci/platforms
+
+  compat:
+    desc: Fail if the Go API, SQL functions, CLI or web routes are incompatible with a release
+    cmd: bash .ci/compat
+
+  release:record:
+    desc: Record HEAD as a release, which later versions must be compatible with
+    cmd: bash .ci/record-release
+
+  release:build:
+    desc: Build binaries for Linux, macOS and Windows, the SQL files and checksums into dist/; needs GoReleaser or micromamba
+    cmd: bash .ci/build-release {{.CLI_ARGS}}
+
   release:files:
     desc: Write the SQL files that a release publishes into a folder (task release:files DIR=release)
     requires:
@@ -93,7 +113,7 @@ tasks:
     cmd: go run ./cmd/pgqueue sql --files {{.DIR}}
 
   test:release:
-    desc: Use those files on Debian's PostgreSQL 15, with psql and as an extension; as root
+    desc: Build a release for this platform, and use its binary and SQL files on Debian's PostgreSQL 15; as root
     cmd: bash .ci/release
 
   demo:

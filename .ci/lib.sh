@@ -27,6 +27,23 @@ die() {
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
+# skip REASON: ends a stage that cannot run here. .ci/run reports it as skipped.
+skip_status=77
+skip() {
+	printf 'skipped: %s\n' "$*"
+	exit $skip_status
+}
+
+# conda_tool NAME VERSION: unless the program is installed, adds conda-forge's
+# build to PATH. For tools that take too long to compile.
+conda_tool() {
+	local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/pgqueue-tools/$1-$2
+	PATH=$PATH:$prefix/bin
+	have "$1" && return
+	have micromamba || die "install $1 $2, or micromamba"
+	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$1=$2"
+}
+
 # Run a command as an unprivileged user with a clean set of groups.
 as_user() {
 	local user=$1
