@@ -43,6 +43,8 @@ func setFree(t testing.TB, conn *pgx.Conn) {
 				select i.type || ' ' || i.identity
 				from pg_depend d cross join lateral pg_identify_object(d.classid, d.objid, 0) i
 				where d.refclassid = 'pg_extension'::regclass and d.deptype = 'e' and d.refobjid = (select oid from pg_extension where extname = 'pgqueue')
+					-- From PostgreSQL 17 on, array and row types are members too, and leave with their parent.
+					and not exists (select from pg_depend o where (o.classid, o.objid, o.deptype) = (d.classid, d.objid, 'i'))
 			loop
 				execute 'alter extension pgqueue drop ' || v_member;
 			end loop;

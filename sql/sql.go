@@ -241,7 +241,7 @@ func explain(err error) error {
 		return err
 	}
 	var pgErr *pgconn.PgError
-	if !errors.As(err, &pgErr) {
+	if !errors.As(err, &pgErr) || pgErr.Position == 0 {
 		return err
 	}
 	line, lineErr := migrate.ExtractErrorLine(failed.Sql, int(pgErr.Position))

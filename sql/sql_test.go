@@ -54,8 +54,8 @@ func TestExplain(t *testing.T) {
 		t.Errorf("the server's error is lost in %v", err)
 	}
 	failed.Position = 0
-	if err := explain(failed); !strings.Contains(err.Error(), "003_more.sql") {
-		t.Errorf("the error is %q, want it to name the migration", err)
+	if err := explain(failed); !strings.Contains(err.Error(), "003_more.sql") || strings.Contains(err.Error(), "at line") {
+		t.Errorf("the error is %q, want it to name the migration and no line", err)
 	}
 	if err := explain(nil); err != nil {
 		t.Errorf("no error became %v", err)

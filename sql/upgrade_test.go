@@ -21,7 +21,7 @@ func nextRelease(t testing.TB, loaded []migration) []migration {
 	functions = strings.Replace(functions, "'Lets a role do all", "'Changed. Lets a role do all", 1)
 	functions = strings.Replace(functions, end, `
 create or replace function pgqueue.made_up() returns pgqueue.made_up_answer language sql security definer as 'select null::pgqueue.made_up_answer';`+end, 1)
-	tables := `create table pgqueue.made_up_table (namespace text primary key);
+	tables := `create table pgqueue.made_up_table (namespace text collate "C" primary key);
 create type pgqueue.made_up_answer as (one integer);
 alter table pgqueue.task add column made_up integer;`
 	return append(next,
