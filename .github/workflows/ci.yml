@@ -13,10 +13,10 @@ jobs:
   ci:
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    # .ci/run needs root on Debian 12. It starts a Docker daemon, uses mount namespaces and keeps its databases in /dev/shm.
+    # .ci/run needs root on Debian 12. It starts a Docker daemon, uses mount namespaces and runs its servers from /dev/shm.
     container:
       image: golang:1.26-bookworm
-      options: --privileged --init --shm-size 6g
+      options: --privileged --init --tmpfs /dev/shm:exec,size=6g
       volumes:
         - /var/lib/docker
     steps:
