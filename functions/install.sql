@@ -41,6 +41,11 @@
 {{ template "common/_plain_extras.sql" . }}
 {{ template "common/_policy.sql" . }}
 {{ template "common/_policy_hash.sql" . }}
+{{ template "common/_key_error.sql" . }}
+{{ template "common/_excerpt.sql" . }}
+{{ template "common/_listened.sql" . }}
+{{ template "common/_notify.sql" . }}
+{{ template "common/_take_chore.sql" . }}
 
 -- role
 {{ template "role/_refuse_maintenance.sql" . }}
@@ -57,13 +62,59 @@
 {{ template "role/revoke_grants.sql" . }}
 {{ template "role/renew_grants.sql" . }}
 
+-- wait
+{{ template "wait/_waits_before.sql" . }}
+{{ template "wait/_let_wait.sql" . }}
+{{ template "wait/_wake.sql" . }}
+{{ template "wait/_waiting_keys.sql" . }}
+{{ template "wait/_count_waiting.sql" . }}
+{{ template "wait/_claimable.sql" . }}
+{{ template "wait/_waits.sql" . }}
+{{ template "wait/_is_wait.sql" . }}
+{{ template "wait/_dependent_tasks.sql" . }}
+{{ template "wait/_discard_reason.sql" . }}
+{{ template "wait/_find_wait.sql" . }}
+{{ template "wait/_group_wait.sql" . }}
+{{ template "wait/_key_wait.sql" . }}
+{{ template "wait/_member_wait.sql" . }}
+{{ template "wait/_ordered_waits.sql" . }}
+{{ template "wait/_release_followers.sql" . }}
+{{ template "wait/_set_waits.sql" . }}
+{{ template "wait/_task_wait.sql" . }}
+{{ template "wait/_waited_key.sql" . }}
+{{ template "wait/_waited_task.sql" . }}
+{{ template "wait/_waits_for_members.sql" . }}
+{{ template "wait/_without_members.sql" . }}
+
+-- scope
+{{ template "scope/_class.sql" . }}
+{{ template "scope/_limits.sql" . }}
+{{ template "scope/_starts.sql" . }}
+{{ template "scope/_places.sql" . }}
+{{ template "scope/_room.sql" . }}
+{{ template "scope/_add_resource_keys.sql" . }}
+{{ template "scope/_take_resource_keys.sql" . }}
+{{ template "scope/_full_keys.sql" . }}
+{{ template "scope/_put_first.sql" . }}
+{{ template "scope/_pass_on.sql" . }}
+{{ template "scope/_note_starts.sql" . }}
+{{ template "scope/_admit.sql" . }}
+{{ template "scope/_release_resource_keys.sql" . }}
+{{ template "scope/_scope_error.sql" . }}
+{{ template "scope/declare_scope.sql" . }}
+{{ template "scope/close_scope.sql" . }}
+{{ template "scope/_running.sql" . }}
+{{ template "scope/_scope_state.sql" . }}
+{{ template "scope/explain_scope.sql" . }}
+{{ template "scope/list_scopes.sql" . }}
+{{ template "scope/guard.sql" . }}
+
 -- key
 {{ template "key/_lock_key.sql" . }}
 {{ template "key/_window_key.sql" . }}
 {{ template "key/_derived_key.sql" . }}
 {{ template "key/_active_key.sql" . }}
 {{ template "key/_fingerprint.sql" . }}
-{{ template "common/_key_error.sql" . }}
 {{ template "key/_keeps_rules.sql" . }}
 {{ template "key/_in_order.sql" . }}
 {{ template "key/_holder.sql" . }}
@@ -77,6 +128,7 @@
 {{ template "key/list_windows.sql" . }}
 {{ template "key/forget_window.sql" . }}
 {{ template "key/release_stale.sql" . }}
+{{ template "key/_take_keys.sql" . }}
 
 -- type
 {{ template "type/_declared_resources.sql" . }}
@@ -87,6 +139,49 @@
 {{ template "type/_selector.sql" . }}
 {{ template "type/declare_task.sql" . }}
 {{ template "type/adopt_pending.sql" . }}
+{{ template "type/_item.sql" . }}
+{{ template "type/_items_error.sql" . }}
+
+-- group
+{{ template "group/_not_open.sql" . }}
+{{ template "group/_add_members.sql" . }}
+{{ template "group/_with_groups.sql" . }}
+{{ template "group/_add_earlier.sql" . }}
+{{ template "group/_pending_members.sql" . }}
+{{ template "group/_sweep_groups.sql" . }}
+{{ template "group/seal_group.sql" . }}
+{{ template "group/group_results.sql" . }}
+{{ template "group/_advance_groups.sql" . }}
+{{ template "group/_check_later.sql" . }}
+{{ template "group/_decide_group.sql" . }}
+{{ template "group/_delete_groups.sql" . }}
+{{ template "group/_group_progress.sql" . }}
+{{ template "group/_insert_members.sql" . }}
+{{ template "group/_lock_group.sql" . }}
+{{ template "group/_mark_if_large.sql" . }}
+{{ template "group/_member_state.sql" . }}
+{{ template "group/_pass_membership.sql" . }}
+{{ template "group/_pin_tasks.sql" . }}
+{{ template "group/_record_members.sql" . }}
+{{ template "group/_remember_members.sql" . }}
+{{ template "group/_revive_dependent.sql" . }}
+
+-- outcome
+{{ template "outcome/_backoff.sql" . }}
+{{ template "outcome/_gives_back.sql" . }}
+{{ template "outcome/_ended.sql" . }}
+{{ template "outcome/_complete_away.sql" . }}
+{{ template "outcome/complete.sql" . }}
+{{ template "outcome/complete_many.sql" . }}
+{{ template "outcome/_lock_tasks.sql" . }}
+{{ template "outcome/fail_many.sql" . }}
+{{ template "outcome/fail.sql" . }}
+{{ template "outcome/snooze_many.sql" . }}
+{{ template "outcome/snooze.sql" . }}
+{{ template "outcome/set_progress.sql" . }}
+{{ template "outcome/_deleted.sql" . }}
+{{ template "outcome/_end_tasks.sql" . }}
+{{ template "outcome/_revive.sql" . }}
 
 -- enqueue
 {{ template "enqueue/_window_answer.sql" . }}
@@ -95,8 +190,6 @@
 {{ template "enqueue/_resolve.sql" . }}
 {{ template "enqueue/_supersede.sql" . }}
 {{ template "enqueue/_gate.sql" . }}
-{{ template "group/_not_open.sql" . }}
-{{ template "group/_add_members.sql" . }}
 {{ template "enqueue/_join.sql" . }}
 {{ template "enqueue/_guarded_gate.sql" . }}
 {{ template "enqueue/_race.sql" . }}
@@ -108,31 +201,25 @@
 {{ template "enqueue/try_enqueue.sql" . }}
 {{ template "enqueue/try_enqueue_unique.sql" . }}
 {{ template "enqueue/pending_holder.sql" . }}
+{{ template "enqueue/open_group.sql" . }}
 
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
-{{ template "key/_take_keys.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
-{{ template "type/_item.sql" . }}
 {{ template "batch/_batch_plain.sql" . }}
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}
 {{ template "batch/_array_length.sql" . }}
-{{ template "common/_excerpt.sql" . }}
-{{ template "type/_items_error.sql" . }}
 {{ template "batch/_batch_create.sql" . }}
 {{ template "batch/_batch_look.sql" . }}
 {{ template "batch/_batch_sequence.sql" . }}
 {{ template "batch/_create_tasks.sql" . }}
-{{ template "group/_with_groups.sql" . }}
-{{ template "group/_add_earlier.sql" . }}
 {{ template "batch/enqueue_arrays.sql" . }}
 {{ template "batch/enqueue_many.sql" . }}
+{{ template "batch/_batch_size_error.sql" . }}
 
 -- claim
-{{ template "common/_listened.sql" . }}
-{{ template "common/_notify.sql" . }}
 {{ template "claim/_claim_queue.sql" . }}
 {{ template "claim/_claim_onward.sql" . }}
 {{ template "claim/_claim_strictly.sql" . }}
@@ -155,58 +242,6 @@
 {{ template "lease/reap_lost.sql" . }}
 {{ template "lease/list_workers.sql" . }}
 
--- scope
-{{ template "scope/_class.sql" . }}
-{{ template "scope/_limits.sql" . }}
-{{ template "scope/_starts.sql" . }}
-{{ template "scope/_places.sql" . }}
-{{ template "scope/_room.sql" . }}
-{{ template "scope/_add_resource_keys.sql" . }}
-{{ template "scope/_take_resource_keys.sql" . }}
-{{ template "scope/_without_key.sql" . }}
-{{ template "scope/_waits_before.sql" . }}
-{{ template "scope/_full_keys.sql" . }}
-{{ template "scope/_let_wait.sql" . }}
-{{ template "scope/_put_first.sql" . }}
-{{ template "scope/_wake.sql" . }}
-{{ template "maintenance/_end_superseded.sql" . }}
-{{ template "group/_groups_of.sql" . }}
-{{ template "group/_pending_members.sql" . }}
-{{ template "group/_release_groups.sql" . }}
-{{ template "group/_sweep_groups.sql" . }}
-{{ template "enqueue/open_group.sql" . }}
-{{ template "group/seal_group.sql" . }}
-{{ template "group/group_results.sql" . }}
-{{ template "scope/_pass_on.sql" . }}
-{{ template "scope/_note_starts.sql" . }}
-{{ template "scope/_admit.sql" . }}
-{{ template "scope/_release_resource_keys.sql" . }}
-{{ template "scope/_waiting_keys.sql" . }}
-{{ template "maintenance/wake_step.sql" . }}
-{{ template "scope/_scope_error.sql" . }}
-{{ template "scope/declare_scope.sql" . }}
-{{ template "scope/close_scope.sql" . }}
-{{ template "scope/_count_waiting.sql" . }}
-{{ template "scope/_running.sql" . }}
-{{ template "scope/_scope_state.sql" . }}
-{{ template "scope/explain_scope.sql" . }}
-{{ template "scope/list_scopes.sql" . }}
-{{ template "scope/guard.sql" . }}
-
--- outcome
-{{ template "outcome/_backoff.sql" . }}
-{{ template "outcome/_gives_back.sql" . }}
-{{ template "outcome/_ended.sql" . }}
-{{ template "outcome/_complete_away.sql" . }}
-{{ template "outcome/complete.sql" . }}
-{{ template "outcome/complete_many.sql" . }}
-{{ template "outcome/_lock_tasks.sql" . }}
-{{ template "outcome/fail_many.sql" . }}
-{{ template "outcome/fail.sql" . }}
-{{ template "outcome/snooze_many.sql" . }}
-{{ template "outcome/snooze.sql" . }}
-{{ template "outcome/set_progress.sql" . }}
-
 -- task
 {{ template "task/_invalid_state.sql" . }}
 {{ template "task/get_task.sql" . }}
@@ -220,9 +255,9 @@
 {{ template "task/list_attempts.sql" . }}
 {{ template "task/cancel.sql" . }}
 {{ template "task/discard.sql" . }}
-{{ template "task/_retry.sql" . }}
 {{ template "task/retry.sql" . }}
 {{ template "task/reschedule.sql" . }}
+{{ template "task/explain_task.sql" . }}
 
 -- schedule
 {{ template "schedule/_cron_field.sql" . }}
@@ -247,12 +282,13 @@
 {{ template "schedule/run_schedules.sql" . }}
 
 -- maintenance
+{{ template "maintenance/_end_superseded.sql" . }}
+{{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
 {{ template "maintenance/_retention_error.sql" . }}
 {{ template "maintenance/_expired_before.sql" . }}
 {{ template "maintenance/_expired.sql" . }}
-{{ template "common/_take_chore.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
 {{ template "maintenance/set_retention.sql" . }}
 {{ template "maintenance/list_retention.sql" . }}
@@ -262,6 +298,7 @@
 {{ template "maintenance/maintain.sql" . }}
 {{ template "maintenance/maintain_all.sql" . }}
 {{ template "maintenance/delete_namespace.sql" . }}
+{{ template "maintenance/_wake_step.sql" . }}
 
 -- diagnose
 {{ template "diagnose/_span.sql" . }}
@@ -285,6 +322,9 @@
 {{ template "diagnose/queue_stats.sql" . }}
 {{ template "diagnose/queue_activity.sql" . }}
 {{ template "diagnose/schema_version.sql" . }}
+{{ template "diagnose/_wait_cycles.sql" . }}
+{{ template "diagnose/_stuck_tasks.sql" . }}
+{{ template "diagnose/_diagnose_stuck.sql" . }}
 
 -- citus
 {{ template "citus/_spread.sql" . }}

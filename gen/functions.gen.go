@@ -343,7 +343,8 @@ func maintainedTargets(r *Maintained) []any {
 
 // MemberResult is a row of pgqueue.member_result.
 //
-// What became of a member of a group, see group_results. name and status are null when somebody has deleted the task by hand.
+// The outcome of a group member, see group_results. name and status are null if the task was deleted without a record, for
+// example by hand.
 type MemberResult struct {
 	TaskID uuid.UUID
 	Name   *string
@@ -420,8 +421,8 @@ func prunedTargets(r *Pruned) []any {
 
 // QueueStat is a row of pgqueue.queue_stat.
 //
-// Tasks of one queue by state. ready: due now; scheduled: READY but not due yet. oldest_ready_at: when the longest waiting due
-// task became due.
+// Tasks of one queue by state. ready: due now; scheduled: READY but not due yet. oldest_ready_at: the earliest due time of the
+// tasks that wait only for a worker.
 type QueueStat struct {
 	Queue         string
 	Ready         int64
@@ -625,6 +626,25 @@ const settledTaskColumns = "r.task_id, r.status, r.result, r.error, r.error_type
 func settledTaskTargets(r *SettledTask) []any {
 	return []any{
 		(*[16]byte)(&r.TaskID), (*label)(&r.Status), (*[]byte)(&r.Result), &r.Error, &r.ErrorType,
+	}
+}
+
+// TaskExplanation is a row of pgqueue.task_explanation.
+//
+// Why a task waits or was discarded, see explain_task.
+type TaskExplanation struct {
+	TaskID uuid.UUID
+	// All reasons, in the format of task_view.waits_for, which shows the first.
+	WaitsFor []string
+	// The LATEST follower for which the task was discarded. Retrying the task runs an outdated payload.
+	SupersededBy *uuid.UUID
+}
+
+const taskExplanationColumns = "r.task_id, r.waits_for, r.superseded_by"
+
+func taskExplanationTargets(r *TaskExplanation) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.WaitsFor, nullUUID{&r.SupersededBy},
 	}
 }
 
@@ -930,7 +950,7 @@ type CloseLeaseParams struct {
 // CloseLease calls pgqueue.close_lease.
 //
 // Ends a worker session and hands its unfinished tasks back: READY at once, the broken-off attempt not counted (DISCARDED when
-// they were asked to stop). Returns how many; 0 for a lease that is gone.
+// they were asked to stop or have a LATEST follower). Returns how many; 0 for a lease that is gone.
 //
 // keep: ids of tasks that the worker still works on; default none. The lease stays open for them, and must be renewed and
 // closed again. With it a worker that lost the answer to a claim gives back the tasks that it never learned of.
@@ -1353,8 +1373,8 @@ type EnqueueParams struct {
 //
 // on_duplicate: what a pending task of the active key means. REUSE (default): the receipt names it, and this payload is
 // dropped. LATEST, for work that must see the newest state: a task that has not begun takes over this payload, metadata,
-// resource keys and policy (REPLACED); after one that runs a new task follows (CREATED). delay_at_most: with LATEST and delay,
-// which puts off a task that waits: it starts no later than this after it was created.
+// resource keys and policy, and the queue and priority if given (REPLACED); after one that runs a new task follows (CREATED).
+// delay_at_most: with LATEST and delay, which puts off a task that waits: it starts no later than this after it was created.
 //
 // group_id: an open group (see open_group) that the task joins, also one that exists already: what waits for the group waits
 // for it.
@@ -1490,7 +1510,7 @@ type EnqueueManyParams struct {
 // on_duplicate, delay_at_most as in pgqueue.enqueue (times and intervals as text), and unique: true to derive the active key
 // when neither key is given. after: numbers of earlier items, from 1; the task starts once theirs have succeeded, and is
 // discarded when one ends otherwise; with needs_success: false it starts in any case. A task that exists already (REUSED) does
-// not wait.
+// not wait; a REPLACED one adds them to what it waits for. A call takes at most 250,000 items and 250,000 references in after.
 //
 // group_id: see pgqueue.enqueue; all tasks join.
 //
@@ -1637,6 +1657,24 @@ func ExplainScope(ctx context.Context, db DB, p ExplainScopeParams) (ScopeState,
 	return one(ctx, db, scopeStateColumns, "pgqueue.explain_scope", &a, scopeStateTargets)
 }
 
+// ExplainTaskParams are the arguments of pgqueue.explain_task. What is nil is left out and takes the function's default.
+type ExplainTaskParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// ExplainTask calls pgqueue.explain_task.
+//
+// Returns everything that a task waits for, and the follower that superseded it, if any. Returns no row for an unknown task.
+// namespace: default 'default'.
+func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplanation, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskExplanationColumns, "pgqueue.explain_task", &a, taskExplanationTargets)
+}
+
 // FailParams are the arguments of pgqueue.fail. What is nil is left out and takes the function's default.
 type FailParams struct {
 	TaskID      uuid.UUID
@@ -1654,7 +1692,8 @@ type FailParams struct {
 //
 // Ends an attempt with an error. With attempts left the task goes back to READY, after retry_after or else its backoff (doubled
 // with each attempt, plus or minus 10 %), at most 3650 days; on the last it is FAILED. discard => true, or an earlier cancel,
-// makes it DISCARDED at once. The active key stays held while the task is READY.
+// makes it DISCARDED at once. A task with a LATEST follower is DISCARDED instead of READY. The active key stays held while the
+// task is READY.
 //
 // error, error_trace: kept with the attempt, the first 65,536 characters of each. error_type: the class or kind of the error,
 // such as 'TimeoutError', by which people and programs tell failures apart; the first 200 characters are kept; default none.
@@ -1948,7 +1987,8 @@ type GroupResultsParams struct {
 // GroupResults calls pgqueue.group_results.
 //
 // What became of the tasks that a task waits for or has waited for, in the order in which they joined. group_id: the id of the
-// waiting task. They are kept until it has ended. namespace: default 'default'.
+// waiting task. The outcomes are kept for as long as that task can run or be retried, whatever the members' retention.
+// namespace: default 'default'.
 func GroupResults(ctx context.Context, db DB, p GroupResultsParams) ([]MemberResult, error) {
 	var a args
 	a.add("group_id", "uuid", p.GroupID)
@@ -2175,9 +2215,9 @@ type MaintainParams struct {
 
 // Maintain calls pgqueue.maintain.
 //
-// One bounded round of all maintenance: reap_lost, then prune with release_stale. Safe from every worker and from pg_cron at
-// once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps. namespace: default all.
-// Errors: 22023 bad argument.
+// One bounded round of all maintenance: reap_lost, prune with release_stale, and the work of wake_step. Safe from every worker
+// and from pg_cron at once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps.
+// namespace: default all. Errors: 22023 bad argument.
 func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2225,6 +2265,7 @@ type OpenGroupParams struct {
 	Task json.RawMessage
 
 	Namespace *string
+	GroupID   *uuid.UUID
 }
 
 // OpenGroup calls pgqueue.open_group.
@@ -2233,14 +2274,18 @@ type OpenGroupParams struct {
 // with group_id, then call seal_group: the task starts once all members have ended. Do it in one transaction where you can, so
 // that a crash leaves no open group behind.
 //
-// task: an object as an item of enqueue_many. With an active key the receipt may name a task that exists (REUSED): then
-// somebody else has opened the group already.
+// task: an object like an item of enqueue_many, without after. With "needs_success": true the members must succeed, whatever
+// seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task
+// keeps its members, and its group is open again.
+//
+// group_id: another open group that this task joins.
 //
 // Errors: those of enqueue; 22023 task is no object with known members. namespace: default 'default'.
 func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
 	var a args
 	a.add("task", "jsonb", p.Task)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "group_id", "uuid", p.GroupID)
 	return one(ctx, db, receiptColumns, "pgqueue.open_group", &a, receiptTargets)
 }
 
@@ -2463,7 +2508,8 @@ type ReapLostParams struct {
 // ReapLost calls pgqueue.reap_lost.
 //
 // Takes back the tasks of workers whose lease has expired: READY again while attempts are left (the active key stays held),
-// LOST on the last (the key is free), DISCARDED when they were asked to stop. Closes their sessions.
+// LOST on the last (the key is free), DISCARDED when they were asked to stop or a LATEST follower supersedes them. Closes their
+// sessions.
 //
 // max_tasks: at most so many in this call; default 1000. namespace: default all. Safe from many workers and from pg_cron at
 // once: leases and tasks that others hold are passed over. Errors: 22023 bad argument.
@@ -2589,7 +2635,8 @@ func ResumeSchedule(ctx context.Context, db DB, p ResumeScheduleParams) (time.Ti
 type RetryParams struct {
 	TaskID uuid.UUID
 
-	Namespace *string
+	Namespace     *string
+	IgnoreMembers *bool
 }
 
 // Retry calls pgqueue.retry.
@@ -2599,11 +2646,19 @@ type RetryParams struct {
 // and if that ends first, this task gets the key. Tasks that were discarded because they wait for the success of this one wait
 // again, see waiting_tasks.
 //
+// A task whose group was never released keeps its start time and waits for its members again. If one that must succeed has
+// failed, the task waits until that member is retried. A task that LATEST superseded runs with its old payload, see
+// explain_task.
+//
+// ignore_members: true runs the task without waiting for the members of its sealed group; default false. namespace: default
+// 'default'.
+//
 // Errors: PQ008 unknown task, PQ009 the task is in another state. Nothing is changed then.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "ignore_members", "boolean", p.IgnoreMembers)
 	return one(ctx, db, retriedColumns, "pgqueue.retry", &a, retriedTargets)
 }
 
@@ -2707,8 +2762,9 @@ type SealGroupParams struct {
 
 // SealGroup calls pgqueue.seal_group.
 //
-// Says that a group has all its members. Its task starts when they have ended; at once when there are none or all have ended
-// already. To let a task wait for an approval, open a group without members and seal it to approve.
+// Marks a group as complete. Its task starts when all members have ended, which may be immediately. Above READ COMMITTED,
+// maintenance releases the task after the commit (see wake_step). To let a task wait for an approval, open a group without
+// members and seal it to approve.
 //
 // needs_success: true: when a member ends in another way than SUCCESSFUL, the task is discarded and names that member; retry()
 // of that member lets it wait again. false (default): the task runs in any case, and reads what became of them with
@@ -2789,8 +2845,8 @@ type SnoozeParams struct {
 // Snooze calls pgqueue.snooze.
 //
 // Puts a running task back to READY, due after delay (at most 3650 days), without counting the attempt (DISCARDED when it was
-// asked to stop). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors:
-// 22023 bad delay.
+// asked to stop or has a LATEST follower). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on:
+// nothing was changed. Errors: 22023 bad delay.
 func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2971,19 +3027,23 @@ func UniqueKey(ctx context.Context, db DB, p UniqueKeyParams) (string, error) {
 // WakeStepParams are the arguments of pgqueue.wake_step. What is nil is left out and takes the function's default.
 type WakeStepParams struct {
 	Namespace *string
+	MaxSteps  *int
 }
 
 // WakeStep calls pgqueue.wake_step.
 //
-// Lets tasks that wait for a resource key be claimed when the key has room again. The outcome of one task wakes the next by
-// itself. This finds what no outcome tells: a rate allows the next start, a closed key opens, a capacity was raised, a task was
-// deleted by hand.
+// Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases
+// the groups and LATEST followers that an outcome could not, and continues long cascades of discards.
 //
-// Go workers call it all the time. Where none works in the namespace, call it once a second. Returns how long to wait before
-// the next call: a second where nothing can go on sooner. One session at a time does the work in a namespace; for others it
-// returns at once. namespace: default 'default'.
+// Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
+// how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in
+// a namespace; for others it returns at once.
+//
+// max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due.
+// namespace: default 'default'. Errors: 22023 bad argument.
 func WakeStep(ctx context.Context, db DB, p WakeStepParams) (time.Duration, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "max_steps", "integer", p.MaxSteps)
 	return one(ctx, db, "r", "pgqueue.wake_step", &a, value[time.Duration])
 }

@@ -62,7 +62,7 @@ var bystanderCalls = map[string][]string{
 	"prune_step": {``}, "preview_prune": {``}, "list_retention": {``}, "set_retention": {`'1 day', task_name => '{type}'`},
 	"maintain": {`'0'`, `'0', namespace => null`}, "maintain_all": {``, `namespace => null`},
 
-	"expand_id": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
+	"expand_id": {`'{ready}'`}, "explain_task": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
 	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
 	"diagnose": {``, `namespace => null`},
 

@@ -71,8 +71,9 @@ var functionRules = map[string]string{
 	"a public function pins its search path": functionsSQL + `
 		select format('%s: %s', signature, proconfig) from function
 		where public and prokind = 'f' and not 'search_path=pg_catalog, pg_temp' = any (coalesce(proconfig, '{}'))`,
-	"an internal function leaves settings to its caller, else it could not be inlined": functionsSQL + `
-		select format('%s: %s', signature, c) from function, unnest(proconfig) c where not public`,
+	"an internal function has no settings, except that PL/pgSQL may pin its plans": functionsSQL + `
+		select format('%s: %s', signature, c) from function, unnest(proconfig) c
+		where not public and (language = 'sql' or c not in ('enable_seqscan=off', 'cpu_index_tuple_cost=100', 'plan_cache_mode=force_generic_plan', 'jit=off'))`,
 	"a public function may change planner settings, nothing else": functionsSQL + `
 		select format('%s: %s', signature, c) from function, unnest(proconfig) c
 		where public and c not in ('search_path=pg_catalog, pg_temp', 'enable_seqscan=off', 'enable_hashjoin=off', 'enable_mergejoin=off',
@@ -135,9 +136,17 @@ var bodyRules = map[string]string{
 	"types are named with their schema": functionsSQL + `
 		select format('%s: %s', f.signature, y.typname) from function f, pg_type y
 		where y.typnamespace = 'pgqueue'::regnamespace and f.prosrc ~ ('::\s*' || y.typname || '\M(?!\.)')`,
+	"only _end_tasks and the two completions end a task": functionsSQL + `
+		select f.signature from function f where f.prosrc ~ '\mfinished_at = (?!null|excluded)' and f.name not in ('_end_tasks', 'complete', 'complete_many')`,
 	"who ends a task hands it to _ended": functionsSQL + `
 		select f.signature from function f
-		where f.prosrc ~ '\mfinished_at = (?!null)' and f.prosrc !~ 'pgqueue\._gives_back\(.*pgqueue\._ended\('`,
+		where f.name <> '_end_tasks' and f.prosrc ~ '\mfinished_at = (?!null)|pgqueue\._end_tasks\('
+			and f.prosrc !~ 'pgqueue\.(_gives_back|_end_tasks)\(.*pgqueue\._ended\('`,
+	"only _revive revives a task": functionsSQL + `
+		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
+	"deleted tasks are passed to _deleted": functionsSQL + `
+		select f.signature from function f
+		where f.prosrc ~ 'delete from pgqueue\.task ' and f.prosrc !~ 'pgqueue\._deleted\(' and f.name <> 'delete_namespace'`,
 	"only _now reads a clock": functionsSQL + `
 		select f.signature from function f
 		where f.name <> '_now' and f.prosrc ~* '\m(now\(\)|(clock|statement|transaction)_timestamp\(|current_(timestamp|time|date)|localtime)'`,

@@ -200,6 +200,13 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"a task waits for no group but its own": {fmt.Sprintf(update, "claimable = false, waits_for = 'group 00000000-0000-0000-0000-000000000001 end'")},
 		"the task that waits for a group's members is there": {`with gone as (delete from pgqueue.task where namespace = $1::text and id = $2::uuid returning id)
 			insert into pgqueue.group_member select $1::text, id, id, now() from gone`},
+		"a settled task waits for no resource key": {fmt.Sprintf(update, "status = 'DISCARDED', claimable = false, finished_at = now(), waits_for = 'key tenant:42'")},
+		"a group knows the state of its members":   {"insert into pgqueue.group_member values ($1::text, $2::uuid, $2::uuid, now(), 'SUCCEEDED')"},
+		"no task waits for tasks that have ended":  {fmt.Sprintf(update, "claimable = false, waits_for = 'group ' || id::text || ' end'")},
+		"no task waits for itself through others": {`with other as (
+				insert into pgqueue.task (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, created_at, payload)
+				values ($1::text, '00000000-0000-0000-0000-000000000001', 'send', 'default', 'READY', false, 'task ' || $2::uuid::text, 0, 1, now(), now(), '1'))
+			` + fmt.Sprintf(update, "claimable = false, waits_for = 'task 00000000-0000-0000-0000-000000000001'")},
 		"a window ends after it begins": {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
 	source := value[string](t, e.pool, "select prosrc from pg_catalog.pg_proc where oid = 'pgqueue.check_invariants(text)'::regprocedure")

@@ -37,21 +37,21 @@ func (e *env) wake(t testing.TB) {
 	}
 }
 
-// stops are all ways in which a running task stops.
-var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask){
-	"complete": func(t testing.TB, e *env, task gen.ClaimedTask) { e.complete(t, e.pool, task) },
-	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask) { e.fail(t, e.pool, task, gen.TaskStatusReady) },
-	"fail for good": func(t testing.TB, e *env, task gen.ClaimedTask) {
+// stops are all ways in which a running task stops. again is the status that it should get if it has attempts left.
+var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus){
+	"complete": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) { e.complete(t, e.pool, task) },
+	"fail":     func(t testing.TB, e *env, task gen.ClaimedTask, again gen.TaskStatus) { e.fail(t, e.pool, task, again) },
+	"fail for good": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) {
 		exec(t, e.pool, "update pgqueue.task set max_attempts = attempt where namespace = $1 and id = $2", e.ns, task.ID)
 		e.fail(t, e.pool, task, gen.TaskStatusFailed)
 	},
-	"lose its worker": func(t testing.TB, e *env, _ gen.ClaimedTask) {
+	"lose its worker": func(t testing.TB, e *env, _ gen.ClaimedTask, again gen.TaskStatus) {
 		e.expireLeases(t)
-		if reaped := e.reap(t, e.pool); reaped.Requeued != 1 {
-			t.Fatalf("reaped %s, want one READY", show(reaped))
+		if reaped := e.reap(t, e.pool); reaped.Requeued+reaped.Discarded != 1 || (reaped.Requeued == 1) != (again == gen.TaskStatusReady) {
+			t.Fatalf("reaped %s, want one %s", show(reaped), again)
 		}
 	},
-	"snooze": func(t testing.TB, e *env, task gen.ClaimedTask) {
+	"snooze": func(t testing.TB, e *env, task gen.ClaimedTask, _ gen.TaskStatus) {
 		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
@@ -77,8 +77,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 			}
 			e.wake(t)
 			checkInvariants(t, e.pool)
-			stop(t, e, running)
-			e.wake(t)
+			stop(t, e, running, gen.TaskStatusDiscarded)
 			next := e.claim(t, e.pool, e.lease(t, time.Hour), follower)
 			if string(running.Payload) != "2" || string(next.Payload) != "4" {
 				t.Errorf("payloads %s and %s ran, want 2 and 4", running.Payload, next.Payload)
@@ -160,7 +159,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 			}
 			follower := wantCreated(t, enqueue(t, tx, e.latest("k", "2")))
 			exec(t, e.pool, "select pgqueue.renew_lease($1, namespace => $2)", lease, e.ns)
-			stop(t, e, running)
+			stop(t, e, running, gen.TaskStatusReady)
 			e.wake(t)
 			if err := tx.Commit(t.Context()); err != nil {
 				t.Fatal(err)

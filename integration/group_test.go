@@ -184,7 +184,7 @@ func TestG5_OlderMember(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, G4: a seal and the sweep release groups at every isolation level. An outcome at a stricter one leaves that to the sweep.
+// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED, a seal or an outcome leaves that to it.
 func TestG4_Isolation(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -195,13 +195,16 @@ func TestG4_Isolation(t *testing.T) {
 		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
+		if level != readCommitted {
+			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
+		}
 		if free := e.free(t); free != "approved" {
 			t.Errorf("%s: %q may start after the seal", level, free)
 		}
 		e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), approval))
 		ids := e.graph(t, nil, []int{1})
 		e.complete(t, session, e.due(t)[ids[0]])
-		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.ns}); err != nil {
+		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.ns, MaxSteps: ptr(1)}); err != nil {
 			t.Fatal(err)
 		}
 		if free := e.free(t); free != "t2" {

@@ -103,7 +103,7 @@ func TestHammerFindsFaults(t *testing.T) {
 			execute replace(pg_get_functiondef('pgqueue._room'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
 		"no rate": {limits, `create or replace function pgqueue._starts(p_namespace text, p_key text, p_per interval, p_now timestamptz, out tasks integer, out since timestamptz)
 			language sql stable as $$ select 0, null::timestamptz $$`, "tasks with key rate started within"},
-		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_waits text[]) returns setof text
+		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null) returns setof text
 			language sql as $$ select null::text where false $$`, "have had room for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,6 +19,7 @@ func TestDeleteNamespace(t *testing.T) {
 		e.party(t, ns, "party of "+ns, role)
 		e.grant(t, gen.RoleKindProducer, role, ns)
 		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
+		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
 	}
 	tables := value[[]string](t, e.pool, `select array_agg(a.attrelid::regclass::text) from pg_catalog.pg_attribute a join pg_catalog.pg_class c on c.oid = a.attrelid
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and a.attname = 'namespace'`)

@@ -28,7 +28,7 @@ var rolesMatrix = map[string]string{
 	"fail": "-W-A", "fail_many": "-W-A", "snooze": "-W-A", "snooze_many": "-W-A", "set_progress": "-W-A", "guard": "-W-A", "close_scope": "-W-A", "wake_step": "-W-A", "run_schedules": "-W-A",
 	"reap_lost": "-W-A", "release_stale": "-W-A", "prune": "-W-A", "prune_step": "-W-A", "preview_prune": "-WRA", "maintain": "-W-A", "maintain_all": "-W-A",
 
-	"get_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
+	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"find_tasks": "--RA", "list_errors": "--RA", "list_tasks": "--RA", "list_windows": "--RA", "list_workers": "--RA", "queue_activity": "--RA",
 	"diagnose": "--RA", "list_retention": "--RA", "explain_scope": "--RA", "list_scopes": "--RA", "list_schedules": "--RA",
 

@@ -11,10 +11,10 @@ create or replace function pgqueue._batch_look(
 	out ids uuid[], out lock_keys uuid[], out free boolean[], out answers pgqueue.receipt[], out unclear boolean)
 returns record
 language plpgsql
-stable
-parallel safe
+volatile
 as $$
 declare
+	v_members uuid[];
 	v_begin integer := get_byte(p_id, 9) << 22 | get_byte(p_id, 10) << 14 | get_byte(p_id, 11) << 6;
 	v_typed boolean := exists (
 		select from pgqueue.task_type y where y.namespace = p_namespace and y.name in (select r.task_name from unnest(p_requests) r));
@@ -22,8 +22,9 @@ begin
 	select bool_and(i.resolved), bool_or(i.latest or num_nonnulls((i.r).window_key, (i.r).window_length) > 0), bool_or(i.refused), array_agg(i.id), array_agg(i.lock_key),
 		array_agg(not i.refused and not i.held),
 		array_agg(case when i.refused then pgqueue._numbered(i.refusal, i.ordinal) else i.receipt end) filter (where i.refused or i.held),
-		bool_or(not i.refused and not i.held and i.lock_key is not null and i.holder_id is distinct from i.id)
-	into resolved, exact, refused, ids, lock_keys, free, answers, unclear
+		bool_or(not i.refused and not i.held and i.lock_key is not null and i.holder_id is distinct from i.id),
+		array_agg(i.holder_id) filter (where i.held and (i.r).grouped)
+	into resolved, exact, refused, ids, lock_keys, free, answers, unclear, v_members
 	from (
 		select k.*, h.task_id as holder_id, h.receipt, coalesce(not k.latest and h.task_id <> k.id and h.status in ('READY', 'RUNNING'), false) as held
 		from (
@@ -39,5 +40,11 @@ begin
 		) k
 		left join lateral pgqueue._holder(p_namespace, k.lock_key, k.ordinal) h on true
 	) i;
+	-- Existing tasks that join a group must outlive this transaction. Above READ COMMITTED every request passes the gate, which pins them.
+	if v_members is not null and current_setting('transaction_isolation') in ('read committed', 'read uncommitted') then
+		if not pgqueue._pin_tasks(p_namespace, v_members) then
+			select l.* into resolved, exact, refused, ids, lock_keys, free, answers, unclear from pgqueue._batch_look(p_namespace, p_requests, p_id) l;
+		end if;
+	end if;
 end
 $$;

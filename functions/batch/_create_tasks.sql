@@ -14,7 +14,8 @@ begin
 	with created as (
 		insert into pgqueue.task as t (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
 			lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
-		select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', i.awaits is null, 'group ' || i.id || ' ' || i.awaits, coalesce(i.priority, 0),
+		select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', i.awaits),
+			case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) end, coalesce(i.priority, 0),
 			coalesce(i.max_attempts, 10), coalesce(i.run_after, pgqueue._later(p_now, i.delay), p_now),
 			coalesce(i.scheduled_at, i.run_after, pgqueue._later(p_now, i.delay)), p_now,
 			i.lock_key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null'), i.resource_keys, i.grouped,

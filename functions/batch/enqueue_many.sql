@@ -16,12 +16,16 @@ set plan_cache_mode = force_generic_plan
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue_many', enqueue_many.namespace);
-	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._items_error(enqueue_many.items));
+	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._batch_size_error('items', pgqueue._array_length(enqueue_many.items)),
+		pgqueue._items_error(enqueue_many.items));
 	v_requests pgqueue._request[];
 	v_receipts pgqueue.receipt[];
 	v_after boolean := enqueue_many.items @? '$[*].after';
 	v_more jsonb := case when enqueue_many.group_id is not null then jsonb '{"grouped": true}' else '{}' end;
 begin
+	if v_after and v_error is null then
+		v_error := pgqueue._batch_size_error('references in after', (select count(*) from jsonb_path_query(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
+	end if;
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
@@ -53,7 +57,7 @@ $$;
 comment on function pgqueue.enqueue_many is
 'Enqueues many tasks in one call, as if they were enqueued one after another in input order. Returns one receipt for each item in that order; an item with the same key as an earlier one is REUSED and gets the task of that one.
 
-items: a JSON array of objects with the members task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most as in pgqueue.enqueue (times and intervals as text), and unique: true to derive the active key when neither key is given. after: numbers of earlier items, from 1; the task starts once theirs have succeeded, and is discarded when one ends otherwise; with needs_success: false it starts in any case. A task that exists already (REUSED) does not wait.
+items: a JSON array of objects with the members task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most as in pgqueue.enqueue (times and intervals as text), and unique: true to derive the active key when neither key is given. after: numbers of earlier items, from 1; the task starts once theirs have succeeded, and is discarded when one ends otherwise; with needs_success: false it starts in any case. A task that exists already (REUSED) does not wait; a REPLACED one adds them to what it waits for. A call takes at most 250,000 items and 250,000 references in after.
 group_id: see pgqueue.enqueue; all tasks join.
 continue_on_conflict: false (default): the first refused item fails the whole call, and nothing is written; DETAIL has its position as ordinal. true: the receipt of a refused item has its error, and the other items are enqueued.
 wait: see pgqueue.enqueue. namespace: default ''default''.

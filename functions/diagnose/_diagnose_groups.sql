@@ -8,14 +8,8 @@ as $$
 select 'groups', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Task %s of type %s has waited for %s: its group is open, so more members can join, and it cannot start.', g.id, g.name, pgqueue._span(p_now - g.created_at)),
 	format('Where all have joined, or it is approved: `select pgqueue.seal_group(%L, namespace => %L)`, or, where nobody wants it any more, `select pgqueue.discard(%L, %L)`.', g.id, p_namespace, g.id, p_namespace)
-from (
-	select t.id, t.name, t.created_at, t.waits_for
-	from pgqueue.task t
-	where t.namespace = p_namespace and t.waits_for > 'group ' and t.waits_for < 'group!' and t.status = 'READY'
-	order by t.waits_for
-	limit 10000
-) g
-where g.waits_for like '% open' and g.created_at <= p_now - interval '1 day'
-order by g.waits_for
+from pgqueue._dependent_tasks(p_namespace, 10000) g
+where pgqueue._group_wait(g.id, 'open') = any (g.waits) and g.created_at <= p_now - interval '1 day'
+order by g.id
 limit 3
 $$;

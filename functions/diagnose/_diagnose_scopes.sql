@@ -22,7 +22,7 @@ begin
 			cross join lateral (
 				select o.run_after
 				from pgqueue.task o
-				where o.namespace = p_namespace and o.waits_for = 'key ' || k.key
+				where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(k.key)
 				order by o.queue, o.priority desc, o.run_after, o.id
 				limit 1000
 			) t

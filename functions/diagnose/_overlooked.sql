@@ -1,6 +1,6 @@
 -- Tasks that still wait for a resource key which nobody has used for a minute, although wake_step() is called all the time: one for each such key.
 -- A task that was woken does not wait for the key any more but for a worker. So where a queue has due tasks that can be claimed, nothing was overlooked.
-create or replace function pgqueue._overlooked(p_namespace text, p_now timestamptz)
+create or replace function pgqueue._overlooked(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
 returns table (task_id uuid, key text, free_since timestamptz)
 language plpgsql
 stable
@@ -13,7 +13,7 @@ begin
 	end if;
 	for key in
 		select r.key
-		from pgqueue._waiting_keys(p_namespace, null, 1000000) k (key)
+		from pgqueue._waiting_keys(p_namespace, null, p_keys) k (key)
 		cross join lateral pgqueue._room(p_namespace, k.key, '{}', p_now) r
 		where r.free > 0 and r.per is null and r.first_id is null
 	loop
@@ -28,7 +28,7 @@ begin
 		cross join lateral (
 			select t.id, t.queue
 			from pgqueue.task t
-			where t.namespace = p_namespace and t.waits_for = 'key ' || _overlooked.key
+			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(_overlooked.key) and t.status = 'READY'
 			order by t.queue, t.priority desc, t.run_after, t.id
 			limit 1
 		) w

@@ -24,7 +24,7 @@ begin
 			and (t.id = any (l.task_id || l.beside)) is not true
 		union all
 		select v_namespace, 'a key points to a task that was enqueued under it', t.id,
-			format('key %s points to it, its own is %s', l.key, coalesce(t.lock_key::text, 'none'))
+			format('the key %s points to it, its own is %s', l.key, coalesce(t.lock_key::text, 'none'))
 		from pgqueue.unique_lock l
 		cross join lateral (
 			select h.id, h.lock_key from pgqueue.task h where h.namespace = v_namespace and h.id = l.task_id limit 1
@@ -34,23 +34,35 @@ begin
 		select v_namespace, 'claimable means READY and waiting for nothing', t.id,
 			format('status %s, claimable %s, waits for %s', t.status, t.claimable, coalesce(t.waits_for, 'nothing'))
 		from pgqueue.task t
-		where t.namespace = v_namespace and (t.claimable <> (t.status = 'READY' and t.waits_for is null) or t.status = 'RUNNING' and t.waits_for is not null)
+		where t.namespace = v_namespace and (t.claimable <> pgqueue._claimable(t.status, t.waits_for) or t.status = 'RUNNING' and t.waits_for is not null
+			or t.waits_for is null and t.also_waits_for is not null)
 		union all
 		select v_namespace, 'a READY task waits only for a resource key of its own', t.id,
 			format('it waits for %s, its keys are %s', t.waits_for, coalesce(t.resource_keys::text, 'none'))
 		from pgqueue.task t
-		where t.namespace = v_namespace and t.status = 'READY' and t.waits_for like 'key %'
-			and (substring(t.waits_for from 5) = any (t.resource_keys)) is not true
+		where t.namespace = v_namespace and t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'key')
+			and (pgqueue._waited_key(t.waits_for) = any (t.resource_keys)) is not true
 		union all
 		select v_namespace, 'a task waits for no group but its own', t.id, format('it waits for %s', t.waits_for)
 		from pgqueue.task t
-		where t.namespace = v_namespace and t.waits_for like 'group %' and t.waits_for not in (
-			'group ' || t.id || ' open', 'group ' || t.id || ' success', 'group ' || t.id || ' end')
+		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'group') and t.waits_for not in (
+			pgqueue._group_wait(t.id, 'open'), pgqueue._group_wait(t.id, 'success'), pgqueue._group_wait(t.id, 'end'))
+		union all
+		select v_namespace, 'a settled task waits for no resource key', t.id, format('it is %s and waits for %s', t.status, t.waits_for)
+		from pgqueue.task t
+		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'key') and t.status not in ('READY', 'RUNNING')
+		union all
+		select v_namespace, 'a group knows the state of its members', m.task_id, format('it is %s, but %s in group %s', t.status, m.state, m.group_id)
+		from pgqueue.group_member m
+		cross join lateral (select o.status from pgqueue.task o where o.namespace = v_namespace and o.id = m.task_id limit 1) t
+		where m.namespace = v_namespace and m.state not in ('UNTRACKED', pgqueue._member_state(t.status))
+			and not exists (select from pgqueue.group_check c where c.namespace = v_namespace and c.task_id = m.task_id and c.as_member)
 		union all
 		select v_namespace, 'the task that waits for a group''s members is there', m.group_id, format('a member is %s', m.task_id)
 		from pgqueue.group_member m
 		left join lateral (select t.id from pgqueue.task t where t.namespace = v_namespace and t.id = m.group_id limit 1) w on true
 		where m.namespace = v_namespace and w.id is null
+			and not exists (select from pgqueue.group_check c where c.namespace = v_namespace and c.task_id = m.group_id)
 		union all
 		select v_namespace, 'a RUNNING task is among the holders of its resource keys', t.id, format('not of %s', k)
 		from pgqueue.task t
@@ -77,7 +89,14 @@ begin
 		where w.namespace = v_namespace and w.expires_at <= w.accepted_at;
 		return query
 		select v_namespace, 'no task waits for a resource key that is free', o.task_id, format('%s is free since %s', o.key, o.free_since)
-		from pgqueue._overlooked(v_namespace, v_now) o;
+		from pgqueue._overlooked(v_namespace, v_now) o
+		union all
+		select v_namespace, 'no task waits for tasks that have ended', s.task_id, s.details
+		from pgqueue._stuck_tasks(v_namespace, v_now, null) s
+		where not s.overdue
+		union all
+		select v_namespace, 'no task waits for itself through others', c.task_id, c.details
+		from pgqueue._wait_cycles(v_namespace, null) c;
 	end loop;
 end
 $$;

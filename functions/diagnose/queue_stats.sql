@@ -21,7 +21,7 @@ begin
 			count(*) filter (where t.status = 'FAILED') as failed,
 			count(*) filter (where t.status = 'LOST') as lost,
 			count(*) filter (where t.status = 'DISCARDED') as discarded,
-			min(t.run_after) filter (where t.status = 'READY' and t.run_after <= v_now) as oldest_ready_at
+			min(t.run_after) filter (where t.claimable and t.run_after <= v_now) as oldest_ready_at
 		from pgqueue.task t
 		where t.namespace = v_namespace
 		group by t.queue

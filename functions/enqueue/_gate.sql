@@ -41,6 +41,9 @@ declare
 	v_now timestamptz;
 	v_id uuid;
 	v_follows uuid;
+	v_waits text[];
+	v_waits_for text;
+	v_also_waits_for text[];
 begin
 	if not p_guarded and (p_wait and current_setting('transaction_isolation') || current_setting('lock_timeout') = 'read committed0'
 			and not pg_is_in_recovery()) is not true then
@@ -98,6 +101,9 @@ begin
 		if v.unresolved then -- its type is declared
 			v_resolve := true;
 			continue;
+		elsif r.grouped then
+			continue when not pgqueue._pin_tasks(p_namespace,
+				array[case when v.status in ('READY', 'RUNNING') then v.task_id end, case when v_answer.status is not null then v_answer.task_id end]);
 		end if;
 
 		if v_window is not null or p_snapshot or p_reserved is not null then
@@ -178,10 +184,15 @@ begin
 		r.run_after := coalesce(r.run_after, pgqueue._later(v_now, r.delay));
 		v_policy := pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease);
 	end if;
-	insert into pgqueue.task (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
+	if num_nonnulls(v_follows, r.awaits) > 0 then
+		v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits)]);
+		v_waits_for := v_waits[1];
+		v_also_waits_for := nullif(v_waits[2:], '{}');
+	end if;
+	insert into pgqueue.task (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
 		lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
-	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', num_nonnulls(v_follows, r.awaits) = 0,
-		coalesce('task ' || v_follows, 'group ' || v_id || ' ' || r.awaits), coalesce(r.priority, 0), coalesce(r.max_attempts, 10),
+	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
+		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10),
 		coalesce(r.run_after, v_now), coalesce(r.scheduled_at, r.run_after), v_now,
 		v_lock, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, v_policy);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now), 0, v_now,

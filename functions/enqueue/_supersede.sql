@@ -3,6 +3,7 @@
 -- changed, look again.
 --
 -- The holder's row may be locked by its claim or outcome, which may not wait for producers, nor they for it. So a task that somebody holds counts as begun.
+-- The exception is a holder with dependencies. It cannot have begun, and a follower would bypass them, so the enqueue waits for its row.
 create or replace function pgqueue._supersede(
 	p_namespace text, p_request pgqueue._request, p_key uuid, p_window uuid, p_holder_id uuid, p_id uuid)
 returns pgqueue.receipt
@@ -13,7 +14,8 @@ declare
 	r alias for p_request;
 	v_now timestamptz;
 	v_start timestamptz;
-	v_place tid;
+	v_dependent boolean;
+	v_waits text[];
 	v_receipt pgqueue.receipt;
 	v_policy jsonb := pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease);
 begin
@@ -23,7 +25,16 @@ begin
 	if not found then
 		return null;
 	end if;
-	select t.ctid into v_place
+	select not pgqueue._is_wait(t.waits_for, 'key') into v_dependent
+	from pgqueue.task t
+	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
+	if v_dependent then
+		perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
+	end if;
+	if not found then
+		return null;
+	end if;
+	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 	for no key update skip locked;
@@ -35,12 +46,14 @@ begin
 			max_attempts = t.attempt + coalesce(r.max_attempts, 10),
 			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, r.delay_at_most)) end, t.run_after),
 			scheduled_at = coalesce(r.scheduled_at, v_start, t.scheduled_at),
-			-- It may wait for a resource key that it no longer has.
-			claimable = t.claimable or t.waits_for like 'key %', waits_for = case when t.waits_for not like 'key %' then t.waits_for end
-		where t.namespace = p_namespace and t.ctid = v_place
+			queue = coalesce(r.queue, t.queue), priority = coalesce(r.priority, t.priority), grouped = t.grouped or r.grouped
+		where t.namespace = p_namespace and t.id = p_holder_id
 		returning 1, t.id, 'REPLACED'::pgqueue.disposition, 'ACTIVE'::pgqueue.duplicate_match, false, t.queue, t.status, t.priority::integer, t.run_after, t.attempt, t.created_at,
 			null::text, null::text, null::jsonb, null::uuid, null::uuid
 		into v_receipt;
+		if r.awaits is not null or pgqueue._is_wait(v_waits[1], 'key') then
+			perform pgqueue._set_waits(p_namespace, p_holder_id, v_waits || pgqueue._group_wait(p_holder_id, r.awaits));
+		end if;
 	else
 		-- The holder stands beside the new task: when that one is discarded, the key goes back.
 		update pgqueue.unique_lock l

@@ -1,6 +1,7 @@
 create or replace function pgqueue.open_group(
 	task jsonb,
-	namespace text default null)
+	namespace text default null,
+	group_id uuid default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -11,7 +12,9 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('open_group', open_group.namespace);
-	v_error text := pgqueue._items_error(jsonb_build_array(open_group.task));
+	v_error text := coalesce(pgqueue._items_error(jsonb_build_array(open_group.task)), case when open_group.task -> 'after' not in ('null', '[]') then
+		'task has after, which only enqueue_many supports: enqueue the members with group_id' end);
+	v_waits text[];
 	r pgqueue._request;
 	v_receipt pgqueue.receipt;
 begin
@@ -20,14 +23,19 @@ begin
 	end if;
 	r := pgqueue._item(open_group.task, 1);
 	r.awaits := 'open';
+	r.group_id := open_group.group_id;
 	v_receipt := case when (r.refusal).error_code is null then pgqueue._gate(v_namespace, r, true) else r.refusal end;
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
+	elsif v_receipt.disposition <> 'REUSED' and open_group.task -> 'needs_success' = 'true' then
+		select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits from pgqueue.task t where t.namespace = v_namespace and t.id = v_receipt.task_id;
+		perform pgqueue._set_waits(v_namespace, v_receipt.task_id, v_waits || pgqueue._group_wait(v_receipt.task_id, 'success'));
 	end if;
 	return v_receipt;
 end
 $$;
 comment on function pgqueue.open_group is
 'Enqueues a task that waits for others: for the members of its group. The group''s id is that of this task. Enqueue the members with group_id, then call seal_group: the task starts once all members have ended. Do it in one transaction where you can, so that a crash leaves no open group behind.
-task: an object as an item of enqueue_many. With an active key the receipt may name a task that exists (REUSED): then somebody else has opened the group already.
+task: an object like an item of enqueue_many, without after. With "needs_success": true the members must succeed, whatever seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task keeps its members, and its group is open again.
+group_id: another open group that this task joins.
 Errors: those of enqueue; 22023 task is no object with known members. namespace: default ''default''.';

@@ -1,4 +1,4 @@
--- Lets the tasks of enqueue_many wait for the earlier ones that their items name.
+-- Makes the tasks of enqueue_many wait for the earlier items that they name in "after".
 create or replace function pgqueue._add_earlier(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql
@@ -6,17 +6,30 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
+	-- Subscripts take constant time only in arrays of fixed-width values without nulls.
+	v_ids uuid[];
+	v_reused boolean[];
+	v_refused boolean[];
+	v record;
 begin
-	perform pgqueue._raise(pgqueue._refusal('22023', format('item %s waits for item %s, which was refused: %s', i.ordinal, a.position, (p_receipts[a.position]).error_message)))
-	from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
-	cross join lateral (select a::integer as position from jsonb_array_elements(nullif(i.item -> 'after', 'null')) a) a
-	where (p_receipts[a.position]).error_code is not null;
-	insert into pgqueue.group_member (namespace, group_id, task_id, joined_at)
-	select p_namespace, (p_receipts[i.ordinal]).task_id, (p_receipts[a.position]).task_id, v_now
-	from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
-	cross join lateral (select a::integer as position from jsonb_array_elements(nullif(i.item -> 'after', 'null')) a) a
-	where (p_receipts[i.ordinal]).disposition = 'CREATED'
-	order by i.ordinal, a.position
-	on conflict do nothing;
+	select array_agg(coalesce(r.task_id, '00000000-0000-0000-0000-000000000000')), array_agg(r.disposition is not distinct from 'REUSED'),
+		array_agg(r.error_code is not null)
+	into v_ids, v_reused, v_refused
+	from unnest(p_receipts) r;
+	select min(array[i.ordinal, a.position]) filter (where v_refused[a.position]) as refused,
+		array_agg(row(i.task_id, v_now, v_ids[a.position])::pgqueue._membership) filter (where i.disposition <> 'REUSED') as members,
+		array_agg(v_reused[a.position]) filter (where i.disposition <> 'REUSED') as reused,
+		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' or i.disposition = 'CREATED' and v_reused[a.position]) as maybe_done,
+		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
+	into v
+	from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) i (item)
+	cross join lateral (select e.value::integer as position, e.number from jsonb_array_elements(nullif(i.item -> 'after', 'null')) with ordinality e (value, number)) a;
+	if v.refused is not null then
+		perform pgqueue._raise(pgqueue._refusal('22023',
+			format('item %s waits for item %s, which was refused: %s', v.refused[1], v.refused[2], (p_receipts[v.refused[2]]).error_message)));
+	end if;
+	perform pgqueue._insert_members(p_namespace, v.members, v.reused);
+	perform pgqueue._mark_if_large(p_namespace, g.id) from (select distinct u from unnest(v.maybe_large) u) g (id);
+	perform pgqueue._check_later(p_namespace, v.maybe_done, false);
 end
 $$;

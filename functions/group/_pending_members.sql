@@ -1,5 +1,5 @@
--- How many members of a group are pending, up to a limit. It begins with the newest, which mostly run last.
-create or replace function pgqueue._pending_members(p_namespace text, p_group_id uuid, p_limit integer)
+-- Counts the PENDING members of a group, up to a limit. It starts next to the member that just ended, where there are few dead index entries.
+create or replace function pgqueue._pending_members(p_namespace text, p_near pgqueue._membership, p_limit integer)
 returns bigint
 language plpgsql
 stable
@@ -8,11 +8,17 @@ begin
 	return (
 		select count(*)
 		from (
-			select
+			(select
 			from pgqueue.group_member m
-			cross join lateral (select from pgqueue.task t where t.namespace = p_namespace and t.id = m.task_id and t.status in ('READY', 'RUNNING') limit 1) t
-			where m.namespace = p_namespace and m.group_id = p_group_id
-			order by m.task_id desc
+			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_near.group_id and (m.joined_at, m.task_id) >= (p_near.joined_at, p_near.task_id)
+			order by m.joined_at, m.task_id
+			limit p_limit)
+			union all
+			(select
+			from pgqueue.group_member m
+			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_near.group_id and (m.joined_at, m.task_id) < (p_near.joined_at, p_near.task_id)
+			order by m.joined_at desc, m.task_id desc
+			limit p_limit)
 			limit p_limit
 		) p);
 end

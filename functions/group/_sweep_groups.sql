@@ -1,23 +1,56 @@
--- For the sweep: releases groups whose last member has ended unnoticed. Members that are older than their group tell nobody when they end, nor do those that were deleted
--- by hand. It looks at 1000 groups, from the one after p_after on. Returns the queues to notify, and the last group where there are more.
-create or replace function pgqueue._sweep_groups(p_namespace text, p_after text, out woken text[], out last_group text)
+-- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and a search for pending members
+-- that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work is ready.
+create or replace function pgqueue._sweep_groups(p_namespace text, p_after text, out woken text[], out unfinished boolean, out last_member text)
 returns record
 language plpgsql
 volatile
 as $$
 declare
-	v_groups text[] := array(
-		select t.waits_for
-		from pgqueue.task t
-		where t.namespace = p_namespace and t.waits_for > coalesce(p_after, 'group ') and t.waits_for < 'group!'
-		order by t.waits_for
-		limit 1000);
+	v_after pgqueue._membership := jsonb_populate_record(
+		row('00000000-0000-0000-0000-000000000000', '-infinity', '00000000-0000-0000-0000-000000000000')::pgqueue._membership,
+		case when p_after like '{%' then p_after::jsonb else '{}' end);
+	v_first_id uuid := pgqueue._first_id(pgqueue._now());
+	v_checks record;
+	v_untracked uuid[];
+	v_deleted uuid[];
+	v_last pgqueue._membership;
+	v_members uuid[];
 begin
-	last_group := v_groups[1000];
-	woken := array(select distinct q from pgqueue._release_groups(p_namespace, array(
-		select g.id
-		from unnest(v_groups) w
-		cross join lateral (select split_part(w, ' ', 2)::uuid as id) g
-		where w not like '% open' and pgqueue._pending_members(p_namespace, g.id, 1) = 0)) q);
+	with taken as (
+		delete from pgqueue.group_check c
+		where c.namespace = p_namespace and c.ctid = any (array(
+			select o.ctid from pgqueue.group_check o where o.namespace = p_namespace order by o.task_id desc, o.id desc limit 1000 for update skip locked))
+		returning c.task_id, c.as_member
+	)
+	select array_agg(k.task_id) filter (where k.as_member) as members, array_agg(k.task_id) filter (where not k.as_member) as groups, count(*) as taken
+	into v_checks
+	from taken k;
+	v_untracked := array(
+		select m.task_id
+		from pgqueue.group_member m
+		where m.namespace = p_namespace and m.state = 'UNTRACKED'
+		order by m.group_id desc, m.joined_at desc, m.task_id desc
+		limit 1000);
+	select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000], (array_agg(m.task_id))[1000]
+	into v_deleted, v_last.group_id, v_last.joined_at, v_last.task_id
+	from (
+		select o.group_id, o.joined_at, o.task_id
+		from pgqueue.group_member o
+		where o.namespace = p_namespace and o.state = 'PENDING' and (o.group_id, o.joined_at, o.task_id) > (v_after.group_id, v_after.joined_at, v_after.task_id)
+		order by o.group_id, o.joined_at, o.task_id
+		limit 1000
+	) m
+	left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true;
+	last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
+	-- In random order, so that a member of very many groups does not use up every step's budget.
+	select array_agg(m.id order by random()) into v_members from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
+	select a.woken, a.unfinished into woken, unfinished
+	from pgqueue._advance_groups(p_namespace, v_members, v_checks.groups, 'MAINTENANCE', 1000) a;
+	if v_checks.taken = 1000 and not unfinished then
+		-- Checks that met a lock were put back. If all did, repeating the step immediately would spin.
+		select count(*) < 1000 into unfinished
+		from unnest(v_checks.members || v_checks.groups) i (id)
+		cross join lateral (select from pgqueue.group_check c where c.namespace = p_namespace and c.task_id = i.id and c.id >= v_first_id limit 1) c;
+	end if;
 end
 $$;

@@ -9,7 +9,7 @@ begin
 	perform pgqueue._raise(pgqueue._refusal('22023', format('item %s: after has %s, it must name earlier items by their numbers, from 1 to %s', i.ordinal, a, i.ordinal - 1)))
 	from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
 	cross join lateral jsonb_array_elements(nullif(i.item -> 'after', 'null')) a
-	where a not in (select to_jsonb(n) from generate_series(1, i.ordinal - 1) n);
+	where case when jsonb_typeof(a) = 'number' then a::numeric % 1 <> 0 or a::numeric not between 1 and i.ordinal - 1 else true end;
 	return (
 		with named as materialized (select distinct a::bigint as ordinal from jsonb_path_query(p_items, '$[*].after[*] ? (@ != null)') a)
 		select jsonb_agg(i.item

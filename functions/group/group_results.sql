@@ -15,9 +15,14 @@ declare
 	v_namespace text := pgqueue._authorized('group_results', group_results.namespace);
 begin
 	return query
-	select m.task_id, t.name::text, t.status, t.result, a.error
+	select m.task_id, coalesce(t.name::text, m.name), coalesce(t.status, m.status), coalesce(t.result, m.result), coalesce(t.reason, a.error, m.error)
 	from pgqueue.group_member m
-	left join lateral (select o.name, o.status, o.result from pgqueue.task o where o.namespace = v_namespace and o.id = m.task_id limit 1) t on true
+	left join lateral (
+		select o.name, o.status, o.result, pgqueue._discard_reason(o.status, o.waits_for, o.superseded_by) as reason
+		from pgqueue.task o
+		where o.namespace = v_namespace and o.id = m.task_id
+		limit 1
+	) t on true
 	left join lateral (
 		select n.error from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = m.task_id and t.status <> 'SUCCESSFUL' order by n.lease_number desc limit 1
 	) a on true
@@ -26,4 +31,4 @@ begin
 end
 $$;
 comment on function pgqueue.group_results is
-'What became of the tasks that a task waits for or has waited for, in the order in which they joined. group_id: the id of the waiting task. They are kept until it has ended. namespace: default ''default''.';
+'What became of the tasks that a task waits for or has waited for, in the order in which they joined. group_id: the id of the waiting task. The outcomes are kept for as long as that task can run or be retried, whatever the members'' retention. namespace: default ''default''.';

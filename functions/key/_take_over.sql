@@ -27,7 +27,7 @@ begin
 	end if;
 	perform from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_holder_id
-	for update;
+	for no key update;
 	if v_beside is not null then
 		v_beside := array(
 			select t.id

@@ -18,7 +18,7 @@ begin
 		on conflict do nothing;
 	else
 		update pgqueue.unique_window w
-		set task_id = p_task_id, fingerprint = v_fingerprint, policy_hash = p_policy_hash,
+		set task_id = p_task_id, task_status = null, fingerprint = v_fingerprint, policy_hash = p_policy_hash,
 			accepted_at = v_now, expires_at = pgqueue._later(v_now, p_request.window_length)
 		where w.namespace = p_namespace and w.key = p_key and w.accepted_at = p_expired;
 	end if;

@@ -14,8 +14,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('close_lease', close_lease.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_handed_back bigint;
-	v_ended pgqueue._ended_task[];
+	v_ids uuid[];
+	v_end record;
 	v_queues text[];
 begin
 	perform from pgqueue.lease l
@@ -24,27 +24,25 @@ begin
 	if not found then
 		return 0::bigint;
 	end if;
-	with handed_back as (
-		update pgqueue.task t
-		set status = case when t.cancel_requested_at is null then 'READY' else 'DISCARDED' end::pgqueue.task_status,
-			claimable = t.cancel_requested_at is null,
-			finished_at = case when t.cancel_requested_at is null then null else v_now end,
-			attempt = t.attempt - 1, lease_id = null, lease_number = t.lease_number + 1, cancel_requested_at = null
+	select coalesce(array_agg(h.id), '{}') into v_ids
+	from (
+		select t.id
+		from pgqueue.task t
 		where t.namespace = v_namespace and t.lease_id = close_lease.lease_id and t.status = 'RUNNING'
 			and (close_lease.keep is null or t.id <> all (close_lease.keep))
-		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) as ended
-	)
-	select count(*), array_agg(h.ended) filter (where h.ended is not null)
-	into v_handed_back, v_ended
-	from handed_back h;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
+		for no key update
+	) h;
+	if v_ids <> '{}' then
+		v_end := pgqueue._end_tasks(v_namespace, v_ids, array_fill('READY'::pgqueue.task_status, array[cardinality(v_ids)]), v_now, p_refund => true, p_fence => true);
+		perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	end if;
 	perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now);
 	-- The worker may have been the one that looked for tasks in place of others, who wait.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, false) q;
-	return v_handed_back;
+	return cardinality(v_ids)::bigint;
 end
 $$;
 comment on function pgqueue.close_lease is
-'Ends a worker session and hands its unfinished tasks back: READY at once, the broken-off attempt not counted (DISCARDED when they were asked to stop). Returns how many; 0 for a lease that is gone.
+'Ends a worker session and hands its unfinished tasks back: READY at once, the broken-off attempt not counted (DISCARDED when they were asked to stop or have a LATEST follower). Returns how many; 0 for a lease that is gone.
 keep: ids of tasks that the worker still works on; default none. The lease stays open for them, and must be renewed and closed again. With it a worker that lost the answer to a claim gives back the tasks that it never learned of.';

@@ -31,11 +31,13 @@ begin
 				limit 1
 			), case when t.status = 'SUCCESSFUL' then v_usual else v_failed_usual end)
 		-- What waits for it may want its result.
-		and not exists (
-			select
+		and (
+			select true
 			from pgqueue.group_member m
 			cross join lateral (select from pgqueue.task w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
-			where m.namespace = p_namespace and m.task_id = t.id)
+			where m.namespace = p_namespace and m.task_id between t.id and t.id
+			order by m.task_id
+			limit 1) is null
 	order by t.id
 	limit p_max;
 end

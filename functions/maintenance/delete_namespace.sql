@@ -35,6 +35,7 @@ begin
 	delete from pgqueue.task t where t.namespace = v_namespace;
 	get diagnostics v_tasks = row_count;
 	delete from pgqueue.group_member m where m.namespace = v_namespace;
+	delete from pgqueue.group_check c where c.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;

@@ -15,9 +15,14 @@ declare
 	v_reaped pgqueue.reaped := pgqueue.reap_lost(maintain.max_tasks, v_namespace);
 	v_pruned pgqueue.pruned := pgqueue.prune(retention => maintain.retention, failed_retention => maintain.failed_retention,
 		max_tasks => maintain.max_tasks, namespace => v_namespace);
+	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain for 200 tasks
+	v_more boolean;
 begin
+	select count(*) > 0 into v_more from pgqueue._namespaces(v_namespace) n where pgqueue.wake_step(n, v_steps) = interval '0';
+	-- For maintain_all: the result row has no column for this.
+	perform set_config('pgqueue.maintenance_unfinished', v_more::text, true);
 	return row(v_reaped.requeued, v_reaped.lost, v_reaped.discarded, v_pruned.tasks, v_pruned.windows, v_pruned.locks)::pgqueue.maintained;
 end
 $$;
 comment on function pgqueue.maintain is
-'One bounded round of all maintenance: reap_lost, then prune with release_stale. Safe from every worker and from pg_cron at once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps. namespace: default all. Errors: 22023 bad argument.';
+'One bounded round of all maintenance: reap_lost, prune with release_stale, and the work of wake_step. Safe from every worker and from pg_cron at once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps. namespace: default all. Errors: 22023 bad argument.';

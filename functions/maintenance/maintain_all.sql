@@ -11,11 +11,13 @@ as $$
 declare
 	v_batch integer := coalesce(maintain_all.batch, 10000);
 	v_done pgqueue.maintained;
+	v_more boolean;
 begin
 	loop
 		v_done := pgqueue.maintain(maintain_all.retention, maintain_all.failed_retention, v_batch, maintain_all.namespace);
+		v_more := pg_catalog.current_setting('pgqueue.maintenance_unfinished')::boolean;
 		commit;
-		exit when greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks, v_done.windows)
+		exit when not v_more and greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks, v_done.windows)
 			operator(pg_catalog.<) v_batch;
 	end loop;
 end

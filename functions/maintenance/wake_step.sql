@@ -1,5 +1,6 @@
 create or replace function pgqueue.wake_step(
-	namespace text default null)
+	namespace text default null,
+	max_steps integer default null)
 returns interval
 language plpgsql
 volatile
@@ -7,52 +8,40 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('wake_step', wake_step.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(v_namespace, 'wake', v_now);
-	v_keys text[];
-	v_free text[];
-	v_opens_at timestamptz;
-	v_next interval := interval '1 second';
-	v_followers record;
-	v_groups record;
+	v_step record;
+	v_next interval;
+	v_waiting boolean := coalesce(
+		(select true from pgqueue.task t where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY' order by t.waits_for limit 1), false);
 begin
-	if v_chore.name is null then
+	if wake_step.max_steps < 1 then
+		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
+	elsif wake_step.max_steps is not null and not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
+		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state = 'UNTRACKED') then
+		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
+	end if;
+	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
+		v_step := pgqueue._wake_step(v_namespace, case when wake_step.max_steps is null then v_now else 'infinity' end);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_step.woken) q;
+		exit when (v_step.unfinished or v_step.more_keys) is not true;
+	end loop;
+	if v_step.pause is null then
 		-- Another session does it, or has just done it.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
-		where c.namespace = v_namespace and c.name = 'wake' and exists (select from pgqueue.task t where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY');
+		where c.namespace = v_namespace and c.name = 'wake' and v_waiting;
 		return coalesce(v_next, interval '1 second');
 	end if;
-	v_followers := pgqueue._end_superseded(v_namespace, v_now);
-	v_groups := pgqueue._sweep_groups(v_namespace, v_chore.group_position);
-	perform pgqueue._notify(v_namespace, q) from unnest(v_followers.woken || v_groups.woken) q;
-	-- However many keys there are, a step looks at 1000, and the next one goes on there.
-	v_keys := array(select k from pgqueue._waiting_keys(v_namespace, v_chore.position, 1000) k);
-	if v_keys <> '{}' then
-		select array_agg('key ' || r.key) filter (where g is not null), min(r.opens_at) into v_free, v_opens_at
-		from unnest(v_keys) k
-		cross join lateral pgqueue._room(v_namespace, k, '{}', v_now) r
-		left join lateral generate_series(1, r.free) g on true;
-		perform pgqueue._notify(v_namespace, q) from (select distinct w from pgqueue._wake(v_namespace, v_free) w) q (q);
-		-- Where it found some, claims and outcomes are meeting at these keys, and may miss each other again.
-		v_next := least(case when cardinality(v_keys) = 1000 then interval '0.5 seconds' when v_free is not null then interval '0.1 seconds' else v_next end,
-			v_opens_at - v_now);
-	end if;
-	if v_followers.freed then
-		v_next := least(v_next, interval '0.1 seconds');
-	end if;
-	v_chore.position := v_keys[1000];
-	update pgqueue.chore c
-	set position = v_chore.position, group_position = v_groups.last_group, due_at = v_now + v_next
-	where c.namespace = v_namespace and c.name = v_chore.name;
-	return v_next;
+	return v_step.pause;
 end
 $$;
 comment on function pgqueue.wake_step is
-'Lets tasks that wait for a resource key be claimed when the key has room again. The outcome of one task wakes the next by itself. This finds what no outcome tells: a rate allows the next start, a closed key opens, a capacity was raised, a task was deleted by hand.
-Go workers call it all the time. Where none works in the namespace, call it once a second. Returns how long to wait before the next call: a second where nothing can go on sooner. One session at a time does the work in a namespace; for others it returns at once. namespace: default ''default''.';
+'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, and continues long cascades of discards.
+Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns at once.
+max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

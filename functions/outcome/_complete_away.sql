@@ -1,5 +1,5 @@
 -- Completes those of the tasks that are not to be kept: deletes them with their attempts, and frees what they held. done: their ids; null for none.
--- woken: queues to notify.
+-- woken: queues to notify. The caller completes the other tasks normally, and pruning deletes them.
 create or replace function pgqueue._complete_away(
 	p_namespace text, p_task_ids uuid[], p_lease_numbers integer[], p_results jsonb[], out done uuid[], out woken text[])
 returns record
@@ -12,6 +12,9 @@ declare
 	v_queues text[];
 	v_kept_types text[];
 	v_kept_queues text[];
+	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	v_deleted pgqueue.member_result[];
+	v_attempted uuid[];
 	v_ended pgqueue._ended_task[];
 begin
 	select array_agg(r.task_name) filter (where r.task_name <> '' and r.retention = interval '0'),
@@ -22,30 +25,36 @@ begin
 	from pgqueue.retention r
 	where r.namespace = p_namespace;
 	with item as materialized (
-		select c.place, u.lease_number
-		from unnest(p_task_ids, p_lease_numbers, p_results) u (id, lease_number, result)
-		cross join lateral (select t.ctid as place from pgqueue.task t where t.namespace = p_namespace and t.id = u.id limit 1) c
-		where pgqueue._size_error('result', u.result) is null
-		order by u.id -- see complete_many
+		select c.place, u.result
+		from (select i.* from unnest(p_task_ids, p_lease_numbers, p_results) i (id, lease_number, result) order by i.id) u
+		cross join lateral (
+			select t.ctid as place
+			from pgqueue.task t
+			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.status in ('RUNNING', 'LOST') and t.grouped is not true
+				and pgqueue._size_error('result', u.result) is null
+				-- The setting of its type comes first, then that of its queue. See _retention.
+				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
+					when t.queue = any (v_queues) then true when t.queue = any (v_kept_queues) then false
+					else '' = any (v_queues) end
+				-- A task with a key may have joined a group after the snapshot.
+				and not (v_snapshot and (t.lock_key is not null
+					or (select w.key from pgqueue.unique_window w
+						where w.namespace = p_namespace and w.task_id between u.id and u.id
+						order by w.task_id limit 1) is not null))
+			limit 1
+			for update skip locked -- see _pin_tasks
+		) c
 	), gone as (
 		delete from pgqueue.task t
 		using item i
-		where t.namespace = p_namespace and t.ctid = i.place and t.lease_number = i.lease_number and t.status in ('RUNNING', 'LOST')
-			and t.grouped is not true
-			-- The setting of its type comes first, then that of its queue. See _retention.
-			and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
-				when t.queue = any (v_queues) then true when t.queue = any (v_kept_queues) then false
-				else '' = any (v_queues) end
-		returning t.id, t.status, t.lease_number, pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
-	), history as (
-		delete from pgqueue.attempt a
-		using gone g
-		where a.namespace = p_namespace and a.task_id = g.id
-			and (g.lease_number > 1 or g.status = 'LOST') -- others had no attempt before this one
+		where t.namespace = p_namespace and t.ctid = i.place
+		returning t.id, t.name, i.result, t.status, t.lease_number, pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
 	)
-	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null)
-	into done, v_ended
+	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null), array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),
+		array_agg(g.id) filter (where g.lease_number > 1 or g.status = 'LOST') -- others had no attempt before this one
+	into done, v_ended, v_deleted, v_attempted
 	from gone g;
+	perform pgqueue._deleted(p_namespace, v_deleted, v_attempted);
 	woken := array(select q from pgqueue._ended(p_namespace, v_ended) q);
 end
 $$;

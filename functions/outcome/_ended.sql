@@ -1,6 +1,6 @@
 -- Frees what tasks held, once they have ended or run no longer, and wakes those that waited for it. Every function that ends tasks calls it with
 -- what _gives_back returned, and notifies the queues that it returns. The caller has locked the rows of these tasks, and keys come before tasks in the lock order (functions/README.md), so
--- nothing here may wait for a lock, but for a moment at the end (_release_groups).
+-- nothing here may wait for a lock, but for a moment at the end (_advance_groups).
 -- Strict: for null, when nothing is to be freed, it does not run.
 create or replace function pgqueue._ended(p_namespace text, p_tasks pgqueue._ended_task[])
 returns setof text
@@ -58,16 +58,13 @@ begin
 			for update skip locked
 		) h;
 		perform pgqueue._take_over(p_namespace, h.key, h.task_id, null) from unnest(v_keys, v_holders) h (key, task_id);
+		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e where e.lock_key is not null)));
 	end if;
-	if v_limited > 0 or v_freed < v_held then
-		return query select pgqueue._wake(p_namespace, array(
-			select 'key ' || k from unnest(p_tasks) e cross join lateral unnest(e.resource_keys) k
-			union all
-			select 'task ' || e.task_id from unnest(p_tasks) e where v_freed < v_held and e.lock_key is not null));
+	if v_limited > 0 then
+		return query select pgqueue._wake(p_namespace, array(select k from unnest(p_tasks) e cross join lateral unnest(e.resource_keys) k));
 	end if;
-	-- At a stricter level a task that waits, and was changed since the snapshot, would make the outcome fail. There it is left to the sweep.
-	if v_members is not null and current_setting('transaction_isolation') = 'read committed' then
-		return query select pgqueue._release_groups(p_namespace, pgqueue._groups_of(p_namespace, v_members));
+	if v_members is not null then
+		return query select unnest(a.woken) from pgqueue._advance_groups(p_namespace, v_members, null, 'OUTCOME', 200 + 2 * cardinality(v_members)) a;
 	end if;
 end
 $$;

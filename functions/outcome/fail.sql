@@ -25,6 +25,6 @@ begin
 end
 $$;
 comment on function pgqueue.fail is
-'Ends an attempt with an error. With attempts left the task goes back to READY, after retry_after or else its backoff (doubled with each attempt, plus or minus 10 %), at most 3650 days; on the last it is FAILED. discard => true, or an earlier cancel, makes it DISCARDED at once. The active key stays held while the task is READY.
+'Ends an attempt with an error. With attempts left the task goes back to READY, after retry_after or else its backoff (doubled with each attempt, plus or minus 10 %), at most 3650 days; on the last it is FAILED. discard => true, or an earlier cancel, makes it DISCARDED at once. A task with a LATEST follower is DISCARDED instead of READY. The active key stays held while the task is READY.
 error, error_trace: kept with the attempt, the first 65,536 characters of each. error_type: the class or kind of the error, such as ''TimeoutError'', by which people and programs tell failures apart; the first 200 characters are kept; default none. lease_number: as claimed.
 Returns the new status, or result = LEASE_LOST when the task has moved on or is settled: nothing was changed. A worker whose task was given up as LOST may still report the error: the task becomes FAILED and is not retried. Errors: 22023 negative retry_after.';

@@ -14,17 +14,18 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set plan_cache_mode = force_custom_plan
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('fail_many', fail_many.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_count integer := cardinality(fail_many.task_ids);
-	v_failures pgqueue.failure[];
+	v_statuses pgqueue.task_status[];
+	v_run_afters timestamptz[];
 	v_attempts pgqueue.attempt[];
-	v_ended pgqueue._ended_task[];
+	v_end record;
 begin
 	if v_count <> cardinality(fail_many.lease_numbers) or v_count <> cardinality(fail_many.errors)
 		or v_count <> cardinality(fail_many.error_types) or v_count <> cardinality(fail_many.error_traces)
@@ -38,11 +39,11 @@ begin
 			(select min(r.delay) from unnest(fail_many.retry_after) r (delay)));
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, fail_many.task_ids, fail_many.lease_numbers);
-	select array_agg(row(i.id, case when t.id is null then 'LEASE_LOST' else 'OK' end, e.status, case when e.status = 'READY' then
-			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.attempt)), interval '3650 days')) end)::pgqueue.failure order by i.ordinal),
+	select array_agg(e.status order by i.ordinal), array_agg(case when e.status = 'READY' then
+			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.attempt)), interval '3650 days')) end order by i.ordinal),
 		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, l.worker, t.started_at, v_now,
 			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt) filter (where t.id is not null)
-	into v_failures, v_attempts
+	into v_statuses, v_run_afters, v_attempts
 	from unnest(fail_many.task_ids, fail_many.lease_numbers, fail_many.errors, fail_many.error_types, fail_many.error_traces,
 		fail_many.retry_after, fail_many.discard) with ordinality i (id, number, error, type, trace, retry_after, discard, ordinal)
 	left join lateral (
@@ -61,26 +62,17 @@ begin
 			else 'FAILED'
 		end::pgqueue.task_status as status
 	) e;
-	with written as (
-		update pgqueue.task t
-		set status = f.status,
-			claimable = f.status = 'READY',
-			run_after = coalesce(f.run_after, t.run_after),
-			lease_id = case when f.status = 'READY' then null else t.lease_id end,
-			finished_at = case when f.status = 'READY' then null else v_now end
-		from unnest(v_failures) f
-		where t.namespace = v_namespace and t.id = f.task_id and f.result = 'OK'
-		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) as ended
-	)
-	select array_agg(w.ended) filter (where w.ended is not null) into v_ended from written w;
+	v_end := pgqueue._end_tasks(v_namespace, fail_many.task_ids, v_statuses, v_now, v_run_afters);
 	insert into pgqueue.attempt
 	select a.* from unnest(v_attempts) a
 	-- An attempt that was given up as LOST has a row already. Its worker reports after all.
 	on conflict on constraint attempt_pkey do update
 	set outcome = excluded.outcome, finished_at = excluded.finished_at, error = excluded.error, error_type = excluded.error_type,
 		error_trace = excluded.error_trace;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
-	return query select f.* from unnest(v_failures) f;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	return query
+	select f.id, case when f.status is null then 'LEASE_LOST' else 'OK' end::pgqueue.write_result, f.status, case when f.status = 'READY' then f.run_after end
+	from unnest(fail_many.task_ids, v_end.statuses, v_run_afters) f (id, status, run_after);
 end
 $$;
 comment on function pgqueue.fail_many is

@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.snooze is
-'Puts a running task back to READY, due after delay (at most 3650 days), without counting the attempt (DISCARDED when it was asked to stop). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors: 22023 bad delay.';
+'Puts a running task back to READY, due after delay (at most 3650 days), without counting the attempt (DISCARDED when it was asked to stop or has a LATEST follower). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors: 22023 bad delay.';

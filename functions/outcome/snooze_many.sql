@@ -10,16 +10,18 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set plan_cache_mode = force_custom_plan
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('snooze_many', snooze_many.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_error text;
 	v_done uuid[];
-	v_ended pgqueue._ended_task[];
+	v_statuses pgqueue.task_status[];
+	v_run_afters timestamptz[];
+	v_end record;
 begin
 	select format('task %s, lease_number %s: delay is %s; all must be given, and the delay not negative',
 		coalesce(u.id::text, 'null'), coalesce(u.number::text, 'null'), coalesce(u.delay::text, 'null'))
@@ -31,29 +33,14 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
-	with item as materialized (
-		select t.place, i.delay
-		from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
-		cross join lateral (
-			select o.ctid as place
-			from pgqueue.task o
-			where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING'
-			limit 1
-		) t
-	), snoozed as (
-		update pgqueue.task t
-		set status = case when t.cancel_requested_at is null then 'READY' else 'DISCARDED' end::pgqueue.task_status,
-			claimable = t.cancel_requested_at is null,
-			finished_at = case when t.cancel_requested_at is null then null else v_now end,
-			run_after = pgqueue._later(v_now, least(i.delay, interval '3650 days')), attempt = t.attempt - 1, lease_id = null
-		from item i
-		where t.namespace = v_namespace and t.ctid = i.place
-		returning t.id, pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) as ended
-	)
-	select array_agg(s.id), array_agg(s.ended) filter (where s.ended is not null)
-	into v_done, v_ended
-	from snoozed s;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
+	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days')))
+	into v_done, v_statuses, v_run_afters
+	from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
+	cross join lateral (
+		select from pgqueue.task o where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING' limit 1
+	) t;
+	v_end := pgqueue._end_tasks(v_namespace, v_done, v_statuses, v_now, v_run_afters, p_refund => true);
+	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
 	return query select unnest(snooze_many.task_ids) except select unnest(v_done);
 end
 $$;

@@ -12,8 +12,9 @@ declare
 		select row(k, array_agg(distinct t.id))::pgqueue._asking from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k group by k order by k);
 	v_keys constant record := pgqueue._take_resource_keys(p_namespace, v_asking, cardinality(p_tasks), p_now);
 	v_rooms pgqueue._room[];
+	v_asked pgqueue._room[]; -- v_rooms before the tasks that must wait are removed
 	v_full text[];
-	v_waiting uuid[] := array[]::uuid[];
+	v_waiting jsonb; -- a set of ids
 	v_crowded boolean;
 	v_rated boolean;
 begin
@@ -25,24 +26,29 @@ begin
 	-- Most often there is room for all, and no need to look at one task after the other.
 	if v_crowded or cardinality(v_keys.taken) < cardinality(v_asking) then
 		v_full := pgqueue._full_keys(p_namespace, p_tasks, v_rooms);
-		v_waiting := pgqueue._let_wait(p_namespace, p_tasks, v_full);
+		select coalesce(jsonb_object_agg(w, true), '{}') into v_waiting from unnest(pgqueue._let_wait(p_namespace, p_tasks, v_full)) w;
+		v_asked := v_rooms;
+		v_rooms := array(
+			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i where not v_waiting ? i::text),
+				r.first_priority, r.first_due, r.first_id, r.waiting)::pgqueue._room
+			from unnest(v_asked) r);
 	end if;
 	update pgqueue.resource_key s
-	set holders = r.holders || array(select i from unnest(r.asking) i where i <> all (v_waiting)), fence = v_keys.fence
+	set holders = r.holders || r.asking, fence = v_keys.fence
 	from unnest(v_rooms) r
-	where s.namespace = p_namespace and s.ctid = r.place and s.fence <> v_keys.fence; -- a new row has all this already
+	where s.namespace = p_namespace and s.ctid = r.place and (s.fence <> v_keys.fence or s.holders <> r.asking); -- a new row usually has all this already
 	if v_rated then
-		perform pgqueue._note_starts(p_namespace, v_rooms, v_waiting, p_now);
+		perform pgqueue._note_starts(p_namespace, v_rooms, p_now);
 	end if;
 	if v_full is not null then
-		perform pgqueue._put_first(p_namespace, v_rooms, v_waiting, p_now);
-		woken := pgqueue._pass_on(p_namespace, v_rooms, v_waiting);
+		perform pgqueue._put_first(p_namespace, v_asked, p_now);
+		woken := pgqueue._pass_on(p_namespace, v_rooms);
 	end if;
 	tasks := array(
 		select row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.timeout,
 			t.run_after, t.scheduled_at, t.created_at, t.claimed_at, case when t.resource_keys <> '{}' then v_keys.fence - cardinality(p_tasks) + t.ordinality end)::pgqueue.claimed_task
-		from unnest(p_tasks) with ordinality t
-		where v_full[t.ordinality] is null
+		from rows from (unnest(v_full), unnest(p_tasks)) with ordinality t (full_key)
+		where t.full_key is null
 		order by t.ordinality);
 end
 $$;

@@ -1,17 +1,18 @@
--- Wakes as many of the tasks that wait for resource keys as a claim has left places there, because its tasks wait for another key or come later. Returns the
--- queues to notify.
-create or replace function pgqueue._pass_on(p_namespace text, p_rooms pgqueue._room[], p_waiting uuid[])
+-- Wakes waiting tasks for the slots that a claim left unused, because its own tasks wait for another key or rank later. In p_rooms, asking holds the tasks
+-- that started. Returns the queues to notify.
+create or replace function pgqueue._pass_on(p_namespace text, p_rooms pgqueue._room[])
 returns text[]
 language plpgsql
 volatile
 as $$
+declare
+	v_keys text[];
+	v_places integer[];
 begin
-	return array(
-		select distinct q
-		from pgqueue._wake(p_namespace, array(
-			select 'key ' || r.key
-			from unnest(p_rooms) r
-			cross join lateral (select count(*) as started from unnest(r.asking) i where i <> all (p_waiting)) s
-			cross join lateral generate_series(1, r.free - s.started - (r.first_id is not null)::integer))) q);
+	select array_agg(r.key), array_agg(u.places) into v_keys, v_places
+	from unnest(p_rooms) r
+	cross join lateral (select r.free - cardinality(r.asking) - (r.first_id is not null)::integer as places) u
+	where u.places > 0;
+	return array(select distinct q from pgqueue._wake(p_namespace, v_keys, v_places) q);
 end
 $$;

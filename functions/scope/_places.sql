@@ -16,9 +16,9 @@ left join lateral (
 cross join lateral (
 	select array(
 		select i.id
-		from unnest(s.holders) i (id)
+		from (select unnest(s.holders) except select unnest(p_asking)) i (id)
 		cross join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1) t
-		where t.status = 'RUNNING' and i.id <> all (p_asking))
+		where t.status = 'RUNNING')
 	offset 0 -- without it, the server would evaluate this at each place where it is used
 ) h (holders)
 left join lateral (
@@ -27,7 +27,7 @@ left join lateral (
 left join lateral (
 	select t.waits_for
 	from pgqueue.task t
-	where t.namespace = p_namespace and t.waits_for = 'key ' || p_key
+	where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(p_key)
 	order by t.queue, t.priority desc, t.run_after, t.id -- no other index than task_wait_idx has this order
 	limit 1
 ) w on true

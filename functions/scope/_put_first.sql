@@ -2,7 +2,7 @@
 -- the places that come free there, tasks that come after it in the order of a queue leave it one. That order is the same at all keys, so no two tasks keep
 -- each other waiting. It ends after another minute, unless a claim has looked at the task again: nobody may be there to run it, or another of its keys may
 -- be closed for long.
-create or replace function pgqueue._put_first(p_namespace text, p_rooms pgqueue._room[], p_waiting uuid[], p_now timestamptz)
+create or replace function pgqueue._put_first(p_namespace text, p_rooms pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql
 volatile
@@ -15,8 +15,8 @@ begin
 		from unnest(p_rooms) r
 		cross join lateral (select o.ctid as place from pgqueue.resource_key o where o.namespace = p_namespace and o.key = r.key limit 1) k
 		cross join lateral unnest(r.asking) i (id)
-		cross join lateral (select o.id, o.priority, o.run_after, o.resource_keys from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
-		where t.id = any (p_waiting) and cardinality(t.resource_keys) > 1 and t.run_after < p_now - interval '1 minute'
+		cross join lateral (select o.id, o.priority, o.run_after, o.resource_keys, o.status from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
+		where t.status = 'READY' and cardinality(t.resource_keys) > 1 and t.run_after < p_now - interval '1 minute'
 			and ((-r.first_priority, r.first_due, r.first_id) < (-t.priority, t.run_after, t.id)) is not true
 		order by r.key, t.priority desc, t.run_after, t.id
 	) f

@@ -7,8 +7,10 @@ stable
 strict
 as $$
 begin
-	select case when max(s.started_at) > p_now + p_per then 2147483647 else coalesce(sum(s.tasks), 0)::integer end, min(s.started_at) into tasks, since
+	select case when max(a.at) > p_now + p_per then 2147483647 else coalesce(sum(s.tasks), 0)::integer end, min(a.at) into tasks, since
 	from pgqueue.resource_start s
-	where s.namespace = p_namespace and s.key = p_key and s.started_at > p_now - p_per;
+	-- started_at was rounded up for the period of that time, which may have been much longer than today's.
+	cross join lateral (select least(s.started_at, s.last_at) as at) a
+	where s.namespace = p_namespace and s.key = p_key and s.started_at > p_now - p_per and a.at > p_now - p_per;
 end
 $$;

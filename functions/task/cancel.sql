@@ -8,27 +8,27 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set plan_cache_mode = force_custom_plan
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('cancel', cancel.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_status pgqueue.task_status;
-	v_ended pgqueue._ended_task[];
 begin
 	update pgqueue.task t
-	set status = case when t.status = 'READY' then 'DISCARDED' else t.status end,
-		claimable = false,
-		waits_for = pgqueue._without_key(t.waits_for),
-		finished_at = case when t.status = 'READY' then v_now end,
-		cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
+	set cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
-	returning t.status, pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) into v_status, v_ended;
+	returning t.status into v_status;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
+	elsif v_status = 'RUNNING' then
+		return v_status;
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
-	return v_status;
+	perform pgqueue._notify(v_namespace, q)
+	from pgqueue._end_tasks(v_namespace, array[cancel.task_id], '{DISCARDED}', v_now) e, pgqueue._ended(v_namespace, e.ended) q;
+	return 'DISCARDED'::pgqueue.task_status;
 end
 $$;
 comment on function pgqueue.cancel is

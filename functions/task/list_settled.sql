@@ -15,10 +15,13 @@ declare
 	v_namespace text := pgqueue._authorized('list_settled', list_settled.namespace);
 begin
 	return query
-	select i.id, t.status, t.result, a.error, a.error_type
+	select i.id, t.status, t.result, coalesce(t.reason, a.error), case when t.reason is null then a.error_type end
 	from unnest(list_settled.task_ids) i (id)
 	left join lateral (
-		select o.status, o.result from pgqueue.task o where o.namespace = v_namespace and o.id = i.id limit 1
+		select o.status, o.result, pgqueue._discard_reason(o.status, o.waits_for, o.superseded_by) as reason
+		from pgqueue.task o
+		where o.namespace = v_namespace and o.id = i.id
+		limit 1
 	) t on true
 	left join lateral (
 		select n.error, n.error_type

@@ -18,17 +18,19 @@ declare
 	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, jsonb_populate_record(null::pgqueue._request, jsonb_build_object(
 		'task_name', 'reschedule', 'priority', reschedule.priority, 'run_after', reschedule.run_after, 'delay', reschedule.delay)));
 	v_due timestamptz;
+	v_waits_for text;
 begin
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	end if;
 	update pgqueue.task t
-	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
-		claimable = pgqueue._without_key(t.waits_for) is null, waits_for = pgqueue._without_key(t.waits_for)
+	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority)
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
-	returning t.run_after into v_due;
+	returning t.run_after, t.waits_for into v_due, v_waits_for;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'reschedule', reschedule.task_id, 'READY');
+	elsif pgqueue._is_wait(v_waits_for, 'key') then
+		perform pgqueue._set_waits(v_namespace, reschedule.task_id, null);
 	end if;
 	return v_due;
 end

@@ -1,6 +1,7 @@
 create or replace function pgqueue.retry(
 	task_id uuid,
-	namespace text default null)
+	namespace text default null,
+	ignore_members boolean default null)
 returns pgqueue.retried
 language plpgsql
 volatile
@@ -8,32 +9,33 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('retry', retry.namespace);
 	v_retried pgqueue.retried;
-	v_again uuid[] := array[retry.task_id];
-	v_waiting uuid[];
+	v_own_group uuid[];
 begin
-	v_retried := pgqueue._retry(v_namespace, retry.task_id, null);
-	-- What was discarded because this task had not succeeded waits for it again, and so on.
-	while v_again <> '{}' loop
-		v_waiting := pgqueue._groups_of(v_namespace, v_again);
-		-- Whoever is discarding one of them just now is done when this returns.
-		perform from pgqueue.task t where t.namespace = v_namespace and t.id = any (v_waiting) and t.status = 'READY' order by t.id for no key update;
-		v_again := array(
-			select t.id
-			from pgqueue.task t
-			where t.namespace = v_namespace and t.id = any (v_waiting) and t.status = 'DISCARDED' and t.waits_for = any (select 'member ' || a from unnest(v_again) a));
-		perform pgqueue._retry(v_namespace, a, 'success') from unnest(v_again) a;
-	end loop;
-	v_waiting := pgqueue._groups_of(v_namespace, array[retry.task_id]);
+	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members);
+	if v_retried.task_id is null then
+		perform pgqueue._invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
+	end if;
+	select case when t.waits_for is not null then array[t.id] end into v_own_group from pgqueue.task t where t.namespace = v_namespace and t.id = retry.task_id;
+	-- No budget: the operator sees the whole graph revived when the call returns.
+	perform pgqueue._notify(v_namespace, q) from pgqueue._advance_groups(v_namespace, array[retry.task_id], v_own_group, 'RETRY', 2147483647) a, unnest(a.woken) q;
 	select count(*) into v_retried.waiting_tasks
-	from pgqueue.task t
-	where t.namespace = v_namespace and t.id = any (v_waiting) and t.status = 'READY' and t.waits_for like 'group %';
+	from (
+		select o.group_id from pgqueue.group_member o where o.namespace = v_namespace and o.task_id between retry.task_id and retry.task_id order by o.task_id
+	) m
+	cross join lateral (select o.status, o.waits_for, o.also_waits_for from pgqueue.task o where o.namespace = v_namespace and o.id = m.group_id limit 1) t
+	where t.status = 'READY' and pgqueue._find_wait(pgqueue._waits(t.waits_for, t.also_waits_for), 'group') is not null;
 	return v_retried;
 end
 $$;
 comment on function pgqueue.retry is
 'For operators: runs a FAILED, LOST or DISCARDED task again. It is READY at once, with at least one more attempt. It gets its active key back when the key is free. When a newer pending task holds the key, both run: key_holder_id names the newer one, and if that ends first, this task gets the key. Tasks that were discarded because they wait for the success of this one wait again, see waiting_tasks.
+A task whose group was never released keeps its start time and waits for its members again. If one that must succeed has failed, the task waits until that member is retried. A task that LATEST superseded runs with its old payload, see explain_task.
+ignore_members: true runs the task without waiting for the members of its sealed group; default false. namespace: default ''default''.
 Errors: PQ008 unknown task, PQ009 the task is in another state. Nothing is changed then.';

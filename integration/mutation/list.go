@@ -173,7 +173,7 @@ var All = []Mutation{
 	},
 	{
 		Name:  "retry beside a newer task that the key does not know of",
-		Edits: []Edit{{"_retry", "array_remove(l.beside, p_task_id) || p_task_id", "l.beside"}},
+		Edits: []Edit{{"_revive", "array_remove(l.beside, p_task_id) || p_task_id", "l.beside"}},
 		Tests: "TestL7_",
 	},
 	{
@@ -246,7 +246,7 @@ var All = []Mutation{
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_places", "where t.status = 'RUNNING' and i.id", "where i.id"}},
+		Edits: []Edit{{"_places", "where t.status = 'RUNNING')", ")"}},
 		Tests: "TestS3_",
 	},
 	{
@@ -281,12 +281,12 @@ var All = []Mutation{
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
-		Edits: []Edit{{"_admit", "woken := pgqueue._pass_on(p_namespace, v_rooms, v_waiting);", ""}},
+		Edits: []Edit{{"_admit", "woken := pgqueue._pass_on(p_namespace, v_rooms);", ""}},
 		Tests: "TestS9_",
 	},
 	{
 		Name:  "sweep that begins anew at each step",
-		Edits: []Edit{{"wake_step", "v_chore.position := v_keys[1000]", "v_chore.position := null"}},
+		Edits: []Edit{{"_wake_step", "v_chore.position := v_keys[1000]", "v_chore.position := null"}},
 		Tests: "TestS5_ManyKeys",
 	},
 	{
@@ -326,7 +326,7 @@ var All = []Mutation{
 	},
 	{
 		Name:  "place given to two tasks of one claim",
-		Edits: []Edit{{"_full_keys", "v_free[array_position(v_keys, v_key)] - 1;", "v_free[array_position(v_keys, v_key)];"}},
+		Edits: []Edit{{"_full_keys", "v_free[n] - 1;", "v_free[n];"}},
 		Tests: "TestS1_Capacity",
 	},
 	{
@@ -335,7 +335,7 @@ var All = []Mutation{
 		Tests: "TestS9_",
 	}, {
 		Name:  "precedence at a resource key over tasks of higher priorities",
-		Edits: []Edit{{"_full_keys", "(-v_room.first_priority, v_room.first_due", "(-100, v_room.first_due"}},
+		Edits: []Edit{{"_full_keys", "(-v_first_priority[n], v_first_due", "(-100, v_first_due"}},
 		Tests: "TestS9_",
 	},
 	{
@@ -365,12 +365,12 @@ var All = []Mutation{
 	},
 	{
 		Name:  "follower that does not wait",
-		Edits: []Edit{{"_gate", "'READY', num_nonnulls(v_follows, r.awaits) = 0,", "'READY', true,"}, {"_gate", "coalesce('task ' || v_follows,", "coalesce(null,"}},
+		Edits: []Edit{{"_gate", "pgqueue._task_wait(v_follows)", "null"}},
 		Tests: "TestF2_",
 	},
 	{
 		Name:  "older payload that is tried again beside a newer one",
-		Edits: []Edit{{"_end_superseded", "and u.status = 'READY'", "and false"}},
+		Edits: []Edit{{"_end_tasks", "t.cancelled or f.id is not null", "t.cancelled"}},
 		Tests: "TestF2_",
 	},
 	{
@@ -380,27 +380,27 @@ var All = []Mutation{
 	},
 	{
 		Name:  "last two members that miss each other",
-		Edits: []Edit{{"_release_groups", "for no key update;", "for no key update skip locked;"}},
+		Edits: []Edit{{"_lock_group", "for no key update;", "for no key update skip locked;"}},
 		Tests: "TestG2_LastTwo",
 	},
 	{
 		Name:  "members that join a sealed group",
-		Edits: []Edit{{"_not_open", "and t.waits_for = 'group ' || p_group_id || ' open'", ""}},
+		Edits: []Edit{{"_not_open", "and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))", ""}},
 		Tests: "TestG3_OpenGroup",
 	},
 	{
 		Name:  "failed member that counts as a success",
-		Edits: []Edit{{"_release_groups", "t.status is distinct from 'SUCCESSFUL'", "false"}},
+		Edits: []Edit{{"_group_progress", "s.state = 'FAILED'", "false"}},
 		Tests: "TestG7_",
 	},
 	{
 		Name:  "retry that leaves discarded what waits for it",
-		Edits: []Edit{{"retry", "t.status = 'DISCARDED'", "false"}},
+		Edits: []Edit{{"_decide_group", "v_task.status = 'DISCARDED'", "false"}},
 		Tests: "TestG8_",
 	},
 	{
 		Name:  "retry that does not see who is discarding",
-		Edits: []Edit{{"retry", "order by t.id for no key update;", "order by t.id;"}},
+		Edits: []Edit{{"_decide_group", "p_caller <> 'RETRY' and v_member is null", "v_member is null"}},
 		Tests: "TestG8_RetryMeets",
 	},
 	{

@@ -10,7 +10,7 @@ begin
 		from (
 			select t.priority, t.run_after, t.id
 			from pgqueue.task t
-			where t.namespace = p_namespace and t.waits_for = 'key ' || p_key and t.queue = p_task.queue
+			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(p_key) and t.queue = p_task.queue and t.status = 'READY'
 			order by t.priority desc, t.run_after, t.id
 			offset p_places - 1
 			limit 1

@@ -10,12 +10,12 @@ declare
 begin
 	with waiting as (
 		update pgqueue.task t
-		set status = 'READY', claimable = false, waits_for = 'key ' || w.key, attempt = t.attempt - 1, lease_number = t.lease_number - 1, started_at = null, lease_id = null
+		set status = 'READY', claimable = false, waits_for = pgqueue._key_wait(w.key), attempt = t.attempt - 1, lease_number = t.lease_number - 1, started_at = null, lease_id = null
 		from (
 			select k.key, o.place
-			from unnest(p_keys) with ordinality k (key, ordinal)
+			from rows from (unnest(p_keys), unnest(p_tasks)) k (key)
 			cross join lateral (
-				select u.ctid as place from pgqueue.task u where u.namespace = p_namespace and u.id = (p_tasks[k.ordinal]).id limit 1
+				select u.ctid as place from pgqueue.task u where u.namespace = p_namespace and u.id = k.id limit 1
 			) o
 			where k.key is not null
 		) w

@@ -1,6 +1,6 @@
--- Makes tasks that wait claimable again. p_waits: values of task.waits_for. Of each value and queue it wakes the first ones, as many as p_waits has the value. That gives them no right to
--- a place, the next claims decide. Rows that others hold are passed over, and left to wake_step(). Returns the queues to notify.
-create or replace function pgqueue._wake(p_namespace text, p_waits text[])
+-- Makes the first tasks that wait for resource keys claimable, in each queue. The next claim decides whether they start. p_places: how many for each element
+-- of p_keys; default 1. Locked rows are left to maintenance. Returns the queues to notify.
+create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null)
 returns setof text
 language plpgsql
 volatile
@@ -13,7 +13,7 @@ declare
 begin
 	for v_key in
 		select w.waits_for, k.places
-		from (select n as name, count(*) as places from unnest(p_waits) n group by n) k
+		from (select pgqueue._key_wait(n.key) as name, sum(coalesce(n.places, 1)) as places from unnest(p_keys, p_places) n (key, places) group by n.key) k
 		cross join lateral (
 			-- In an order that only task_wait_idx has: any other index is walked from its beginning.
 			select t.waits_for from pgqueue.task t where t.namespace = p_namespace and t.waits_for = k.name order by t.queue, t.priority desc, t.run_after, t.id limit 1
@@ -35,7 +35,7 @@ begin
 				order by t.priority desc, t.run_after, t.id
 				limit v_key.places
 				for no key update skip locked);
-			update pgqueue.task t set claimable = true, waits_for = null where t.namespace = p_namespace and t.ctid = any (v_first);
+			update pgqueue.task t set claimable = pgqueue._claimable(t.status, null), waits_for = null where t.namespace = p_namespace and t.ctid = any (v_first);
 			if found then
 				return query select q from pgqueue._listened(p_namespace, v_queue, v_now) q;
 			end if;

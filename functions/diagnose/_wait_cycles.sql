@@ -1,0 +1,80 @@
+-- The tasks that wait for themselves through others: the strongly connected components of the graph of waiting tasks, by the path-based algorithm, in
+-- linear time. p_limit bounds the tasks and dependencies that it reads; null reads all.
+create or replace function pgqueue._wait_cycles(p_namespace text, p_limit integer)
+returns table (task_id uuid, details text)
+language plpgsql
+stable
+as $$
+declare
+	v_ids uuid[];
+	v_predecessors uuid[];
+	v_numbers jsonb; -- of each id in v_ids
+	v_from integer[];
+	v_to integer[];
+	v_next integer[]; -- each task's next edge
+	v_place integer[]; -- each task's place in v_stack: 0 before its visit, -1 after
+	v_stack integer[];
+	v_size integer := 0;
+	v_path integer[];
+	v_depth integer := 0;
+	v_starts integer[]; -- where in v_stack the open components start
+	v_open integer := 0;
+	n integer;
+begin
+	select array_agg(d.id), array_agg(pgqueue._waited_task(d.waits[1])), jsonb_object_agg(d.id, d.ordinality), array_agg(0), array_agg(0)
+	into v_ids, v_predecessors, v_numbers, v_next, v_place
+	from pgqueue._dependent_tasks(p_namespace, p_limit) with ordinality d;
+	select array_agg(e.source order by e.source), array_agg((v_numbers -> e.target::text)::integer order by e.source) into v_from, v_to
+	from (
+		select i.number::integer as source, m.task_id as target
+		from unnest(v_ids, v_predecessors) with ordinality i (id, predecessor, number)
+		cross join lateral (
+			(select o.task_id from pgqueue.group_member o
+			where o.namespace = p_namespace and o.state in ('PENDING', 'UNTRACKED') and o.group_id = i.id
+			limit p_limit)
+			union all
+			select i.predecessor
+		) m
+		limit 10 * p_limit
+	) e
+	where v_numbers ? e.target::text;
+	for v_edge in reverse coalesce(cardinality(v_from), 0) .. 1 loop
+		v_next[v_from[v_edge]] := v_edge;
+	end loop;
+	foreach n in array coalesce(v_from, '{}') loop
+		loop
+			if v_place[n] = 0 then
+				v_size := v_size + 1;
+				v_stack[v_size] := n;
+				v_place[n] := v_size;
+				v_open := v_open + 1;
+				v_starts[v_open] := v_size;
+				v_depth := v_depth + 1;
+				v_path[v_depth] := n;
+			end if;
+			while v_place[n] > 0 and v_starts[v_open] > v_place[n] loop
+				v_open := v_open - 1;
+			end loop;
+			exit when v_depth = 0;
+			n := v_path[v_depth];
+			if v_from[v_next[n]] = n then
+				v_next[n] := v_next[n] + 1;
+				n := v_to[v_next[n] - 1];
+				continue;
+			end if;
+			v_depth := v_depth - 1;
+			continue when v_starts[v_open] <> v_place[n];
+			for v_at in v_starts[v_open] .. v_size loop
+				v_place[v_stack[v_at]] := -1;
+				continue when v_starts[v_open] = v_size;
+				task_id := v_ids[v_stack[v_at]];
+				details := format('it is in a dependency cycle of %s tasks that includes %s', v_size - v_starts[v_open] + 1,
+					v_ids[v_stack[case when v_at = v_size then v_starts[v_open] else v_at + 1 end]]);
+				return next;
+			end loop;
+			v_size := v_starts[v_open] - 1;
+			v_open := v_open - 1;
+		end loop;
+	end loop;
+end
+$$;

@@ -1,0 +1,73 @@
+package functions
+
+import (
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// bodies returns the code of each function file, without comments.
+func bodies(t *testing.T) map[string]string {
+	t.Helper()
+	files, err := fs.Glob(Files, "*/*.sql")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("%d files, %v", len(files), err)
+	}
+	comments := regexp.MustCompile(`--[^\n]*|(?s)\ncomment on .*`)
+	code := map[string]string{}
+	for _, file := range files {
+		text, err := Files.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		code[file] = comments.ReplaceAllString(string(text), "")
+	}
+	return code
+}
+
+func TestOnlyWaitKnowsTheFormatOfReasons(t *testing.T) {
+	literal := regexp.MustCompile(`'(key|task|group|member)( |!| %)'|'%? (open|success|end)'|waits_for (not )?like|(substring|split_part)\(\w+\.waits_for`)
+	for file, code := range bodies(t) {
+		if found := literal.FindString(code); found != "" && path.Dir(file) != "wait" {
+			t.Errorf("%s has %s: use the functions in wait/", file, found)
+		}
+	}
+}
+
+// outcome/ and group/ count as one folder: ending a member can end the task that waits for it.
+func TestFoldersHaveNoCycles(t *testing.T) {
+	code := bodies(t)
+	folder := func(file string) string { return strings.Replace(path.Dir(file), "group", "outcome", 1) }
+	home := map[string]string{}
+	for file := range code {
+		home[strings.TrimSuffix(path.Base(file), ".sql")] = folder(file)
+	}
+	literal, call := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`pgqueue\.(\w+)\(`)
+	calls := map[string]map[string]string{} // from, to, an example
+	for file, text := range code {
+		from := folder(file)
+		if calls[from] == nil {
+			calls[from] = map[string]string{}
+		}
+		for _, m := range call.FindAllStringSubmatch(literal.ReplaceAllString(text, ""), -1) {
+			if to := home[m[1]]; to != from {
+				calls[from][to] = file + " calls " + m[1]
+			}
+		}
+	}
+	var visit func(from string, trail, why []string)
+	visit = func(from string, trail, why []string) {
+		if i := slices.Index(trail, from); i >= 0 {
+			t.Fatalf("cycle: %s", strings.Join(why[i:], ", "))
+		}
+		for to, example := range calls[from] {
+			visit(to, append(trail, from), append(why, example))
+		}
+	}
+	for from := range calls {
+		visit(from, nil, nil)
+	}
+}

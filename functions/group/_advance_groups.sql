@@ -1,0 +1,69 @@
+-- Records the changes of some members, decides their groups and those of p_group_ids, and follows the consequences down the graph, level by level.
+--
+-- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The check that is
+-- committed last sees every change. Only one session runs maintenance at a time, so that needs no such check itself.
+--
+-- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids) or MAINTENANCE.
+-- p_budget: how many memberships to process before leaving the rest to maintenance. A level costs 4 more.
+-- woken: the queues to notify. unfinished: the budget ran out.
+create or replace function pgqueue._advance_groups(
+	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
+returns record
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	-- An outcome's wait is out of lock order, so it is short and not repeated after a timeout.
+	v_patience text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
+	v_changed pgqueue._membership[];
+	v_near pgqueue._membership;
+	v_decision record;
+	v_later uuid[];
+begin
+	if p_caller <> 'MAINTENANCE' and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
+		v_later := p_group_ids;
+		perform pgqueue._check_later(p_namespace, p_member_ids, true);
+		if p_caller <> 'RETRY' then
+			p_member_ids := null;
+			p_group_ids := null;
+		end if;
+	end if;
+	while coalesce(p_member_ids, p_group_ids) is not null and p_budget > 0 loop
+		v_changed := pgqueue._record_members(p_namespace, p_member_ids, p_budget);
+		p_budget := p_budget - coalesce(cardinality(v_changed), 0) - 4;
+		p_member_ids := null;
+		for v_near in
+			select distinct on (n.group_id) n.*
+			from (
+				select c.* from unnest(v_changed) c
+				union all
+				select g, '-infinity', g from unnest(p_group_ids) g
+			) n
+			order by n.group_id, n.joined_at desc, n.task_id desc
+		loop
+			v_decision := pgqueue._decide_group(p_namespace, v_near, p_caller, v_patience, p_caller = 'RETRY' and v_near.group_id = any (p_group_ids));
+			woken := woken || v_decision.woken;
+			if v_decision.changed then
+				p_member_ids := p_member_ids || v_near.group_id;
+			end if;
+			if v_decision.verdict = 'BUSY' then
+				v_patience := '0';
+			end if;
+			if v_decision.verdict = 'BUSY' or v_decision.verdict = 'UNDECIDED' and p_caller <> 'MAINTENANCE' then
+				v_later := v_later || v_near.group_id;
+			end if;
+		end loop;
+		p_group_ids := null;
+		if current_setting('transaction_isolation') in ('repeatable read', 'serializable') and p_caller = 'RETRY' then
+			perform pgqueue._check_later(p_namespace, p_member_ids, true);
+		end if;
+	end loop;
+	perform pgqueue._check_later(p_namespace, p_member_ids, true), pgqueue._check_later(p_namespace, v_later, false);
+	unfinished := p_budget <= 0;
+end
+$$;

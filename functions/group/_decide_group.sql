@@ -1,0 +1,78 @@
+-- Decides from its members whether a group's task is released, discarded, revived or keeps waiting. Nothing else makes that decision.
+--
+-- p_near: the group, and a member that just changed. p_caller, p_patience: see _advance_groups and _lock_group.
+-- p_retried: an operator has just retried this task, so it waits for an unsuccessful member and is not discarded again.
+-- verdict: DONE, UNDECIDED, or BUSY if it must be tried again. changed: the task's status changed, which matters to the groups that wait for it.
+create or replace function pgqueue._decide_group(
+	p_namespace text, p_near pgqueue._membership, p_caller text, p_patience text, p_retried boolean,
+	out verdict text, out changed boolean, out woken text[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_id constant uuid := p_near.group_id;
+	v_locked boolean := false;
+	v_task record;
+	v_member text;
+	v_progress record;
+	v_end record;
+	-- Transactions that end the last members concurrently cannot see each other. With few members left they therefore take turns on the group's task, and the
+	-- last one sees them all.
+	v_few constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
+begin
+	verdict := 'UNDECIDED';
+	changed := false;
+	loop
+		select t.status, pgqueue._waits(t.waits_for, t.also_waits_for) as waits, t.large_group into v_task
+		from pgqueue.task t
+		where t.namespace = p_namespace and t.id = v_id;
+		v_member := pgqueue._find_wait(v_task.waits, 'member');
+		if not found then
+			if p_caller = 'MAINTENANCE' then
+				perform pgqueue._delete_groups(p_namespace, array[v_id]);
+			end if;
+			return;
+		elsif v_task.status = 'DISCARDED' then
+			changed := pgqueue._revive_dependent(p_namespace, v_id, v_task.waits, p_caller = 'RETRY');
+			if changed is false then
+				return;
+			end if;
+			v_locked := changed is not null;
+		elsif v_task.status <> 'READY' or not pgqueue._waits_for_members(v_id, v_task.waits) or p_caller = 'OUTCOME' and v_task.large_group then
+			return;
+		elsif v_locked then
+			exit;
+		elsif p_caller <> 'RETRY' and v_member is null and pgqueue._pending_members(p_namespace, p_near, v_few + 1) > v_few then
+			return;
+		else
+			v_locked := pgqueue._lock_group(p_namespace, v_id, p_patience);
+		end if;
+		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then -- see seal_group
+			verdict := 'BUSY';
+			return;
+		end if;
+	end loop;
+
+	v_progress := pgqueue._group_progress(p_namespace, v_id);
+	if v_progress.pending then
+		if v_member is not null then
+			woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member));
+		end if;
+		return;
+	elsif v_progress.failed_id is null or pgqueue._group_wait(v_id, 'success') <> all (v_task.waits) then
+		woken := pgqueue._set_waits(p_namespace, v_id, pgqueue._without_members(v_id, v_task.waits));
+	elsif p_retried or v_member is not null then
+		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
+	else
+		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
+		-- Without the grouped flag: the caller's loop continues the cascade, which would otherwise be a deep recursion.
+		woken := array(
+			select q
+			from unnest(v_end.ended) e
+			cross join lateral pgqueue._ended(p_namespace, array[row(e.task_id, e.lock_key, e.resource_keys, null)::pgqueue._ended_task]) q);
+		changed := true;
+	end if;
+	verdict := 'DONE';
+end
+$$;

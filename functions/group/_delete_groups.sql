@@ -1,0 +1,29 @@
+-- Deletes the groups of deleted tasks. Rows that a member's outcome has locked are left to maintenance.
+create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_left uuid[];
+begin
+	delete from pgqueue.group_check c
+	where c.namespace = p_namespace and c.ctid = any (array(
+		select k.place
+		from unnest(p_group_ids) i (id)
+		cross join lateral (
+			select o.ctid as place from pgqueue.group_check o where o.namespace = p_namespace and o.task_id = i.id and not o.as_member for update skip locked
+		) k));
+	delete from pgqueue.group_member m
+	where m.namespace = p_namespace and m.ctid = any (array(
+		select k.place
+		from unnest(p_group_ids) i (id)
+		cross join lateral (select o.ctid as place from pgqueue.group_member o
+			where o.namespace = p_namespace and o.group_id between i.id and i.id
+			order by o.group_id for update skip locked) k));
+	select array_agg(i.id) into v_left
+	from unnest(p_group_ids) i (id)
+	cross join lateral (select from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between i.id and i.id order by m.group_id limit 1) m;
+	perform pgqueue._check_later(p_namespace, v_left, false);
+end
+$$;

@@ -1,0 +1,28 @@
+-- Whether a group has pending members, and its first unsuccessful one, from a single snapshot. It reads the tasks of up to 100 UNTRACKED members.
+-- If there are more, or one was deleted or superseded, the group counts as pending until maintenance has recorded them.
+create or replace function pgqueue._group_progress(p_namespace text, p_group_id uuid, out pending boolean, out failed_id uuid)
+returns record
+language plpgsql
+stable
+as $$
+begin
+	select count(*) filter (where k.state = 'UNTRACKED') > 100 or count(*) filter (where s.state = 'PENDING') > 0,
+		(array_agg(m.task_id order by m.joined_at, m.task_id) filter (where s.state = 'FAILED'))[1]
+	into pending, failed_id
+	from (values ('PENDING', 1), ('FAILED', 1), ('UNTRACKED', 101)) k (state, most)
+	cross join lateral (
+		select o.joined_at, o.task_id
+		from pgqueue.group_member o
+		where o.namespace = p_namespace and o.state <> 'SUCCEEDED' and o.state = k.state and o.group_id = p_group_id
+		order by o.joined_at, o.task_id
+		limit k.most
+	) m
+	left join lateral (
+		select pgqueue._member_state(o.status) as state
+		from pgqueue.task o
+		where o.namespace = p_namespace and o.id = m.task_id and o.superseded_by is null and k.state = 'UNTRACKED'
+		limit 1
+	) t on true
+	cross join lateral (select coalesce(t.state, nullif(k.state, 'UNTRACKED'), 'PENDING') as state) s;
+end
+$$;

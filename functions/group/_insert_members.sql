@@ -1,0 +1,38 @@
+-- Adds members to groups. p_reused: which of them the enqueue neither created nor replaced. Their rows cannot be written without blocking their
+-- outcomes, so they start as UNTRACKED. For a task that is already deleted, its window key has the status.
+create or replace function pgqueue._insert_members(p_namespace text, p_members pgqueue._membership[], p_reused boolean[])
+returns void
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_states text[];
+	v_names text[];
+	v_statuses pgqueue.task_status[];
+begin
+	if true = any (p_reused) then
+		select array_agg(case when i.reused then case when t.id is null then pgqueue._member_state(w.task_status) else 'UNTRACKED' end end order by i.ordinal),
+			array_agg(w.task_name order by i.ordinal), array_agg(w.task_status order by i.ordinal)
+		into v_states, v_names, v_statuses
+		from rows from (unnest(p_reused), unnest(p_members)) with ordinality i (reused, group_id, joined_at, task_id, ordinal)
+		left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1) t on true
+		left join lateral (
+			select u.task_name, u.task_status
+			from pgqueue.unique_window u
+			where u.namespace = p_namespace and u.task_id between i.task_id and i.task_id and u.task_status is not null and i.reused and t.id is null
+			order by u.task_id
+			limit 1
+		) w on true;
+	end if;
+	insert into pgqueue.group_member (namespace, group_id, task_id, joined_at, state, name, status)
+	select p_namespace, i.group_id, i.task_id, i.joined_at, coalesce(i.state, 'PENDING'), i.name, i.status
+	from rows from (unnest(v_states, v_names, v_statuses), unnest(p_members)) i (state, name, status)
+	where i.task_id <> i.group_id
+	order by i.group_id, i.task_id, i.joined_at, i.state desc -- one order for all callers, so that they cannot deadlock
+	on conflict do nothing;
+end
+$$;

@@ -1,0 +1,25 @@
+-- Locks a group's task if it is READY, and returns false if another transaction keeps it locked. p_patience: how long to wait; '0' for not at all, null for
+-- as long as the session allows.
+create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_patience text)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_lock_timeout constant text := current_setting('lock_timeout');
+begin
+	perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' for no key update skip locked;
+	if found or p_patience = '0' then
+		return found;
+	end if;
+	begin
+		perform pgqueue._limit_waits(coalesce(p_patience, v_lock_timeout));
+		-- No condition on the status: the caller needs the lock whatever the other transaction did.
+		perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_group_id for no key update;
+		perform pgqueue._limit_waits(v_lock_timeout);
+		return true;
+	exception when lock_not_available then
+		return false;
+	end;
+end
+$$;

@@ -1,0 +1,7 @@
+-- group_member.state for a task's status. An unknown status counts as a failure.
+create or replace function pgqueue._member_state(p_status pgqueue.task_status)
+returns text
+language sql
+immutable
+parallel safe
+as $$ select case when p_status in ('READY', 'RUNNING') then 'PENDING' when p_status = 'SUCCESSFUL' then 'SUCCEEDED' else 'FAILED' end $$;

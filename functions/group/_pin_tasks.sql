@@ -1,0 +1,20 @@
+-- Keeps existing tasks from being deleted until this transaction, which adds them to a group, has ended. The lock does not block claims or outcomes.
+-- Returns false if one of them is already gone.
+create or replace function pgqueue._pin_tasks(p_namespace text, p_task_ids uuid[])
+returns boolean
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_all boolean;
+begin
+	select count(p.id) = count(i.id) into v_all
+	from unnest(p_task_ids) i (id)
+	left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1 for key share) p on true;
+	return v_all;
+end
+$$;

@@ -1,0 +1,79 @@
+-- Brings the group_member rows of these tasks up to date, about p_limit of them, and returns those that changed. It is idempotent and skips locked rows;
+-- whatever remains is left to maintenance. A task's rows are written only under the lock of that task, so they follow its changes in order.
+create or replace function pgqueue._record_members(p_namespace text, p_task_ids uuid[], p_limit integer)
+returns pgqueue._membership[]
+language plpgsql
+volatile
+strict
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v record;
+	v_old record;
+	v_changed pgqueue._membership[];
+	v_moved pgqueue._membership[];
+	v_followers uuid[];
+	v_left uuid[];
+begin
+	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers, count(t.superseded_by) as superseded,
+		-- Null for a task that is locked or superseded.
+		array_agg(case when e.id is null or t.status is not null and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
+		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
+	into v
+	from unnest(p_task_ids) i (id)
+	cross join lateral (select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1) m
+	left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) e on true
+	left join lateral (
+		select o.status, o.grouped, o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = e.id limit 1 for no key update skip locked
+	) t on true;
+	if v.ids is null then
+		return null;
+	elsif v.unflagged is not null then
+		update pgqueue.task t
+		set grouped = true
+		where t.namespace = p_namespace and t.ctid = any (array(
+			select (select o.ctid from pgqueue.task o where o.namespace = p_namespace and o.id = u.id) from unnest(v.unflagged) u (id)));
+	end if;
+	with stale as materialized (
+		select s.place, i.state
+		from unnest(v.ids, v.states, v.gone) i (id, state, gone)
+		cross join lateral (
+			select o.ctid as place
+			from pgqueue.group_member o
+			where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state <> i.state and not (i.gone and o.state = 'SUCCEEDED')
+			order by o.task_id
+			for no key update skip locked
+		) s
+		limit p_limit
+	), changed as (
+		update pgqueue.group_member m
+		set state = s.state
+		from stale s
+		where m.namespace = p_namespace and m.ctid = s.place
+		returning m.group_id, m.joined_at, m.task_id
+	)
+	select coalesce(array_agg(row(c.group_id, c.joined_at, c.task_id)::pgqueue._membership), '{}') into v_changed from changed c;
+	if v.superseded > 0 then
+		for v_old in select i.id, i.follower from unnest(v.ids, v.followers) i (id, follower) where i.follower is not null loop
+			v_moved := pgqueue._pass_membership(p_namespace, v_old.id, v_old.follower, greatest(p_limit - cardinality(v_changed), 1));
+			continue when v_moved is null;
+			v_changed := v_changed || v_moved;
+			v_followers := v_followers || v_old.follower;
+		end loop;
+		v_changed := v_changed || pgqueue._record_members(p_namespace, v_followers, p_limit);
+	end if;
+	select array_agg(i.id) into v_left
+	from unnest(v.ids, v.states, v.gone) i (id, state, gone)
+	cross join lateral (
+		select from pgqueue.group_member o
+		where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state is distinct from i.state and not (i.gone and o.state = 'SUCCEEDED')
+		order by o.task_id
+		limit 1
+	) s;
+	perform pgqueue._check_later(p_namespace, v_left, true);
+	return v_changed;
+end
+$$;

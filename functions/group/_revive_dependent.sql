@@ -1,0 +1,36 @@
+-- Makes a task wait again that was discarded because of a member, if that member is pending again or has succeeded late. Returns whether it did, or null
+-- if a lock was in the way. Only an operator's retry may wait for the task's active key.
+create or replace function pgqueue._revive_dependent(p_namespace text, p_group_id uuid, p_waits text[], p_by_retry boolean)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_lock_timeout constant text := current_setting('lock_timeout');
+	v_member uuid := pgqueue._waited_task(pgqueue._find_wait(p_waits, 'member'));
+	v_state text;
+	v_revived pgqueue.retried;
+begin
+	if v_member is null then
+		return false;
+	end if;
+	select m.state into v_state
+	from pgqueue.group_member m
+	where m.namespace = p_namespace and m.group_id = p_group_id and m.task_id = v_member;
+	-- A task that has only the member as its reason is past automatic revival, see _revive.
+	if v_state in ('FAILED', 'UNTRACKED') or not p_by_retry and not pgqueue._waits_for_members(p_group_id, p_waits) then
+		return false;
+	elsif p_by_retry then
+		v_revived := pgqueue._revive(p_namespace, p_group_id, 'MEMBER RETRIED');
+	else
+		begin
+			perform pgqueue._limit_waits('10ms');
+			v_revived := pgqueue._revive(p_namespace, p_group_id, 'MEMBER SUCCEEDED');
+			perform pgqueue._limit_waits(v_lock_timeout);
+		exception when lock_not_available then
+			return null;
+		end;
+	end if;
+	return v_revived.task_id is not null;
+end
+$$;

@@ -1,0 +1,49 @@
+-- Finishes the deletion of tasks: groups and window keys keep their outcomes, and what belonged to the tasks is removed. Every statement that deletes tasks
+-- passes them here. It must be a later statement than the delete, so that it sees the joins that committed until then (see _pin_tasks).
+-- p_attempted: those that may have rows in attempt.
+create or replace function pgqueue._deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
+returns void
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_groups boolean;
+	v_windows boolean;
+begin
+	if p_tasks is null then
+		return;
+	end if;
+	select exists (select from pgqueue.group_member m where m.namespace = p_namespace),
+		exists (select from pgqueue.unique_window w where w.namespace = p_namespace and w.expires_at > v_now)
+	into v_groups, v_windows;
+	if v_groups then
+		perform pgqueue._delete_groups(p_namespace, array(select d.task_id from unnest(p_tasks) d));
+		perform pgqueue._remember_members(p_namespace, p_tasks);
+	end if;
+	if v_windows then
+		with held as materialized (
+			select k.place, d.status
+			from unnest(p_tasks) d
+			cross join lateral (
+				-- A locked window is being deleted or reused.
+				select o.ctid as place from pgqueue.unique_window o
+				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
+				order by o.task_id for no key update skip locked
+			) k
+		)
+		update pgqueue.unique_window w set task_status = h.status from held h where w.namespace = p_namespace and w.ctid = h.place;
+	end if;
+	if p_attempted is not null then
+		delete from pgqueue.attempt a
+		where a.namespace = p_namespace and a.ctid = any (array(
+			select k.place
+			from unnest(p_attempted) i (id)
+			cross join lateral (select o.ctid as place from pgqueue.attempt o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+	end if;
+end
+$$;

@@ -1,0 +1,60 @@
+-- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _ended.
+-- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key.
+--
+-- p_run_afters: when READY tasks are due; null keeps the time. p_refund: the attempt does not count.
+-- p_fence: the task is taken from its worker, whose lease number must stop working. A LOST task keeps its number, so that its worker can still report.
+-- p_failed_member: the member that causes the discard. statuses: what the tasks became, in input order.
+create or replace function pgqueue._end_tasks(
+	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
+	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null,
+	out statuses pgqueue.task_status[], out ended pgqueue._ended_task[])
+returns record
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+begin
+	with item as materialized (
+		select i.ordinal, t.place, i.run_after, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for
+		from unnest(p_task_ids, p_statuses, p_run_afters) with ordinality i (id, status, run_after, ordinal)
+		left join lateral (
+			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits
+			from pgqueue.task o
+			where o.namespace = p_namespace and o.id = i.id and i.status is not null
+			limit 1
+		) t on true
+		left join lateral (
+			select o.id, o.status, o.waits_for
+			from pgqueue.task o
+			where o.namespace = p_namespace and i.status = 'READY' and not t.cancelled and t.lock_key is not null
+				and o.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = t.lock_key)
+			limit 1
+		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id)
+		cross join lateral (select case when t.cancelled or f.id is not null then 'DISCARDED' else i.status end as status) s
+		cross join lateral (
+			select case when t.waits <> '{}' then
+				pgqueue._ordered_waits(s.status, array_remove(t.waits, pgqueue._find_wait(t.waits, 'member')) || pgqueue._member_wait(p_failed_member)) end as waits
+			offset 0
+		) w
+	), written as (
+		update pgqueue.task t
+		set status = i.status, superseded_by = i.follower,
+			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
+			attempt = t.attempt - p_refund::integer,
+			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
+			lease_id = case when i.status <> 'READY' then t.lease_id end,
+			run_after = coalesce(i.run_after, t.run_after),
+			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
+		from item i
+		where t.namespace = p_namespace and t.ctid = i.place
+		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
+		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null) as ended
+	)
+	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null)
+	into statuses, ended
+	from written w;
+end
+$$;

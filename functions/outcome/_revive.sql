@@ -1,0 +1,69 @@
+-- Makes a settled task READY again. Nothing else does. It takes the active key back and keeps the task's dependencies; the caller then advances its groups.
+-- Returns null if the task is not in a state to be revived.
+--
+-- p_cause: RETRIED by an operator, or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is involved in the
+-- last case, so the task must not run next to a newer holder of its key.
+create or replace function pgqueue._revive(p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false)
+returns pgqueue.retried
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_lock uuid;
+	v_waits text[];
+	v_member text;
+	v_predecessor uuid;
+	v_due timestamptz;
+	v_retried pgqueue.retried;
+begin
+	select t.lock_key into v_lock
+	from pgqueue.task t
+	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
+	if not found then
+		return null; -- even if the task fails a moment later: it would run again without its key
+	elsif v_lock is not null then
+		v_retried.key_holder_id := pgqueue._reclaim_key(p_namespace, v_lock, p_task_id);
+		v_retried.holds_key := v_retried.key_holder_id is null;
+	end if;
+	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
+	from pgqueue.task t
+	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED')
+	for no key update;
+	v_member := pgqueue._find_wait(v_waits, 'member');
+	if not found or p_cause <> 'RETRIED' and v_member is null then
+		return null;
+	elsif p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then
+		-- Dropping the group's reason makes this final: a later check must not revive the task once the key is free.
+		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
+		update pgqueue.task t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
+		return null;
+	elsif not v_retried.holds_key then
+		update pgqueue.unique_lock l
+		set beside = array_remove(l.beside, p_task_id) || p_task_id
+		where l.namespace = p_namespace and l.key = v_lock and l.task_id = v_retried.key_holder_id;
+	end if;
+
+	if v_member is not null then
+		v_waits := array_remove(v_waits, v_member) || pgqueue._group_wait(p_task_id, 'success');
+	end if;
+	v_due := case when pgqueue._find_wait(v_waits, 'group') is null then v_now end;
+	if p_ignore_members and pgqueue._waits_for_members(p_task_id, v_waits) then
+		v_waits := pgqueue._without_members(p_task_id, v_waits);
+	end if;
+	v_predecessor := pgqueue._waited_task(pgqueue._find_wait(v_waits, 'task'));
+	if v_predecessor is not null then
+		perform from pgqueue.task t where t.namespace = p_namespace and t.id = v_predecessor and t.status in ('READY', 'RUNNING');
+		if not found then
+			v_waits := array_remove(v_waits, pgqueue._task_wait(v_predecessor));
+		end if;
+	end if;
+	update pgqueue.task t
+	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
+		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, lease_number = t.lease_number + 1
+	where t.namespace = p_namespace and t.id = p_task_id;
+	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
+	v_retried.task_id := p_task_id;
+	return v_retried;
+end
+$$;

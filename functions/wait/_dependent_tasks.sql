@@ -1,0 +1,17 @@
+-- READY tasks that wait for a predecessor, a member or their group. It reads at most p_limit tasks of each kind; null reads all.
+create or replace function pgqueue._dependent_tasks(p_namespace text, p_limit integer)
+returns table (id uuid, name text, created_at timestamptz, run_after timestamptz, waits text[])
+language sql
+stable
+parallel safe
+as $$
+select w.id, w.name, w.created_at, w.run_after, pgqueue._waits(w.waits_for, w.also_waits_for)
+from unnest(array['task', 'member', 'group']) k (kind)
+cross join lateral (
+	select t.id, t.name, t.created_at, t.run_after, t.waits_for, t.also_waits_for
+	from pgqueue.task t
+	where t.namespace = p_namespace and pgqueue._is_wait(t.waits_for, k.kind) and t.status = 'READY'
+	order by t.waits_for
+	limit p_limit
+) w
+$$;

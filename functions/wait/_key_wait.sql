@@ -1,0 +1,7 @@
+-- The reason of a task that waits for capacity at a resource key.
+create or replace function pgqueue._key_wait(p_key text)
+returns text
+language sql
+immutable
+parallel safe
+as $$ select 'key ' || p_key $$;

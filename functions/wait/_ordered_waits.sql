@@ -1,0 +1,18 @@
+-- A task's reasons in the order in which they are stored. Only the first is indexed, so a READY follower starts with its predecessor.
+-- A task queues for a resource key only as the last step before it runs, so any change of its reasons drops that one: the next claim checks the key again.
+create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
+returns text[]
+language plpgsql
+immutable
+parallel safe
+as $$
+begin
+	return array(
+		select w
+		from unnest(p_waits) w
+		where not pgqueue._is_wait(w, 'key')
+		group by w
+		order by case when pgqueue._is_wait(w, 'task') and p_status = 'READY' then 1 when pgqueue._is_wait(w, 'member') then 2
+			when pgqueue._is_wait(w, 'task') then 3 when w like '% open' then 4 when w like '% success' then 5 else 6 end);
+end
+$$;

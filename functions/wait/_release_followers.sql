@@ -1,0 +1,26 @@
+-- Ends the wait of the LATEST followers of settled tasks. Locked followers are left to maintenance. Returns the queues to notify.
+create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
+returns text[]
+language plpgsql
+volatile
+as $$
+declare
+	v_follower record;
+	v_woken text[];
+begin
+	for v_follower in
+		select f.id, f.also_waits_for
+		from unnest(p_task_ids) i (id)
+		cross join lateral (
+			select t.id, t.also_waits_for
+			from pgqueue.task t
+			where t.namespace = p_namespace and t.waits_for = pgqueue._task_wait(i.id) and t.status = 'READY'
+			order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+			for no key update skip locked
+		) f
+	loop
+		v_woken := v_woken || pgqueue._set_waits(p_namespace, v_follower.id, v_follower.also_waits_for);
+	end loop;
+	return v_woken;
+end
+$$;

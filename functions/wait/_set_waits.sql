@@ -1,0 +1,21 @@
+-- Replaces the reasons of a READY task whose row the caller has locked. Returns the queues to notify.
+create or replace function pgqueue._set_waits(p_namespace text, p_task_id uuid, p_waits text[])
+returns text[]
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_waits text[] := pgqueue._ordered_waits('READY', p_waits);
+	v_first text := v_waits[1];
+	v_rest text[] := nullif(v_waits[2:], '{}');
+	v_claimable boolean := pgqueue._claimable('READY', v_first);
+	v_queue text;
+begin
+	update pgqueue.task t
+	set claimable = v_claimable, waits_for = v_first, also_waits_for = v_rest
+	where t.namespace = p_namespace and t.id = p_task_id
+	returning t.queue into v_queue;
+	return array(select q from pgqueue._listened(p_namespace, v_queue, v_now) q where v_claimable);
+end
+$$;

@@ -1,0 +1,7 @@
+-- The predecessor or member that a reason names; null for other kinds.
+create or replace function pgqueue._waited_task(p_reason text)
+returns uuid
+language sql
+immutable
+parallel safe
+as $$ select substring(p_reason from '^(?:task|member) ([-0-9a-f]{36})$')::uuid $$;

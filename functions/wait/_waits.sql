@@ -1,0 +1,7 @@
+-- All reasons of a task, from the two columns that store them.
+create or replace function pgqueue._waits(p_waits_for text, p_also_waits_for text[])
+returns text[]
+language sql
+immutable
+parallel safe
+as $$ select array_remove(array_prepend(p_waits_for, p_also_waits_for), null) $$;

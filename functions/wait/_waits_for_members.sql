@@ -1,0 +1,8 @@
+-- Whether a task's group is sealed and not yet released.
+create or replace function pgqueue._waits_for_members(p_task_id uuid, p_waits text[])
+returns boolean
+language sql
+immutable
+parallel safe
+as $$ select p_waits && array[pgqueue._group_wait(p_task_id, 'success'), pgqueue._group_wait(p_task_id, 'end')]
+	and pgqueue._group_wait(p_task_id, 'open') <> all (p_waits) $$;

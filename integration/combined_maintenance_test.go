@@ -1,0 +1,151 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// G13: an outcome discards only the start of a long chain or a wide fan-out. maintain_all finishes it, and a retry revives all of it.
+func TestG13_BoundedCascade(t *testing.T) {
+	t.Parallel()
+	const dependents = 450
+	cascade := func(after func(i int) int) func(*testing.T, *env) {
+		return func(t *testing.T, e *env) {
+			graph := [][]int{nil}
+			for i := range dependents {
+				graph = append(graph, []int{after(i)})
+			}
+			head := e.graph(t, graph...)[0]
+			e.settle(t, head, gen.TaskStatusFailed)
+			if n := e.countStatus(t, gen.TaskStatusDiscarded); n == 0 || n > dependents/2 {
+				t.Errorf("the outcome discarded %d tasks", n)
+			}
+			checkInvariants(t, e.pool)
+			exec(t, e.pool, "call pgqueue.maintain_all(batch => 1)")
+			if n := e.countStatus(t, gen.TaskStatusDiscarded); n != dependents {
+				t.Errorf("%d tasks are discarded after maintenance", n)
+			}
+			e.retry(t, e.pool, head)
+			if n := e.countStatus(t, gen.TaskStatusReady); n != dependents+1 {
+				t.Errorf("%d tasks are READY after the retry", n)
+			}
+			e.wantDue(t, head)
+		}
+	}
+	scenarios(t, map[string]func(*testing.T, *env){"chain": cascade(func(i int) int { return i + 1 }), "fan-out": cascade(func(int) int { return 1 })})
+}
+
+// G2, G14: without workers, diagnose reports a group that needs maintenance, and maintain releases it.
+func TestG14_NoMaintenance(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	ids := e.graph(t, nil, []int{1})
+	e.complete(t, e.session(t, repeatableRead), e.wantDue(t, ids[0])[0])
+	clock.forward(t, 5*time.Minute)
+	if said := e.stuck(t); !strings.Contains(said, ids[1].String()) || !strings.Contains(said, "maintenance is not running") {
+		t.Errorf("diagnose says %q", said)
+	}
+	checkInvariants(t, e.pool)
+	exec(t, e.pool, "select pgqueue.maintain()")
+	e.wantDue(t, ids[1])
+}
+
+// G2, G13: the pages that calls on groups read do not grow with the tables, even with plans that were made for nearly empty ones.
+func TestG13_PagesDoNotGrow(t *testing.T) {
+	notOnCitus(t, "it counts the pages that the coordinator reads")
+	t.Parallel()
+	e := newEnv(t)
+	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
+	e.keepNothing(t, "")
+	pages := func(query string, args ...any) int {
+		var plans []struct {
+			Plan struct {
+				Hit  int `json:"Shared Hit Blocks"`
+				Read int `json:"Shared Read Blocks"`
+			}
+		}
+		text := value[string](t, conn, "explain (analyze, buffers, format json) "+fmt.Sprintf(query, args...))
+		if err := json.Unmarshal([]byte(text), &plans); err != nil {
+			t.Fatal(err)
+		}
+		return plans[0].Plan.Hit + plans[0].Plan.Read
+	}
+	const work = "select pgqueue.%s(id, lease_number, '1', namespace => '%s') from pgqueue.claim('%s', '{%s}', namespace => '%[2]s')"
+	group := func(queue string, members int) uuid.UUID {
+		id := e.openGroup(t, `{"task_name": "report", "queue": "reports"}`)
+		exec(t, e.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('part'::text, array[$1::integer]),
+			queues => array_fill($2::text, array[$1::integer]), group_id => $3, namespace => $4)`, members, queue, id, e.ns)
+		e.seal(t, id, true)
+		return id
+	}
+	measure := func(queue string) map[string]int {
+		ids := e.flow(t, failingChain)
+		read := map[string]int{"fail": pages(work, "fail", e.ns, lease, "default")}
+		read["retry"] = pages("select pgqueue.retry('%s', '%s')", ids[0], e.ns)
+		for i := range ids {
+			read[fmt.Sprint("complete ", i)] = pages(work, "complete", e.ns, lease, "default")
+		}
+		read["member"] = pages(work, "complete", e.ns, lease, queue)
+		return read
+	}
+	exec(t, e.pool, "vacuum analyze pgqueue.task, pgqueue.group_member, pgqueue.group_check")
+	group("small", 30)
+	measure("small")
+	small := measure("small")
+	large := group("large", 10001)
+	group("medium", 2000)
+	for _, queue := range []string{"medium", "large"} {
+		got := measure(queue)
+		for call, again := range measure(queue) { // autovacuum may have invalidated the plans once
+			if n := min(got[call], again); n > 3*small[call] {
+				t.Errorf("%s, %s: %d pages, and %d with small tables", queue, call, n, small[call])
+			}
+		}
+	}
+	exec(t, e.pool, `select count(*) from (select array_agg(id) ids, array_agg(lease_number) numbers from pgqueue.claim($1, '{large}', 10000, namespace => $2)) c,
+		pgqueue.complete_many(ids, numbers, namespace => $2)`, lease, e.ns)
+	if e.waitsFor(t, large) == "" {
+		t.Error("an outcome scanned the large group")
+	}
+	e.wake(t)
+	e.claim(t, e.pool, lease, large, "reports")
+}
+
+// B5: a batch above the limits is rejected.
+func TestB5_Limits(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	for call, want := range map[string]string{
+		`enqueue_arrays(array_fill('t'::text, '{250001}'))`:                                                                      "250001 items",
+		`enqueue_many(to_jsonb(array_fill(jsonb '{}', '{250001}')))`:                                                             "250001 items",
+		`enqueue_many(jsonb '[{"task_name": "t"}]' || jsonb_build_object('task_name', 't', 'after', array_fill(1, '{250001}')))`: "250001 references in after",
+	} {
+		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
+		if got := wantError(t, err, "22023").Message; !strings.Contains(got, want+", at most 250000") {
+			t.Errorf("%s: %s", call, got)
+		}
+	}
+}
+
+// S11, S14: a shorter period applies to the starts that were counted under a longer one.
+func TestS14_ShortenedPeriod(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(24 * time.Hour)})
+	e.wantDue(t, e.keyed(t, "k"))
+	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(1), Per: ptr(time.Second)})
+	next := e.keyed(t, "k")
+	e.wantDue(t)
+	clock.forward(t, time.Second)
+	e.sweep(t)
+	e.wantDue(t, next)
+}

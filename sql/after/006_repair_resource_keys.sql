@@ -1,0 +1,18 @@
+-- One namespace at a time: removes settled tasks from the queues of resource keys, and dates the starts that were rounded into the future.
+declare
+	v_now timestamptz := pgqueue._now();
+	v_namespace text;
+begin
+	select min(t.namespace) into v_namespace from pgqueue.task t where t.namespace > coalesce(p_position #>> '{}', '');
+	if v_namespace is not null then
+		update pgqueue.task t
+		set waits_for = null
+		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'key') and t.status <> 'READY';
+		update pgqueue.resource_start s
+		set last_at = v_now
+		where s.namespace = v_namespace and s.ctid = any (array(
+			-- A locked row is being dated by a claim.
+			select o.ctid from pgqueue.resource_start o where o.namespace = v_namespace and o.last_at is null and o.started_at > v_now for no key update skip locked));
+	end if;
+	return to_jsonb(v_namespace);
+end
