@@ -6,7 +6,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_namespace text := p_namespace;
+	v_namespace text := '';
 begin
 	if p_namespace is not null then
 		return next p_namespace;
@@ -16,15 +16,15 @@ begin
 		-- Jumps from one namespace to the next through the primary keys.
 		select min(n.namespace) into v_namespace
 		from (
-			(select t.namespace from pgqueue.task t where v_namespace is null or t.namespace > v_namespace order by t.namespace limit 1)
+			(select t.namespace from pgqueue.task t where t.namespace > v_namespace order by t.namespace limit 1)
 			union all
-			(select l.namespace from pgqueue.lease l where v_namespace is null or l.namespace > v_namespace order by l.namespace limit 1)
+			(select l.namespace from pgqueue.lease l where l.namespace > v_namespace order by l.namespace limit 1)
 			union all
-			(select k.namespace from pgqueue.unique_lock k where v_namespace is null or k.namespace > v_namespace order by k.namespace limit 1)
+			(select k.namespace from pgqueue.unique_lock k where k.namespace > v_namespace order by k.namespace limit 1)
 			union all
-			(select s.namespace from pgqueue.schedule s where v_namespace is null or s.namespace > v_namespace order by s.namespace limit 1)
+			(select s.namespace from pgqueue.schedule s where s.namespace > v_namespace order by s.namespace limit 1)
 			union all
-			(select w.namespace from pgqueue.unique_window w where v_namespace is null or w.namespace > v_namespace order by w.namespace limit 1)
+			(select w.namespace from pgqueue.unique_window w where w.namespace > v_namespace order by w.namespace limit 1)
 		) n;
 		exit when v_namespace is null;
 		return next v_namespace;
