@@ -190,7 +190,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 	mustMigrate(t, conn, mustLoad(t))
 	before := s.dump(t)
 	next := disruptiveRelease(t)
-	next[len(next)-1].text += "select 1 / 0"
+	next[len(next)-1].text += "do $$ begin perform 1 / 0; end $$;"
 	if err := migrateTo(t.Context(), conn, next, nil); err == nil || !strings.Contains(err.Error(), "division by zero") {
 		t.Errorf("got %v, want the migration's error", err)
 	}

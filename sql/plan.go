@@ -36,6 +36,10 @@ func plan(loaded []migration, from int, online bool) ([]step, error) {
 		if from > 0 && m.functions != "" {
 			text = strings.Replace(text, m.functions, render("remove functions", data).text+m.functions+render("retire objects", data).text, 1)
 		}
+		if online {
+			// Citus forwards the whole query string of an ALTER TABLE to its nodes. In a block, each statement has its own.
+			text = "do $migration$ begin " + text + "\nend $migration$;"
+		}
 		steps = append(steps, step{m.name, text})
 	}
 	steps = append(steps, render("refresh steps", script{After: afterSteps(loaded[:from])}), render("record steps", script{After: afterSteps(loaded[from:])}))
