@@ -48,6 +48,8 @@ func TestCommandLine(t *testing.T) {
 		"prune":          cliPrune,
 		"queues":         cliQueues,
 		"result":         cliResult,
+		"retry graph":    cliRetryGraph,
+		"retry latest":   cliRetrySuperseded,
 		"scopes":         cliScopes,
 		"schedules":      cliSchedules,
 		"sql":            cliSQL,

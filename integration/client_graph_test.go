@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -67,5 +68,20 @@ func TestGraphUsesMiddleware(t *testing.T) {
 	receipts, err := client.EnqueueGraph(t.Context(), pgqueue.Chain(plainJob.Requests([]job{{1}, {2}})...), pgqueue.GraphOptions{})
 	if err != nil || receipts[1].Queue != "rerouted" {
 		t.Errorf("receipts %+v, %v", receipts, err)
+	}
+}
+
+func TestB5_BatchLimitInGo(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	client, one := e.client(t), pgqueue.Request{TaskName: "t"}
+	tooMany := slices.Repeat([]pgqueue.Request{one}, 250_001)
+	wantInvalid(t, errorOf(client.EnqueueMany(t.Context(), tooMany, pgqueue.BatchOptions{ContinueOnConflict: true})), "250000")
+	wantInvalid(t, errorOf(client.EnqueueGroup(t.Context(), one, tooMany, pgqueue.GroupOptions{})), "250000")
+	var g pgqueue.Graph
+	g.Add(one, slices.Repeat([]pgqueue.Node{g.Add(one)}, len(tooMany))...)
+	wantInvalid(t, errorOf(client.EnqueueGraph(t.Context(), &g, pgqueue.GraphOptions{})), "250000")
+	if n := e.rows(t); n != 0 {
+		t.Errorf("%d rows were written", n)
 	}
 }

@@ -51,6 +51,8 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 
 // OpenGroup enqueues a task that waits for a group of others. They join it by Request.GroupID or WithGroup, until SealGroup says that it is complete. Use it where
 // members come from several places; EnqueueGroup does all in one call. A group without members is an approval: its task starts when somebody seals it.
+//
+// With a GroupID, last also joins that group. A Replaced task keeps its members, and its group is open again.
 func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 	return c.throughOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		return finish(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))
@@ -70,7 +72,7 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 	if err != nil {
 		return gen.Receipt{}, err
 	}
-	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, Namespace: &c.namespace})
+	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, GroupID: optional(last.GroupID), Namespace: &c.namespace})
 }
 
 // SealGroup says that a group has all its members. Its task starts when they have ended, which may be now. Errors: ErrInvalidState for a group that is sealed already or
@@ -89,8 +91,8 @@ func (c *Client) sealGroup(ctx context.Context, db gen.DB, id TaskID, options Gr
 	return gen.SealGroup(ctx, db, gen.SealGroupParams{GroupID: id, NeedsSuccess: &options.NeedsSuccess, Namespace: &c.namespace})
 }
 
-// GroupResults returns what became of the members of a group, in the order in which they joined. id is that of the task that waits for them. They are kept until it
-// has ended.
+// GroupResults returns what became of the members of a group, in the order in which they joined. id is that of the task that waits for them. They are kept for as long
+// as it can run or be retried.
 func (c *Client) GroupResults(ctx context.Context, id TaskID) ([]MemberResult, error) {
 	return call(ctx, c, func(db gen.DB) ([]MemberResult, error) {
 		return gen.GroupResults(ctx, db, gen.GroupResultsParams{GroupID: id, Namespace: &c.namespace})

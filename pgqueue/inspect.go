@@ -24,6 +24,26 @@ func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 	return known(c, id, found, err)
 }
 
+// TaskExplanation says what keeps a task from running, other than its start time.
+type TaskExplanation struct {
+	// WaitsFor has all reasons; TaskInfo.WaitsFor is the first. A settled task keeps those that a retry would have to check.
+	WaitsFor []string
+	// SupersededBy is the newer Latest task for which this one was discarded, or nil. Retrying a superseded task runs its old payload.
+	SupersededBy *TaskID
+}
+
+// ExplainTask returns everything that a task waits for, or ErrUnknownTask.
+func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExplanation, error) {
+		return gen.ExplainTask(ctx, db, gen.ExplainTaskParams{TaskID: id, Namespace: &c.namespace})
+	})
+	found, err := known(c, id, rows, err)
+	if err != nil {
+		return TaskExplanation{}, err
+	}
+	return TaskExplanation{WaitsFor: found.WaitsFor, SupersededBy: found.SupersededBy}, nil
+}
+
 // known returns the one row that a task has, or ErrUnknownTask.
 func known[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
 	if err != nil {

@@ -9,8 +9,19 @@ import (
 // Retry orders a FAILED, LOST or DISCARDED task to run again; see pgqueue.retry. The answer names the newer task that holds the
 // key meanwhile, if there is one. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Retry(ctx context.Context, id TaskID) (Retried, error) {
+	return c.RetryWith(ctx, id, RetryOptions{})
+}
+
+// RetryOptions control how a task is retried.
+type RetryOptions struct {
+	// IgnoreMembers runs the task without waiting for the members of its sealed group. It has no effect on an open group.
+	IgnoreMembers bool
+}
+
+// RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
+func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
 	return call(ctx, c, func(db gen.DB) (Retried, error) {
-		return gen.Retry(ctx, db, gen.RetryParams{TaskID: id, Namespace: &c.namespace})
+		return gen.Retry(ctx, db, gen.RetryParams{TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), Namespace: &c.namespace})
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
 )
@@ -110,7 +111,7 @@ func (a *app) printGroup(g groupOut) error {
 		return a.printJSON(g)
 	}
 	a.fact("task", "%s", g.Name)
-	a.fact("status", "%s", taskState(g.Status, g.Waits))
+	a.sentences("status", taskState(g.Status, g.Waits))
 	if len(g.Members) == 0 {
 		a.fact("members", "none")
 		return nil
@@ -127,9 +128,9 @@ func (a *app) printGroup(g groupOut) error {
 	return nil
 }
 
-// taskState is a status with what the task waits for of its group.
+// taskState is a status with what the task waits for.
 func taskState(status pgqueue.TaskStatus, waitsFor *string) string {
-	if words := group.State(waitsFor); words != "" {
+	if words := waits.Parse(waitsFor).Describe(status); words != "" {
 		return fmt.Sprintf("%s, %s", status, words)
 	}
 	return string(status)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -18,21 +20,48 @@ type operation struct {
 	// takes are the states that it is for; unasked are those that it takes where no state was asked for.
 	takes, unasked []pgqueue.TaskStatus
 	do             func(context.Context, *pgqueue.Client, pgqueue.TaskID) (operated, error)
+	// retry is set instead of do for a retry; see sweep.prepare.
+	retry *pgqueue.RetryOptions
 }
 
 func newRetryCommand(a *app) *cobra.Command {
-	return a.operation("Run FAILED, LOST or DISCARDED tasks again",
-		`Makes each task READY at once, with at least one more attempt. It says so when a
-newer task holds the active key of one: that one then runs beside the newer task.
-Without --status, a filter is for FAILED and LOST tasks.`,
+	var options pgqueue.RetryOptions
+	cmd := a.operation("Run FAILED, LOST or DISCARDED tasks again",
+		`Makes each task READY, with at least one more attempt. Without --status, a
+filter selects FAILED and LOST tasks.
+
+A task runs with its stored payload, even if a newer task has superseded it. If
+a newer task holds its active key, both run. A task that was waiting for others
+keeps its dependencies and its start time. Tasks that were discarded because of
+a retried task wait for it again.`,
 		operation{
 			name: "retry", takes: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
-			unasked: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost},
-			do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
-				r, err := c.Retry(ctx, id)
-				return operated{ID: id, Done: "RETRIED", Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks}, err
-			},
+			unasked: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost}, retry: &options,
 		})
+	cmd.Flags().BoolVar(&options.IgnoreMembers, "ignore-members", false, "do not wait for the members of a sealed group")
+	return cmd
+}
+
+// prepare returns the tasks in rounds, each of which must finish before the next. For a retry it also sets do.
+func (s *sweep) prepare(ctx context.Context, ids []pgqueue.TaskID) ([][]pgqueue.TaskID, error) {
+	if s.retry == nil {
+		return [][]pgqueue.TaskID{ids}, nil
+	}
+	plan, err := retry.Prepare(ctx, s.client, ids, *s.retry)
+	if err != nil {
+		return nil, err
+	}
+	if plan.Superseded > 0 {
+		s.app.note("warning: a retry runs the old payload of " + plural(int64(plan.Superseded), "superseded task"))
+	}
+	s.do = func(ctx context.Context, _ *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
+		r, err := plan.Do(ctx, id)
+		return operated{
+			ID: id, Done: "RETRIED", Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks,
+			WaitsFor: r.WaitsFor, SupersededBy: r.SupersededBy,
+		}, err
+	}
+	return plan.Rounds, nil
 }
 
 func newDiscardCommand(a *app) *cobra.Command {
@@ -136,21 +165,33 @@ type operated struct {
 	Status      pgqueue.TaskStatus `json:"status,omitempty"`
 	KeyHolderID *pgqueue.TaskID    `json:"key_holder_id,omitempty"`
 	// WaitingTasks is how many tasks wait for this one in their group.
-	WaitingTasks int64    `json:"waiting_tasks,omitempty"`
-	Error        *problem `json:"error,omitempty"`
+	WaitingTasks int64           `json:"waiting_tasks,omitempty"`
+	WaitsFor     *string         `json:"waits_for,omitempty"`
+	SupersededBy *pgqueue.TaskID `json:"superseded_by,omitempty"`
+	Error        *problem        `json:"error,omitempty"`
 }
 
 // remark is what else there is to say of a task to which it was done.
 func (o operated) remark() string {
+	var remarks []string
+	if o.WaitsFor != nil {
+		remarks = append(remarks, "waits for "+printable(waits.Parse(o.WaitsFor).String()))
+	}
+	if o.SupersededBy != nil {
+		remarks = append(remarks, "runs an old payload")
+	}
 	switch {
 	case o.KeyHolderID != nil:
-		return fmt.Sprintf(": beside %s, a newer task that holds its key", o.KeyHolderID)
+		remarks = append(remarks, fmt.Sprintf("beside %s, a newer task that holds its key", o.KeyHolderID))
 	case o.WaitingTasks > 0:
-		return ": awaited by " + plural(o.WaitingTasks, "task")
+		remarks = append(remarks, "awaited by "+plural(o.WaitingTasks, "task"))
 	case o.Done == "STOPPING":
-		return ": it runs; its worker will be told"
+		remarks = append(remarks, "it runs; its worker will be told")
 	}
-	return ""
+	if remarks == nil {
+		return ""
+	}
+	return ": " + strings.Join(remarks, "; ")
 }
 
 // try does it to one task. A refusal is part of the answer; an error is one that the next task would meet as well.
@@ -168,8 +209,12 @@ func (s *sweep) try(ctx context.Context, id pgqueue.TaskID) (operated, error) {
 
 // eachID does it to one task after the other, with a line of output for each.
 func (s *sweep) eachID(ctx context.Context, ids []pgqueue.TaskID) error {
+	rounds, err := s.prepare(ctx, ids)
+	if err != nil {
+		return err
+	}
 	failed := false
-	for _, id := range ids {
+	for _, id := range slices.Concat(rounds...) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -186,7 +231,11 @@ func (s *sweep) eachID(ctx context.Context, ids []pgqueue.TaskID) error {
 		case o.Error != nil:
 			writeProblem(s.app.errOut, *o.Error)
 		default:
-			s.app.printf("%s %s%s\n", o.Done, id, o.remark())
+			line := fmt.Sprintf("%s %s%s", o.Done, id, o.remark())
+			if isTerminal(s.app.out) {
+				line = indent(wrap(line, s.app.readingWidth()-2, 0), 2)
+			}
+			s.app.printf("%s\n", line)
 		}
 	}
 	if failed {

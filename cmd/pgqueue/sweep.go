@@ -48,20 +48,26 @@ func (s *sweep) run(ctx context.Context, ids []pgqueue.TaskID) error {
 		return summaries(ctx, s.client, ids, s.app.printTaskLines)
 	}
 	if !s.yes {
-		if err := s.preview(ctx, ids); err != nil || s.dryRun {
+		if err := s.preview(ctx, ids); err != nil {
 			return err
 		}
+	}
+	rounds, err := s.prepare(ctx, ids)
+	if err != nil || s.dryRun {
+		return err
+	}
+	if !s.yes {
 		if err := s.app.confirm(ctx, fmt.Sprintf("\n%s%s %s?", strings.ToUpper(s.name[:1]), s.name[1:], plural(int64(len(ids)), "task"))); err != nil {
 			return err
 		}
 	}
-	return s.each(ctx, ids)
+	return s.each(ctx, rounds, len(ids))
 }
 
 // each does it to every task in a call of its own, several at once, and sums up.
-func (s *sweep) each(ctx context.Context, ids []pgqueue.TaskID) error {
-	t := tally{total: len(ids), outcomes: map[string]int{}}
-	p := s.app.newProgress(int64(len(ids)))
+func (s *sweep) each(ctx context.Context, rounds [][]pgqueue.TaskID, total int) error {
+	t := tally{total: total, outcomes: map[string]int{}}
+	p := s.app.newProgress(int64(total))
 	defer p.end()
 	var mu sync.Mutex
 	report := func(o operated) error {
@@ -74,6 +80,27 @@ func (s *sweep) each(ctx context.Context, ids []pgqueue.TaskID) error {
 		}
 		return nil
 	}
+	var err error
+	for _, round := range rounds {
+		if err = s.round(ctx, round, report); err != nil {
+			break
+		}
+	}
+	p.end()
+	if !s.app.json {
+		t.print(s.app)
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil || t.refused == 0 {
+		return err
+	}
+	if s.app.json {
+		return errSilent // each has its line
+	}
+	return fmt.Errorf("%d of %s failed", t.refused, plural(int64(t.total), "task"))
+}
+
+// round applies the operation to tasks concurrently.
+func (s *sweep) round(ctx context.Context, ids []pgqueue.TaskID, report func(operated) error) error {
 	calls, going := errgroup.WithContext(ctx)
 	calls.SetLimit(int(s.app.pool.Config().MaxConns))
 	for _, id := range ids {
@@ -89,16 +116,5 @@ func (s *sweep) each(ctx context.Context, ids []pgqueue.TaskID) error {
 			return report(o)
 		})
 	}
-	err := calls.Wait()
-	p.end()
-	if !s.app.json {
-		t.print(s.app)
-	}
-	if err = cmp.Or(err, ctx.Err()); err != nil || t.refused == 0 {
-		return err
-	}
-	if s.app.json {
-		return errSilent // each has its line
-	}
-	return fmt.Errorf("%d of %s failed", t.refused, plural(int64(t.total), "task"))
+	return calls.Wait()
 }

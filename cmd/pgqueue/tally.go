@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -23,7 +24,7 @@ func (t *tally) add(o operated) {
 		t.refused++
 		text = "REFUSED: " + o.Error.Message
 	}
-	for _, id := range []*pgqueue.TaskID{&o.ID, o.KeyHolderID} {
+	for _, id := range []*pgqueue.TaskID{&o.ID, o.KeyHolderID, new(waits.Parse(o.WaitsFor).ID)} {
 		if id != nil {
 			text = strings.ReplaceAll(text, id.String(), "…")
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
@@ -100,6 +101,9 @@ type taskOut struct {
 	KeyHolderID *pgqueue.TaskID `json:"key_holder_id"`
 	Windows     []windowOut     `json:"windows"`
 	Attempts    []attemptOut    `json:"attempts"`
+	// WaitsForAll has every reason; WaitsFor is the first.
+	WaitsForAll  []string        `json:"waits_for_all"`
+	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 }
 
 type attemptOut struct {
@@ -152,17 +156,40 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	for _, f := range attempts {
 		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
 	}
+	explained, err := c.ExplainTask(ctx, id)
+	if err != nil {
+		return err
+	}
+	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
 	if a.json {
 		return a.printJSON(out)
 	}
-	keptBack := ""
-	if name, found := resource.WaitedFor(t.Status, t.WaitsFor); found {
-		key, err := resource.Explain(ctx, c, name)
-		if err != nil {
-			return err
-		}
-		keptBack = "resource key " + name + ". " + key.State(age)
+	reasons, err := describeWaits(ctx, c, out)
+	if err != nil {
+		return err
 	}
-	a.printTask(out, keptBack)
+	a.printTask(out, reasons)
 	return nil
+}
+
+// describeWaits returns a text for each thing that a READY task waits for.
+func describeWaits(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
+	if t.Status != pgqueue.Ready {
+		return nil, nil
+	}
+	for _, reason := range waits.ParseAll(t.WaitsForAll) {
+		text := reason.String()
+		if reason.Kind == waits.Key {
+			key, err := resource.Explain(ctx, c, reason.Key)
+			if err != nil {
+				return nil, err
+			}
+			text += ". " + key.State(age)
+		}
+		if reason.Kind == waits.Member {
+			text += ", which did not succeed. To run without it, discard this task and retry it with --ignore-members."
+		}
+		texts = append(texts, text)
+	}
+	return texts, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -25,8 +26,8 @@ func (a *app) sentences(name, text string) {
 // factColumn is where what is said of something begins.
 const factColumn = 14
 
-// printTask writes a task for people. keptBack tells of the resource key that it waits for, if it does.
-func (a *app) printTask(t taskOut, keptBack string) {
+// printTask writes a task for people. reasons describe what it waits for.
+func (a *app) printTask(t taskOut, reasons []string) {
 	line := a.fact
 	moment := func(name string, at *time.Time) {
 		if at != nil {
@@ -44,13 +45,20 @@ func (a *app) printTask(t taskOut, keptBack string) {
 	if t.Namespace != "default" {
 		line("namespace", "%s", t.Namespace)
 	}
-	status := taskState(t.Status, t.WaitsFor)
+	status := string(t.Status)
+	// The status line has room for a cause of discarding, or for a group that is the only reason.
+	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
+		status, reasons = taskState(t.Status, t.WaitsFor), nil
+	}
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
 		status += ", due " + when(t.RunAfter)
 	}
-	line("status", "%s", status)
-	if keptBack != "" {
-		a.sentences("waits for", keptBack)
+	a.sentences("status", status)
+	for _, reason := range reasons {
+		a.sentences("waits for", reason)
+	}
+	if t.SupersededBy != nil {
+		a.sentences("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
 	line("attempts", "%d of %d", t.Attempt, t.MaxAttempts)
 	if t.Priority != 0 {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
 )
 
 func newTasksCommand(a *app) *cobra.Command {
@@ -176,10 +176,10 @@ func (a *app) details(t pgqueue.TaskSummary) string {
 	if time.Until(t.RunAfter) > 0 {
 		due += " in " + age(time.Until(t.RunAfter))
 	}
-	if words := group.State(t.WaitsFor); words != "" {
+	if reason := waits.Parse(t.WaitsFor); reason.Kind == waits.Key {
+		due = "waits for key " + reason.Key
+	} else if words := reason.Describe(t.Status); words != "" {
 		due = words
-	} else if t.WaitsFor != nil {
-		due = "waits for " + *t.WaitsFor
 	}
 	switch {
 	case t.Status == pgqueue.Ready && t.LastError != nil:

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -19,34 +21,51 @@ type action struct {
 	Done  string
 	// From are the states that a task may be in.
 	From []pgqueue.TaskStatus
-	// do returns a newer task that holds the key of the one that was retried.
-	do func(context.Context, *pgqueue.Client, pgqueue.TaskID) (*pgqueue.TaskID, error)
+	// do is nil for retry, which needs all tasks first; see prepare.
+	do func(*pgqueue.Client, context.Context, pgqueue.TaskID) error
 }
 
 var actions = map[string]action{
 	"retry": {
-		"retry", "Retry", "Runs again at once, with at least one more attempt.", "The task was retried.",
+		"retry", "Retry", "Becomes READY again, with its stored payload and at least one more attempt.", "The task was retried.",
 		[]pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
-		func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (*pgqueue.TaskID, error) {
-			retried, err := c.Retry(ctx, id)
-			return retried.KeyHolderID, err
-		},
+		nil,
 	},
 	"discard": {
 		"discard", "Discard", "Is closed for good: it will not run, and its active key is free.", "The task was discarded.",
 		[]pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost},
-		func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (*pgqueue.TaskID, error) {
-			return nil, c.Discard(ctx, id)
-		},
+		(*pgqueue.Client).Discard,
 	},
 	"cancel": {
 		"cancel", "Cancel", "Its worker is asked to stop when it renews its lease next. The task is then DISCARDED, or SUCCESSFUL if it was faster.",
 		"The worker was asked to stop the task.", []pgqueue.TaskStatus{pgqueue.Running},
-		func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (*pgqueue.TaskID, error) {
+		func(c *pgqueue.Client, ctx context.Context, id pgqueue.TaskID) error {
 			_, err := c.Cancel(ctx, id)
-			return nil, err
+			return err
 		},
 	},
+}
+
+// warnings count the tasks whose retry needs a note before it is confirmed; see retry.Plan.
+type warnings struct{ Superseded, Dependent int }
+
+// prepared is an action that is ready to be applied to its tasks, round by round.
+type prepared struct {
+	rounds   [][]pgqueue.TaskID
+	warnings warnings
+	do       func(pgqueue.TaskID) (retry.Result, error)
+}
+
+// prepare changes nothing. form is the submitted confirmation, or nil before it.
+func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, form url.Values) (prepared, error) {
+	if a.do != nil {
+		return prepared{rounds: [][]pgqueue.TaskID{ids}, do: func(id pgqueue.TaskID) (retry.Result, error) { return retry.Result{}, a.do(c, ctx, id) }}, nil
+	}
+	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{IgnoreMembers: form.Get("ignore_members") == "true"})
+	if err != nil {
+		return prepared{}, err
+	}
+	return prepared{plan.Rounds, warnings{plan.Superseded, plan.Dependent}, func(id pgqueue.TaskID) (retry.Result, error) { return plan.Do(ctx, id) }}, nil
 }
 
 // actionsFor lists what can be done to tasks that are in one of these states, or in any where none is named.
@@ -100,6 +119,7 @@ func (s *Handler) order(form url.Values) (o order, err error) {
 type confirmData struct {
 	action
 	Fit, Unfit []pgqueue.TaskSummary
+	Warnings   warnings
 	// Beside is a newer task that holds the key of the only one.
 	Beside *pgqueue.TaskID
 }
@@ -113,7 +133,11 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	d := confirmData{action: o.action}
+	p, err := o.prepare(r.Context(), s.client, o.ids, nil)
+	if err != nil {
+		return view{}, err
+	}
+	d := confirmData{action: o.action, Warnings: p.warnings}
 	for _, t := range tasks {
 		if slices.Contains(o.From, t.Status) {
 			d.Fit = append(d.Fit, t)
@@ -137,6 +161,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 type operated struct {
 	ID     pgqueue.TaskID
 	Err    string
+	Waits  waits.Reason
 	Beside *pgqueue.TaskID
 }
 
@@ -148,11 +173,15 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	p, err := o.prepare(r.Context(), s.client, o.ids, r.PostForm)
+	if err != nil {
+		return view{}, err
+	}
 	results := make([]operated, len(o.ids))
 	failed := 0
-	for i, id := range o.ids {
-		beside, err := o.do(r.Context(), s.client, id)
-		results[i] = operated{ID: id, Beside: beside}
+	for i, id := range slices.Concat(p.rounds...) {
+		done, err := p.do(id)
+		results[i] = operated{ID: id, Beside: done.KeyHolderID, Waits: waits.Parse(done.WaitsFor)}
 		if err != nil {
 			failed++
 			results[i].Err = s.options.Explain(err)

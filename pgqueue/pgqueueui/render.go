@@ -68,7 +68,7 @@ func parseTemplates() map[string]*template.Template {
 		"odd":     func(n int) bool { return n%2 == 1 },
 		"less":    func(a, b int) int { return a - b },
 		"moment":  moment,
-		"waits":   waits,
+		"waits":   waitText,
 		"last":    func(s schedule.State) string { return s.Last(span) },
 		"hex":     func(text string) string { return hex.EncodeToString([]byte(text)) },
 		"tasksOf": func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },

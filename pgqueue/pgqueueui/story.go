@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
 // event is a step in the life of a task.
@@ -61,11 +60,11 @@ func outcome(t *pgqueue.TaskInfo) event {
 	switch t.Status {
 	case pgqueue.Ready:
 		e := event{At: t.RunAfter, Status: t.Status, Title: fmt.Sprintf("Waits for a worker, attempt %d of %d", t.Attempt+1, t.MaxAttempts)}
-		if key, found := resource.WaitedFor(t.Status, t.WaitsFor); found {
-			e.Title = fmt.Sprintf("Waits for resource key %s, attempt %d of %d", key, t.Attempt+1, t.MaxAttempts)
-		} else if group.Waits(t.Status, t.WaitsFor) {
+		if reason := waits.Parse(t.WaitsFor); reason.OfGroup() {
 			e.Title = fmt.Sprintf("Waits for its group, attempt %d of %d", t.Attempt+1, t.MaxAttempts)
-			e.Note = group.State(t.WaitsFor)
+			e.Note = reason.Describe(t.Status)
+		} else if reason.Kind != waits.None {
+			e.Title = fmt.Sprintf("Waits for %s, attempt %d of %d", reason, t.Attempt+1, t.MaxAttempts)
 		} else if e.Ahead() {
 			e.Title = fmt.Sprintf("Due for attempt %d of %d", t.Attempt+1, t.MaxAttempts)
 		}
@@ -84,7 +83,7 @@ func outcome(t *pgqueue.TaskInfo) event {
 		return e
 	}
 	title := map[pgqueue.TaskStatus]string{pgqueue.Failed: "Failed for good", pgqueue.Lost: "Lost for good", pgqueue.Discarded: "Discarded"}[t.Status]
-	return event{At: instant(t.FinishedAt), Status: t.Status, Title: title, Note: group.State(t.WaitsFor)}
+	return event{At: instant(t.FinishedAt), Status: t.Status, Title: title, Note: waits.Parse(t.WaitsFor).Describe(t.Status)}
 }
 
 func took(from, to time.Time) *time.Duration {

@@ -40,9 +40,12 @@ type sweepState struct {
 	Back     string
 	Found    int
 	Examples []pgqueue.TaskSummary
+	Warnings warnings
 	// Counted, Started and Ended are the steps that it has gone.
 	Counted, Started, Ended bool
 	Changed, Refused        int
+	// Waiting counts the changed tasks that cannot start yet.
+	Waiting int
 	// Refusal is the first, Err what broke it off.
 	Refusal, Err string
 }
@@ -139,11 +142,15 @@ func (s *Handler) startSweep(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	if err := r.ParseForm(); err != nil {
+		return view{}, failure{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
+	}
+	form := r.PostForm
 	one.mu.Lock()
 	defer one.mu.Unlock()
 	if one.Counted && !one.Started {
 		one.Started = true
-		s.background.all.Go(func() { one.run(s.background.ctx, s) })
+		s.background.all.Go(func() { one.run(s.background.ctx, s, form) })
 	}
 	return view{location: "sweeps/" + r.PathValue("id")}, nil
 }
@@ -158,8 +165,12 @@ func (o *sweep) change(f func()) {
 // count finds the tasks, and some of them as examples.
 func (o *sweep) count(ctx context.Context, s *Handler) {
 	some, err := o.find(ctx, s.client)
+	var p prepared
+	if err == nil {
+		p, err = o.prepare(ctx, s.client, o.ids, nil)
+	}
 	o.change(func() {
-		o.Examples, o.Counted = some, err == nil
+		o.Examples, o.Warnings, o.Counted = some, p.warnings, err == nil
 		if err != nil {
 			o.Err = s.options.Explain(err)
 		}
@@ -184,16 +195,33 @@ func (o *sweep) find(ctx context.Context, client *pgqueue.Client) ([]pgqueue.Tas
 }
 
 // run goes through the tasks. What is refused, because a task has changed meanwhile, does not stop it.
-func (o *sweep) run(ctx context.Context, s *Handler) {
+func (o *sweep) run(ctx context.Context, s *Handler, form url.Values) {
+	p, err := o.prepare(ctx, s.client, o.ids, form)
+	if err != nil {
+		o.change(func() { o.Err = s.options.Explain(err) })
+		return
+	}
+	for _, round := range p.rounds {
+		o.runRound(ctx, s, p, round)
+	}
+	o.change(func() { o.Ended = true })
+	s.causes.expire()
+	s.counts.expire()
+}
+
+func (o *sweep) runRound(ctx context.Context, s *Handler, p prepared, round []pgqueue.TaskID) {
 	ids := make(chan pgqueue.TaskID)
 	var calls sync.WaitGroup
 	for range callsOfSweeps {
 		calls.Go(func() {
 			for id := range ids {
-				_, err := o.do(ctx, s.client, id)
+				done, err := p.do(id)
 				o.change(func() {
 					if err == nil {
 						o.Changed++
+						if done.WaitsFor != nil {
+							o.Waiting++
+						}
 						return
 					}
 					o.Refused++
@@ -202,7 +230,7 @@ func (o *sweep) run(ctx context.Context, s *Handler) {
 			}
 		})
 	}
-	for _, id := range o.ids {
+	for _, id := range round {
 		if ctx.Err() != nil {
 			break
 		}
@@ -210,9 +238,6 @@ func (o *sweep) run(ctx context.Context, s *Handler) {
 	}
 	close(ids)
 	calls.Wait()
-	o.change(func() { o.Ended = true })
-	s.causes.expire()
-	s.counts.expire()
 }
 
 // links lead from a search to what can be done to all that it finds.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
@@ -20,6 +21,9 @@ type taskData struct {
 	*pgqueue.TaskInfo
 	Events []event
 	Key    *pgqueue.KeyExplanation
+	// Reasons are all that a READY task waits for.
+	Reasons      []waits.Reason
+	SupersededBy *pgqueue.TaskID
 	// KeptBack is the resource key that the task waits for.
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
@@ -59,6 +63,14 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data := taskData{TaskInfo: info, Events: story(info, attempts), Actions: actionsFor(info.Status)}
+	explained, err := s.client.ExplainTask(r.Context(), id)
+	if err != nil {
+		return view{}, err
+	}
+	data.SupersededBy = explained.SupersededBy
+	if info.Status == pgqueue.Ready {
+		data.Reasons = waits.ParseAll(explained.WaitsFor)
+	}
 	if name, found := resource.WaitedFor(info.Status, info.WaitsFor); found {
 		key, err := resource.Explain(r.Context(), s.client, name)
 		if err != nil {

@@ -10,9 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
-	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
 const (
@@ -153,10 +152,5 @@ func taskID(text string) (pgqueue.TaskID, error) {
 	return id, nil
 }
 
-// waits says what keeps a task back, or had it discarded, besides its time; empty for nothing.
-func waits(t pgqueue.TaskSummary) string {
-	if key, found := resource.WaitedFor(t.Status, t.WaitsFor); found {
-		return "waits for resource key " + key
-	}
-	return group.State(t.WaitsFor)
-}
+// waitText says what keeps a task back, or had it discarded, besides its time; empty for nothing.
+func waitText(t pgqueue.TaskSummary) string { return waits.Parse(t.WaitsFor).Describe(t.Status) }

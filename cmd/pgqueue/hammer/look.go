@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/waits"
 )
 
 var (
@@ -179,7 +181,7 @@ func (l *limits) lookAtWaiting(tasks []pendingTask, running map[string]int) {
 		}
 		for _, k := range t.Keys {
 			switch {
-			case t.WaitsFor == "" || t.WaitsFor == "key "+k:
+			case t.WaitsFor == "" || waits.Parse(&t.WaitsFor).Key == k:
 				ahead[k]++
 			case t.Now.Sub(t.RunAfter) > firstAfter:
 				kept[k] = 1 // it waits for another key

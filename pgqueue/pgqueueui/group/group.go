@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -76,24 +76,16 @@ func (g Group) Unsuccessful(limit int) []pgqueue.MemberResult {
 
 // Waits tells whether a task waits for its group.
 func Waits(status pgqueue.TaskStatus, waitsFor *string) bool {
-	return status == pgqueue.Ready && waitsFor != nil && strings.HasPrefix(*waitsFor, "group ")
+	return status == pgqueue.Ready && waits.Parse(waitsFor).OfGroup()
 }
 
 // State says what a task waits for of its group, or why it was discarded; empty for nothing.
 func State(waitsFor *string) string {
-	if waitsFor == nil {
-		return ""
+	switch reason := waits.Parse(waitsFor); {
+	case reason.Kind == waits.Member:
+		return reason.Describe(pgqueue.Discarded)
+	case reason.OfGroup():
+		return reason.Describe(pgqueue.Ready)
 	}
-	kind, rest, _ := strings.Cut(*waitsFor, " ")
-	switch {
-	case kind == "member":
-		return "because " + rest + " did not succeed"
-	case kind != "group":
-		return ""
-	case strings.HasSuffix(rest, " open"):
-		return "waits until somebody seals its group"
-	case strings.HasSuffix(rest, " success"):
-		return "waits until all members of its group have succeeded"
-	}
-	return "waits until all members of its group have ended"
+	return ""
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -42,10 +43,11 @@ func Explain(ctx context.Context, c *pgqueue.Client, key string) (k Key, err err
 
 // WaitedFor is the resource key that keeps a task back, if one does.
 func WaitedFor(status pgqueue.TaskStatus, waitsFor *string) (key string, found bool) {
-	if status != pgqueue.Ready || waitsFor == nil {
+	reason := waits.Parse(waitsFor)
+	if status != pgqueue.Ready || reason.Kind != waits.Key {
 		return "", false
 	}
-	return strings.CutPrefix(*waitsFor, "key ")
+	return reason.Key, true
 }
 
 // Class tells whether it stands for many keys.

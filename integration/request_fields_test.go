@@ -1,0 +1,129 @@
+package integration_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// requestPath is an entry point that takes a Request.
+type requestPath struct {
+	send func(*pgqueue.Client, pgqueue.Request) error
+	// rejects are the fields for which it returns an error that names them.
+	rejects []string
+}
+
+func requestPaths(ctx context.Context, e *env) map[string]requestPath {
+	daily := pgqueue.ScheduleOptions{Name: "s", Cron: "@daily"}
+	unschedulable := []string{"GroupID", "RunAfter", "ScheduledAt"}
+	return map[string]requestPath{
+		"Enqueue":   {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.Enqueue(ctx, r)) }},
+		"EnqueueTx": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.EnqueueTx(ctx, e.pool, r)) }},
+		"OpenGroup": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.OpenGroup(ctx, r)) }},
+		"EnqueueMany": {rejects: []string{"NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errorOf(c.EnqueueMany(ctx, []pgqueue.Request{r}, pgqueue.BatchOptions{}))
+		}},
+		"EnqueueGraph": {rejects: []string{"NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errorOf(c.EnqueueGraph(ctx, pgqueue.Chain(r), pgqueue.GraphOptions{}))
+		}},
+		"EnqueueGroup last": {send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errorOf(c.EnqueueGroup(ctx, r, []pgqueue.Request{{TaskName: "other"}}, pgqueue.GroupOptions{}))
+		}},
+		"EnqueueGroup member": {rejects: []string{"GroupID", "NoWait"}, send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errorOf(c.EnqueueGroup(ctx, pgqueue.Request{TaskName: "other"}, []pgqueue.Request{r}, pgqueue.GroupOptions{}))
+		}},
+		"Schedule": {rejects: unschedulable, send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errors.Join(errorOf(c.Schedule(ctx, r.Schedule(daily))), errorOf(c.RunScheduleNow(ctx, daily.Name)))
+		}},
+		"Schedules": {rejects: unschedulable, send: func(c *pgqueue.Client, r pgqueue.Request) error {
+			return errors.Join(c.Schedules(ctx, "owner", r.Schedule(daily)), errorOf(c.RunScheduleNow(ctx, daily.Name)))
+		}},
+	}
+}
+
+// requestSamples has, for each field of Request, a request in which that field changes what is stored.
+var requestSamples = map[string]pgqueue.Request{
+	"TaskName":     {TaskName: "named"},
+	"Payload":      {Payload: json.RawMessage(`{"a": "<1.0>"}`)},
+	"Unique":       {Unique: true},
+	"ActiveKey":    {ActiveKey: "k"},
+	"WindowKey":    {WindowKey: "w", Window: time.Hour},
+	"Window":       {WindowKey: "w", Window: time.Second},
+	"Latest":       {ActiveKey: "k", Latest: true, Delay: time.Hour},
+	"DelayAtMost":  {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
+	"GroupID":      {GroupID: pgqueue.TaskID{1}}, // replaced by an open group
+	"Queue":        {Queue: "q"},
+	"Priority":     {Priority: ptr(5)},
+	"RunAfter":     {RunAfter: noon.Add(time.Hour + 999)},
+	"Delay":        {Delay: time.Hour},
+	"ScheduledAt":  {ScheduledAt: noon.Add(time.Hour + 999)},
+	"MaxAttempts":  {MaxAttempts: 3},
+	"Backoff":      {Backoff: time.Minute},
+	"MaxBackoff":   {MaxBackoff: time.Minute},
+	"Timeout":      {Timeout: time.Minute},
+	"Lease":        {Lease: time.Minute},
+	"ResourceKeys": {ResourceKeys: []string{"r"}},
+	"Metadata":     {Metadata: json.RawMessage(`{"m": 1}`)},
+	"NoWait":       {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
+}
+
+// Every field of Request has the same effect through every entry point, or is rejected by name.
+func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	paths := requestPaths(t.Context(), e)
+	// effect sends a request twice, a minute apart, and returns what is stored.
+	effect := func(path string, r pgqueue.Request) (string, error) {
+		e := e.scope()
+		client := e.client(t)
+		if r.TaskName == "" {
+			r.TaskName = "t"
+		}
+		if r.GroupID != (pgqueue.TaskID{}) {
+			group, err := client.OpenGroup(t.Context(), pgqueue.Request{TaskName: "other"})
+			noError(t, err)
+			r.GroupID = group.TaskID
+		}
+		for _, now := range []time.Time{noon, noon.Add(time.Minute)} {
+			clock.stop(t, now)
+			if err := paths[path].send(client, r); err != nil {
+				return "", err
+			}
+		}
+		members, err := client.GroupResults(t.Context(), r.GroupID)
+		return show(len(members)) + value[string](t, e.pool, `
+			select jsonb_agg(to_jsonb(t) - '{id,namespace,waits_for}'::text[] - $2::text order by t.id)::text
+			from pgqueue.task_view t where t.namespace = $1::text and t.name <> 'other'`,
+			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
+	}
+	for field := range reflect.TypeFor[pgqueue.Request]().Fields() {
+		if !field.IsExported() {
+			continue
+		}
+		sample := requestSamples[field.Name]
+		want, err := effect("Enqueue", sample)
+		noError(t, err)
+		without := sample
+		reflect.ValueOf(&without).Elem().FieldByIndex(field.Index).SetZero()
+		if got, err := effect("Enqueue", without); err == nil && got == want && field.Name != "NoWait" {
+			t.Errorf("Request.%s has no effect, or no entry in requestSamples", field.Name)
+		}
+		for name, path := range paths {
+			got, err := effect(name, sample)
+			if slices.Contains(path.rejects, field.Name) {
+				if !errors.Is(err, pgqueue.ErrInvalidArgument) || !strings.Contains(strings.ToLower(strings.ReplaceAll(err.Error(), "_", "")), strings.ToLower(field.Name)) {
+					t.Errorf("%s with %s: %v, want an error that names the field", name, field.Name, err)
+				}
+			} else if err != nil || got != want {
+				t.Errorf("%s with %s: %v, stored\n%s\nwant\n%s", name, field.Name, err, got, want)
+			}
+		}
+	}
+}

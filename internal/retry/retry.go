@@ -1,0 +1,165 @@
+// Package retry retries sets of tasks for the CLI and the web UI. Retrying a member also revives the tasks that were discarded because
+// of it, so the order of the calls matters.
+package retry
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/pgqueue/pgqueue/internal/waits"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	pageSize        = 1000
+	concurrentReads = 4
+)
+
+// Plan is a retry of a set of tasks.
+type Plan struct {
+	// Rounds contain every task. Finish each round before the next; the tasks of one round can be retried concurrently.
+	Rounds [][]pgqueue.TaskID
+	// Superseded counts the tasks that would run an old payload.
+	Superseded int
+	// Dependent counts the tasks that would wait for their group.
+	Dependent int
+
+	client    *pgqueue.Client
+	options   pgqueue.RetryOptions
+	discarded map[pgqueue.TaskID]*task
+}
+
+// task is a DISCARDED task before the retry. Tasks in other states have run, and wait for nothing.
+type task struct {
+	pgqueue.TaskExplanation
+
+	// depth is the length of the chain of planned retries that would revive this task.
+	depth int
+}
+
+// Prepare reads the tasks and orders them. It changes nothing.
+func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, options pgqueue.RetryOptions) (*Plan, error) {
+	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*task{}}
+	for page := range slices.Chunk(ids, pageSize) {
+		tasks, err := c.ListTasks(ctx, page)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range tasks {
+			if t.Status == pgqueue.Discarded {
+				p.discarded[t.ID] = &task{}
+			}
+		}
+	}
+	reads, reading := errgroup.WithContext(ctx)
+	reads.SetLimit(concurrentReads)
+	for id, t := range p.discarded {
+		reads.Go(func() (err error) {
+			t.TaskExplanation, err = p.explain(reading, id)
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return nil, err
+	}
+	for _, t := range p.discarded {
+		if t.SupersededBy != nil {
+			p.Superseded++
+		}
+		if slices.ContainsFunc(waits.ParseAll(t.WaitsFor), waits.Reason.OfGroup) {
+			p.Dependent++
+		}
+	}
+	p.order(ids)
+	return p, nil
+}
+
+// explain treats a task that was deleted meanwhile as one that waits for nothing.
+func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExplanation, error) {
+	found, err := p.client.ExplainTask(ctx, id)
+	if errors.Is(err, pgqueue.ErrUnknownTask) {
+		return pgqueue.TaskExplanation{}, nil
+	}
+	return found, err
+}
+
+// order puts members before the tasks that they revive. With IgnoreMembers it puts them after, because a revived task waits for its members.
+func (p *Plan) order(ids []pgqueue.TaskID) {
+	planned := make(map[pgqueue.TaskID]bool, len(ids))
+	for _, id := range ids {
+		planned[id] = true
+	}
+	visited := map[pgqueue.TaskID]bool{}
+	var depth func(id pgqueue.TaskID) int
+	depth = func(id pgqueue.TaskID) int {
+		t := p.discarded[id]
+		if t == nil || len(t.WaitsFor) == 0 {
+			return 0
+		}
+		if cause := waits.Parse(&t.WaitsFor[0]); !visited[id] && cause.Kind == waits.Member && planned[cause.ID] {
+			visited[id] = true
+			t.depth = depth(cause.ID) + 1
+		}
+		return t.depth
+	}
+	for _, id := range ids {
+		round := depth(id)
+		for len(p.Rounds) <= round {
+			p.Rounds = append(p.Rounds, nil)
+		}
+		p.Rounds[round] = append(p.Rounds[round], id)
+	}
+	if p.options.IgnoreMembers {
+		slices.Reverse(p.Rounds)
+	}
+}
+
+// Result describes a retried task.
+type Result struct {
+	pgqueue.Retried
+
+	// WaitsFor is the first thing that the task waits for after the retry, or nil.
+	WaitsFor *string
+	// SupersededBy is the newer task that had superseded this one, or nil.
+	SupersededBy *pgqueue.TaskID
+}
+
+// Do retries one task of the plan. A task that the retry of a member has already revived counts as retried.
+func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) {
+	before := p.discarded[id]
+	if before == nil {
+		before = &task{}
+	}
+	if r.Retried, err = p.revive(ctx, id, before); err != nil {
+		return r, err
+	}
+	r.SupersededBy = before.SupersededBy
+	if len(before.WaitsFor) == 0 {
+		return r, nil
+	}
+	after, err := p.explain(ctx, id)
+	if len(after.WaitsFor) > 0 {
+		r.WaitsFor = &after.WaitsFor[0]
+	}
+	return r, err
+}
+
+func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgqueue.Retried, error) {
+	revived := pgqueue.Retried{TaskID: id}
+	if before.depth > 0 {
+		// It may have run and failed again by now, and must not be retried twice. With a retention of 0 it may be gone.
+		now, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
+		if err != nil || len(now) == 0 || now[0].Status != pgqueue.Discarded {
+			return revived, err
+		}
+	}
+	retried, err := p.client.RetryWith(ctx, id, p.options)
+	// A cascade can also reach it through tasks outside the plan.
+	if errors.Is(err, pgqueue.ErrInvalidState) && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
+		return revived, nil
+	}
+	return retried, err
+}
