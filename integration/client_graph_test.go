@@ -77,7 +77,7 @@ func TestB5_BatchLimitInGo(t *testing.T) {
 	client, one := e.client(t), pgqueue.Request{TaskName: "t"}
 	tooMany := slices.Repeat([]pgqueue.Request{one}, 250_001)
 	wantInvalid(t, errorOf(client.EnqueueMany(t.Context(), tooMany, pgqueue.BatchOptions{ContinueOnConflict: true})), "250000")
-	wantInvalid(t, errorOf(client.EnqueueGroup(t.Context(), one, tooMany, pgqueue.GroupOptions{})), "250000")
+	wantInvalid(t, errorOf(client.EnqueueGroupTx(t.Context(), e.pool, one, tooMany, pgqueue.GroupOptions{})), "250000")
 	var g pgqueue.Graph
 	g.Add(one, slices.Repeat([]pgqueue.Node{g.Add(one)}, len(tooMany))...)
 	wantInvalid(t, errorOf(client.EnqueueGraph(t.Context(), &g, pgqueue.GraphOptions{})), "250000")

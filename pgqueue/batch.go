@@ -48,9 +48,21 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 	if len(requests) == 0 {
 		return nil, nil
 	}
+	if err := checkBatchSize("items", len(requests)); err != nil {
+		return nil, err
+	}
 	return c.through(ctx, requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		return c.sendValid(ctx, requests, options, send)
 	}))
+}
+
+// checkBatchSize applies the server's limit before an oversized batch is encoded and sent.
+func checkBatchSize(what string, n int) error {
+	const limit = 250_000
+	if n > limit {
+		return invalidArgument("the batch has %d %s, at most %d are allowed: split it into several calls", n, what, limit)
+	}
+	return nil
 }
 
 // sendValid checks the requests and sends them. With ContinueOnConflict, one that fails its check gets the error as its outcome, as if the

@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 type Graph struct {
 	requests []Request
 	waits    []dependencies
+	edges    int
 }
 
 type dependencies struct {
@@ -51,6 +53,7 @@ func (g *Graph) Finally(r Request, after ...Node) Node { return g.add(r, after, 
 func (g *Graph) add(r Request, after []Node, needsSuccess bool) Node {
 	g.requests = append(g.requests, r)
 	g.waits = append(g.waits, dependencies{slices.Clone(after), needsSuccess})
+	g.edges += len(after)
 	return Node{g, len(g.requests) - 1}
 }
 
@@ -83,6 +86,9 @@ func (c *Client) enqueueGraph(ctx context.Context, g *Graph, options GraphOption
 ) ([]Receipt, error) {
 	if g == nil || len(g.requests) == 0 {
 		return nil, nil
+	}
+	if err := cmp.Or(checkBatchSize("items", len(g.requests)), checkBatchSize("dependencies", g.edges)); err != nil {
+		return nil, err
 	}
 	return receiptsFrom(c.through(ctx, g.requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		items, err := g.items(requests)

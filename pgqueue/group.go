@@ -27,8 +27,12 @@ func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Reque
 }
 
 // EnqueueGroupTx is EnqueueGroup in the caller's transaction. A refusal aborts it. Where last has an active key and its task exists already (REUSED), that task's group
-// stays as it is, and no member is enqueued. Members cannot have a GroupID of their own.
+// stays as it is, and no member is enqueued. Members cannot have a GroupID of their own. For more members than
+// EnqueueMany takes, use OpenGroup and several batches.
 func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, members []Request, options GroupOptions) (Receipt, error) {
+	if err := checkBatchSize("members", len(members)); err != nil {
+		return Receipt{}, err
+	}
 	for i := range members {
 		if members[i].GroupID != (TaskID{}) {
 			return Receipt{}, invalidArgument("member %d: GroupID (WithGroup) is set, but an enqueue joins only one group; set it on the last task instead", i+1)
