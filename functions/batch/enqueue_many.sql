@@ -24,7 +24,8 @@ declare
 	v_more jsonb := case when enqueue_many.group_id is not null then jsonb '{"grouped": true}' else '{}' end;
 begin
 	if v_after and v_error is null then
-		v_error := pgqueue._batch_size_error('references in after', (select count(*) from jsonb_path_query(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
+		-- Not jsonb_path_query, whose time is quadratic in the number of results.
+		v_error := pgqueue._batch_size_error('references in after', jsonb_array_length(jsonb_path_query_array(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
 	end if;
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;

@@ -11,7 +11,7 @@ begin
 	cross join lateral jsonb_array_elements(nullif(i.item -> 'after', 'null')) a
 	where case when jsonb_typeof(a) = 'number' then a::numeric % 1 <> 0 or a::numeric not between 1 and i.ordinal - 1 else true end;
 	return (
-		with named as materialized (select distinct a::bigint as ordinal from jsonb_path_query(p_items, '$[*].after[*] ? (@ != null)') a)
+		with named as materialized (select distinct a::bigint as ordinal from jsonb_array_elements(jsonb_path_query_array(p_items, '$[*].after[*] ? (@ != null)')) a)
 		select jsonb_agg(i.item
 			|| case when i.item -> 'after' not in ('null', '[]') then jsonb_build_object('awaits', case when i.item -> 'needs_success' = 'false' then 'end' else 'success' end)
 				else '{}' end
