@@ -1371,10 +1371,12 @@ type EnqueueParams struct {
 // one runs at a time, or as many as declare_scope allows. metadata: any JSON value up to 64 KiB, stored with the task.
 // scheduled_at: the time that the task is for, which its worker gets; default the start that is asked for.
 //
-// on_duplicate: what a pending task of the active key means. REUSE (default): the receipt names it, and this payload is
-// dropped. LATEST, for work that must see the newest state: a task that has not begun takes over this payload, metadata,
-// resource keys and policy, and the queue and priority if given (REPLACED); after one that runs a new task follows (CREATED).
-// delay_at_most: with LATEST and delay, which puts off a task that waits: it starts no later than this after it was created.
+// on_duplicate: what a pending task of the active key means. REUSE (the default, unless the type declares another): the receipt
+// names it, and this payload is dropped. LATEST, for work that must see the newest state: a task that has not begun takes over
+// this payload, metadata, resource keys and policy, and the queue and priority if given (REPLACED); after one that runs a new
+// task follows (CREATED). BY_PAYLOAD: the default behavior, with the active key derived as in enqueue_unique, even if there is
+// a window key. delay_at_most: with LATEST and delay, which puts off a task that waits: it starts no later than this after it
+// was created.
 //
 // group_id: an open group (see open_group) that the task joins, also one that exists already: what waits for the group waits
 // for it.
@@ -1562,7 +1564,8 @@ type EnqueueUniqueParams struct {
 // EnqueueUnique calls pgqueue.enqueue_unique.
 //
 // Enqueues a task unless a task with its key exists. When no key is given or declared, the active key is derived from task
-// name, queue and payload: see pgqueue.unique_key.
+// name, queue and payload: see pgqueue.unique_key. With on_duplicate LATEST or BY_PAYLOAD it is also derived when there is only
+// a window key.
 //
 // Returns the receipt: the new task (CREATED), or the stored row of the existing one (REUSED; the payload of this call is
 // discarded).
@@ -2266,6 +2269,7 @@ type OpenGroupParams struct {
 
 	Namespace *string
 	GroupID   *uuid.UUID
+	Wait      *bool
 }
 
 // OpenGroup calls pgqueue.open_group.
@@ -2278,7 +2282,7 @@ type OpenGroupParams struct {
 // seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task
 // keeps its members, and its group is open again.
 //
-// group_id: another open group that this task joins.
+// group_id: another open group that this task joins. wait: see enqueue.
 //
 // Errors: those of enqueue; 22023 task is no object with known members. namespace: default 'default'.
 func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
@@ -2286,6 +2290,7 @@ func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
 	a.add("task", "jsonb", p.Task)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "group_id", "uuid", p.GroupID)
+	optional(&a, "wait", "boolean", p.Wait)
 	return one(ctx, db, receiptColumns, "pgqueue.open_group", &a, receiptTargets)
 }
 

@@ -127,3 +127,20 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestA16_NoWaitOnEveryPath(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	other := e.session(t, readCommitted)
+	exec(t, other, "begin")
+	enqueue(t, other, e.active("k"))
+	for name, path := range requestPaths(t.Context(), e) {
+		// A schedule's own runs never wait, and RunScheduleNow is an operator's call.
+		if slices.Contains(path.rejects, "NoWait") || strings.HasPrefix(name, "Schedule") {
+			continue
+		}
+		if err := path.send(e.client(t), pgqueue.Request{TaskName: "send", ActiveKey: "k", NoWait: true}); !errors.Is(err, pgqueue.ErrRace) {
+			t.Errorf("%s: %v, want ErrRace", name, err)
+		}
+	}
+}

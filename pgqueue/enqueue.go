@@ -16,7 +16,7 @@ type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
-	// Unique derives the active key from name, queue and payload when neither key is given.
+	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a WindowKey.
 	Unique bool
 	// ActiveKey is unique while a task of it is READY or RUNNING: 1 to 512 bytes of UTF-8 without control characters.
 	ActiveKey string

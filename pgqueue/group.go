@@ -76,7 +76,7 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 	if err != nil {
 		return gen.Receipt{}, err
 	}
-	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, GroupID: optional(last.GroupID), Namespace: &c.namespace})
+	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, GroupID: optional(last.GroupID), Wait: new(!last.NoWait), Namespace: &c.namespace})
 }
 
 // SealGroup says that a group has all its members. Its task starts when they have ended, which may be now. Errors: ErrInvalidState for a group that is sealed already or

@@ -1,7 +1,8 @@
 create or replace function pgqueue.open_group(
 	task jsonb,
 	namespace text default null,
-	group_id uuid default null)
+	group_id uuid default null,
+	wait boolean default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -24,7 +25,7 @@ begin
 	r := pgqueue._item(open_group.task, 1);
 	r.awaits := 'open';
 	r.group_id := open_group.group_id;
-	v_receipt := case when (r.refusal).error_code is null then pgqueue._gate(v_namespace, r, true) else r.refusal end;
+	v_receipt := case when (r.refusal).error_code is null then pgqueue._gate(v_namespace, r, coalesce(open_group.wait, true)) else r.refusal end;
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition <> 'REUSED' and open_group.task -> 'needs_success' = 'true' then
@@ -37,5 +38,5 @@ $$;
 comment on function pgqueue.open_group is
 'Enqueues a task that waits for others: for the members of its group. The group''s id is that of this task. Enqueue the members with group_id, then call seal_group: the task starts once all members have ended. Do it in one transaction where you can, so that a crash leaves no open group behind.
 task: an object like an item of enqueue_many, without after. With "needs_success": true the members must succeed, whatever seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task keeps its members, and its group is open again.
-group_id: another open group that this task joins.
+group_id: another open group that this task joins. wait: see enqueue.
 Errors: those of enqueue; 22023 task is no object with known members. namespace: default ''default''.';
