@@ -64,6 +64,7 @@ linters:
             - github.com/google/uuid
             - github.com/pgqueue/pgqueue/pgqueue
             - github.com/pgqueue/pgqueue/gen
+            - github.com/pgqueue/pgqueue/internal
         # Who wants OpenTelemetry links it, and nobody else.
         telemetry:
           list-mode: lax
