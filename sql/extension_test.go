@@ -70,6 +70,7 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]');
 		select pgqueue.set_retention('1 day');
 		select pgqueue.prune_step();
+		insert into pgqueue.group_check (namespace, task_id, id, as_member) select namespace, id, id, false from pgqueue.task where name = 'second';
 		select pgqueue.grant_admin('shop');
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)
 }
