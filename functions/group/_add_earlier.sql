@@ -17,12 +17,17 @@ begin
 	into v_ids, v_reused, v_refused
 	from unnest(p_receipts) r;
 	select min(array[i.ordinal, a.position]) filter (where v_refused[a.position]) as refused,
-		array_agg(row(i.task_id, v_now, v_ids[a.position])::pgqueue._membership) filter (where i.disposition <> 'REUSED') as members,
+		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond', v_ids[a.position])::pgqueue._membership) filter (where i.disposition <> 'REUSED') as members,
 		array_agg(v_reused[a.position]) filter (where i.disposition <> 'REUSED') as reused,
 		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' or i.disposition = 'CREATED' and v_reused[a.position]) as maybe_done,
 		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
 	into v
-	from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) i (item)
+	from (
+		-- Members join in the order in which they are named, also when several items replace one task.
+		select r.item, r.ordinal, r.task_id, r.disposition, sum(n.named) over (order by r.ordinal) - n.named as earlier_references
+		from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) r (item)
+		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)
+	) i
 	cross join lateral (select e.value::integer as position, e.number from jsonb_array_elements(nullif(i.item -> 'after', 'null')) with ordinality e (value, number)) a;
 	if v.refused is not null then
 		perform pgqueue._raise(pgqueue._refusal('22023',

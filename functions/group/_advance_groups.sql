@@ -21,12 +21,24 @@ declare
 	v_patience text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
 	v_changed pgqueue._membership[];
 	v_near pgqueue._membership;
+	v_superseded record;
 	v_decision record;
 	v_later uuid[];
 begin
 	if p_caller <> 'MAINTENANCE' and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
+		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance runs.
 		v_later := p_group_ids;
+		for v_superseded in
+			select i.id, t.superseded_by
+			from unnest(p_member_ids) i (id)
+			cross join lateral (select o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
+			where t.superseded_by is not null
+		loop
+			v_changed := pgqueue._pass_membership(p_namespace, v_superseded.id, v_superseded.superseded_by, greatest(p_budget, 1));
+			p_budget := p_budget - coalesce(cardinality(v_changed), 0);
+			v_later := v_later || array(select c.group_id from unnest(v_changed) c);
+		end loop;
 		perform pgqueue._check_later(p_namespace, p_member_ids, true);
 		if p_caller <> 'RETRY' then
 			p_member_ids := null;

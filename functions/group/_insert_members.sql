@@ -10,11 +10,22 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
+	v_followers uuid[];
 	v_states text[];
 	v_names text[];
 	v_statuses pgqueue.task_status[];
 begin
 	if true = any (p_reused) then
+		-- A window key can return a superseded task. Its follower joins instead, before it can finish and be deleted.
+		loop
+			select array_agg(row(i.group_id, i.joined_at, coalesce(t.superseded_by, i.task_id))::pgqueue._membership order by i.ordinal),
+				array_agg(t.superseded_by) filter (where t.superseded_by is not null)
+			into p_members, v_followers
+			from rows from (unnest(p_reused), unnest(p_members)) with ordinality i (reused, group_id, joined_at, task_id, ordinal)
+			left join lateral (select o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1) t on true;
+			exit when v_followers is null;
+			perform pgqueue._pin_tasks(p_namespace, v_followers);
+		end loop;
 		select array_agg(case when i.reused then case when t.id is null then pgqueue._member_state(w.task_status) else 'UNTRACKED' end end order by i.ordinal),
 			array_agg(w.task_name order by i.ordinal), array_agg(w.task_status order by i.ordinal)
 		into v_states, v_names, v_statuses

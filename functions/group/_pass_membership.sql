@@ -24,8 +24,8 @@ begin
 		perform pgqueue._limit_waits(v_lock_timeout);
 	end if;
 	return v_moved;
-exception when lock_not_available then
-	-- An open transaction has added the follower to one of these groups. The caller finds the rows unmoved and leaves them to maintenance.
+exception when lock_not_available or serialization_failure then
+	-- A concurrent transaction has changed these memberships or added the follower to one of the groups. The caller leaves the rows to maintenance.
 	return null;
 end
 $$;
