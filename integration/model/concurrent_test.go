@@ -1,0 +1,232 @@
+package model_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// TestConcurrent interleaves autocommit calls with three sessions that keep transactions open at any isolation level.
+// The seed decides the interleaving: one call runs at a time, and when it waits for a lock its blockers end.
+func TestConcurrent(t *testing.T) {
+	explore(t, newDatabase(t, 4), func(h *history) variant {
+		c := &concurrent{history: h, ledger: newLedger(h)}
+		for i, s := range h.db.others {
+			c.clients = append(c.clients, &client{session: s, name: fmt.Sprintf("[%d] ", i)})
+		}
+		c.clients[0].name = ""
+		return c
+	})
+}
+
+// client is a session with its open transaction.
+type client struct {
+	session
+	name   string
+	level  string // "" outside a transaction
+	began  time.Time
+	events []event
+}
+
+func (c *client) strict() bool { return c.level == repeatableRead || c.level == serializable }
+
+func (c *client) hasClaimed() bool {
+	return slices.ContainsFunc(c.events, func(ev event) bool { return ev.function == "claim" && ev.rows != nil })
+}
+
+// event is a successful call. It enters the ledger when its transaction commits.
+type event struct {
+	*call
+	answer
+	began, at time.Time
+	strict    bool
+}
+
+type concurrent struct {
+	*history
+	ledger    *ledger
+	clients   []*client // the first one is in autocommit mode
+	lastClaim time.Time // when a transaction with a claim last ended
+}
+
+func (c *concurrent) step() {
+	who, audit := c.clients[oneOf(c.generator, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 3)], c.chance(4)
+	switch end := c.chance(30); {
+	case c.chance(1):
+		c.settle()
+	case who != c.clients[0] && who.level == "":
+		who.level, who.began = oneOf(c.generator, readCommitted, readCommitted, repeatableRead, serializable), c.now
+		who.query("begin isolation level " + who.level + "; select 1")
+		c.log = append(c.log, who.name+"begin "+who.level)
+	case who.level != "" && end:
+		c.end(who, c.chance(90))
+	default:
+		c.act(who)
+	}
+	if audit {
+		c.db.query(setClock(c.now))
+		c.db.checkInvariants(false)
+	}
+}
+
+func (c *concurrent) act(who *client) {
+	committed := c.view
+	if c.chance(30) && who.level != "" { // act on what the transaction itself sees
+		answers, err := who.send("execute tasks")
+		if err != nil {
+			same("error of task_view", who.name, rejection(err).code, "40001")
+			c.end(who, false)
+			return
+		}
+		c.view = c.db.view(answers[0])
+	}
+	next := c.next()
+	c.view = committed
+	switch {
+	case next == nil || next.function == deleteByHand || c.mayMissClaim(who, next):
+	case next.function == "open_lease":
+		c.do(next)
+	case slices.Contains([]string{"declare_scope", "close_scope", "declare_task"}, next.function):
+		c.commitAll() // the ledger needs to know which declaration a call has seen
+		c.do(next)
+	default:
+		c.run(who, next)
+	}
+}
+
+// mayMissClaim excludes a known gap. Above READ COMMITTED, a call that closes a lease does not see a claim that committed
+// after its snapshot, and leaves that task RUNNING. Go workers close and reap leases at READ COMMITTED (I7).
+func (c *concurrent) mayMissClaim(who *client, next *call) bool {
+	return who.strict() && slices.Contains([]string{"close_lease", "reap_lost", "maintain"}, next.function) &&
+		(!c.lastClaim.Before(who.began) || slices.ContainsFunc(c.clients, (*client).hasClaimed))
+}
+
+func (c *concurrent) do(next *call) answer { return c.run(c.clients[0], next) }
+
+func (c *concurrent) run(who *client, next *call) answer {
+	c.now = c.now.Add(time.Millisecond)
+	if who.level == "" {
+		who.began = c.now
+	}
+	statement, strict := next.sql(), who.strict()
+	a := c.await(who, setClock(c.now)+statement)
+	c.record(who.name, next, statement, a)
+	c.reached.when(who.level != "", "call in a transaction at "+who.level)
+	switch {
+	case a.code == "":
+		who.events = append(who.events, event{next, a, who.began, c.now, strict})
+	case a.code == "40001" && strict:
+		c.reached.add("serialization failure")
+	case a.code == "22023" && (next.function == "adopt_pending" || next.function == "enqueue_many" && reportsErrors(next)):
+	case !slices.Contains([]string{"PQ001", "PQ002", "PQ008", "PQ009"}, a.code):
+		differ("error of "+next.function, "%s %s", a.code, a.message)
+	}
+	if who.level == "" || a.code != "" {
+		c.end(who, a.code == "")
+	}
+	return a
+}
+
+// await sends a call, and ends the transactions that block it. An autocommit call gets a transaction too, so that it stays
+// invisible until its blockers have been checked.
+func (c *concurrent) await(who *client, statements string) answer {
+	if who.level == "" {
+		statements = "begin; " + statements
+	}
+	var answers []answer
+	var err error
+	pid, done := who.conn.PgConn().PID(), make(chan struct{})
+	go func() {
+		defer close(done)
+		answers, err = who.send(statements)
+	}()
+	defer func() {
+		select {
+		case <-done:
+		default: // a difference ends the history while the call is in flight
+			for _, other := range c.clients {
+				if other != who {
+					other.query("rollback")
+				}
+			}
+			<-done
+		}
+	}()
+	for deadline := time.Now().Add(pgtest.Patience); ; {
+		select {
+		case <-done:
+			if err != nil {
+				return rejection(err)
+			}
+			return answers[len(answers)-1]
+		case <-time.After(3 * time.Millisecond):
+		}
+		if time.Now().After(deadline) {
+			c.db.query(fmt.Sprintf("select pg_cancel_backend(%d)", pid))
+		}
+		blockers := decode[uint32](c.db.query(fmt.Sprintf("select unnest(pg_blocking_pids(%d))", pid)))
+		for _, other := range c.clients {
+			if other != who && slices.Contains(blockers, other.conn.PgConn().PID()) {
+				c.reached.add("call waits for a lock")
+				c.log = append(c.log, other.name+"blocks the next call")
+				c.end(other, c.chance(85))
+				break
+			}
+		}
+	}
+}
+
+// end commits or rolls back, and checks the committed state.
+func (c *concurrent) end(who *client, commit bool) {
+	command, events := "rollback", who.events
+	if commit {
+		command = "commit"
+	}
+	answers, err := who.send(command + "; execute tasks")
+	if err != nil {
+		same("error of commit", who.level, rejection(err).code, "40001")
+		command, commit = "commit -> 40001", false
+	}
+	if who.level != "" {
+		c.log = append(c.log, who.name+command)
+		c.reached.add(command)
+	}
+	if who.hasClaimed() {
+		c.lastClaim = c.now
+	}
+	who.level, who.events = "", nil
+	if commit {
+		before := c.view
+		c.observe(c.db.view(answers[0]))
+		c.ledger.commit(events, before)
+	}
+}
+
+func (c *concurrent) commitAll() {
+	for _, who := range c.clients {
+		if who.level != "" {
+			c.end(who, true)
+		}
+	}
+}
+
+// settle checks that maintenance completes whatever overlapping transactions have left undone.
+func (c *concurrent) settle() {
+	c.commitAll()
+	c.claimAll(c, func() {})
+	c.ledger.checkSettled()
+}
+
+func (c *concurrent) finish() {
+	c.settle()
+	c.drain(c)
+	c.ledger.checkSettled()
+	for _, t := range c.tasks {
+		if r := c.view[t.value]; r != nil && isPending(r.Status) && r.reason("task")+r.reason("member")+r.reason("group") == "" {
+			differ("a task that may run never ran", "%s", r.ID)
+		}
+	}
+}

@@ -1,0 +1,261 @@
+package model_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// The clock is a session setting that is sent with every call. Ids keep their time prefix but take the rest from
+// random(), so that setseed makes ties in the claim order repeatable.
+const seams = `
+	create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
+		select current_setting('model.now')::timestamptz $$;
+	create or replace function pgqueue._new_id(p_time timestamptz) returns uuid language sql volatile as $$
+		select (lpad(to_hex((extract(epoch from p_time) * 1000)::bigint), 12, '0') || '7' || left(md5(random()::text), 19))::uuid $$`
+
+const prepareView = `prepare tasks as select to_json(r) from (
+	select id, name, queue, status, priority, attempt, max_attempts, run_after, finished_at, lease_number, active_key, payload,
+		metadata, resource_keys, result, policy -> 'timeout' as timeoutms, waits_for, %s
+	from pgqueue.task_view v) r`
+
+// explain_task is called only where it can add something that the model tracks.
+const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for like 'member %'
+	then (select e.waits_for from pgqueue.explain_task(v.id) e) end as explained,
+	case when status = 'DISCARDED' and active_key is not null
+	then (select e.superseded_by from pgqueue.explain_task(v.id) e) end as superseded_by`
+
+const (
+	ready      = "READY"
+	running    = "RUNNING"
+	successful = "SUCCESSFUL"
+	failed     = "FAILED"
+	lost       = "LOST"
+	discarded  = "DISCARDED"
+)
+
+func isPending(status string) bool { return status == ready || status == running }
+
+// row is a task as task_view or claim returns it.
+type row struct {
+	ID, Name, Queue, Status                        string
+	Priority, Attempt, Metadata, Result, TimeoutMs int
+	Payload                                        payload
+	Explained                                      []string
+	Fence                                          int64
+
+	MaxAttempts  int       `json:"max_attempts"`
+	RunAfter     time.Time `json:"run_after"`
+	FinishedAt   time.Time `json:"finished_at"`
+	LeaseNumber  int       `json:"lease_number"`
+	ActiveKey    string    `json:"active_key"`
+	ResourceKeys []string  `json:"resource_keys"`
+	WaitsFor     string    `json:"waits_for"`
+	SupersededBy string    `json:"superseded_by"`
+}
+
+// reason returns the rest of the task's wait reason of one kind (task, member, group or key), or "".
+func (r *row) reason(kind string) string {
+	if r == nil {
+		return ""
+	}
+	for _, reason := range append([]string{r.WaitsFor}, r.Explained...) {
+		if rest, ok := strings.CutPrefix(reason, kind+" "); ok {
+			return rest
+		}
+	}
+	return ""
+}
+
+// view is task_view by id.
+type view map[string]*row
+
+// status returns "" for a deleted task.
+func (v view) status(id string) string {
+	if r := v[id]; r != nil {
+		return r.Status
+	}
+	return ""
+}
+
+type receipt struct {
+	Disposition string
+	TaskID      string `json:"task_id"`
+	Match       string `json:"duplicate_match"`
+	ErrorCode   string `json:"error_code"`
+}
+
+type memberResult struct {
+	TaskID string `json:"task_id"`
+	Status string
+	Result int
+}
+
+// answer is what a call returned: JSON rows, or an error.
+type answer struct {
+	rows          []string
+	code, message string
+}
+
+func decode[T any](a answer) []T {
+	values := make([]T, len(a.rows))
+	for i, encoded := range a.rows {
+		if encoded != "" {
+			must(json.Unmarshal([]byte(encoded), &values[i]))
+		}
+	}
+	return values
+}
+
+// session is one connection. It sends several statements per round trip.
+type session struct {
+	ctx  context.Context
+	conn *pgx.Conn
+}
+
+// send returns the results of those statements that return rows.
+func (s session) send(statements string) ([]answer, error) {
+	results, err := s.conn.PgConn().Exec(s.ctx, statements).ReadAll()
+	var answers []answer
+	for _, result := range results {
+		if result.CommandTag.Select() || result.CommandTag.Delete() {
+			var a answer
+			for _, values := range result.Rows {
+				a.rows = append(a.rows, string(values[0]))
+			}
+			answers = append(answers, a)
+		}
+	}
+	return answers, err
+}
+
+// query returns the last result of statements that must succeed.
+func (s session) query(statements string) answer {
+	answers, err := s.send(statements)
+	must(err)
+	if len(answers) == 0 {
+		return answer{}
+	}
+	return answers[len(answers)-1]
+}
+
+// rejection turns a server error into an answer.
+func rejection(err error) answer {
+	var server *pgconn.PgError
+	if !errors.As(err, &server) {
+		panic(err)
+	}
+	return answer{code: server.Code, message: server.Message}
+}
+
+// setClock also resets the session's claim position, with which a claim may find a task up to a second late.
+func setClock(now time.Time) string { return "reset all; set model.now = " + literal(now) + "; " }
+
+// database is reused by all histories of a test.
+type database struct {
+	session
+	others []session
+	// current is false for a schema without explain_task and the arguments that were added with it.
+	current   bool
+	histories int
+	decoded   map[string]*row
+}
+
+func newDatabase(t *testing.T, otherSessions int) *database {
+	var db *pgtest.DB
+	if *schemaFile == "" {
+		db = pgtest.New(t)
+	} else {
+		db = pgtest.Empty(t)
+		script, err := os.ReadFile(*schemaFile)
+		must(err)
+		session{t.Context(), db.Conn(t)}.query(string(script))
+	}
+	connect := func() session {
+		return session{t.Context(), db.Conn(t,
+			pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan"), // planning would dominate on tables this small
+			pgtest.RuntimeParam("default_transaction_isolation", readCommitted))}
+	}
+	d := &database{session: connect()}
+	for range otherSessions {
+		d.others = append(d.others, connect())
+	}
+	d.query(seams)
+	d.current = decode[bool](d.query("select to_json(to_regproc('pgqueue.explain_task') is not null)"))[0]
+	explained := "null"
+	if d.current {
+		explained = explainColumns
+	}
+	for _, s := range d.sessions() {
+		s.query(fmt.Sprintf(prepareView, explained))
+	}
+	return d
+}
+
+func (d *database) sessions() []session { return append([]session{d.session}, d.others...) }
+
+// reset empties the database for the next history.
+func (d *database) reset(now time.Time) {
+	for i, s := range d.sessions() {
+		if s.conn.PgConn().TxStatus() != 'I' {
+			s.query("rollback")
+		}
+		s.query(fmt.Sprintf("%sselect setseed(0.%d)", setClock(now), i))
+	}
+	d.query(newCall("delete_namespace", args{"force": true, "namespace": namespace}).sql())
+	d.query("delete from pgqueue.lease") // open ones survive, and their ids would repeat
+	if d.histories++; d.histories%50 == 0 {
+		tables := d.query("select 'pgqueue.' || quote_ident(tablename) from pg_tables where schemaname = 'pgqueue'")
+		d.query("vacuum " + strings.Join(tables.rows, ", "))
+	}
+	d.decoded = map[string]*row{}
+}
+
+// view decodes the result of the prepared statement, skipping rows that it has decoded before.
+func (d *database) view(a answer) view {
+	v := make(view, len(a.rows))
+	for _, encoded := range a.rows {
+		r := d.decoded[encoded]
+		if r == nil {
+			must(json.Unmarshal([]byte(encoded), &r))
+			d.decoded[encoded] = r
+		}
+		v[r.ID] = r
+	}
+	return v
+}
+
+func (d *database) groupResults(id string) []memberResult {
+	return decode[memberResult](d.query(newCall("group_results", args{"group_id": id}).sql()))
+}
+
+// checkInvariants fails on any violation but a cycle, and returns whether one was reported. A resource key that a clock
+// jump has freed is a violation only after maintenance.
+func (d *database) checkInvariants(maintained bool) (cycle bool) {
+	for _, violation := range d.query(newCall("check_invariants", args{"namespace": namespace}).sql()).rows {
+		switch {
+		case strings.Contains(violation, "no task waits for itself through others"):
+			cycle = true
+		case maintained || !strings.Contains(violation, "no task waits for a resource key that is free"):
+			differ("check_invariants", "%s", violation)
+		}
+	}
+	return cycle
+}
+
+// must aborts on an error of the test itself.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

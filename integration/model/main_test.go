@@ -1,0 +1,95 @@
+// Package model_test checks random histories of all features together against a reference model of docs/guarantees.md.
+//
+// The default run is short and has a fixed seed. With -v it prints the number of operations and how often each combination
+// was reached. For a long run, choose the number of histories and a seed (0 for a random one):
+//
+//	go test ./integration/model -v -timeout 0 -rapid.checks 10000 -rapid.seed 0
+//
+// To list the differences of another release, pass its installation script:
+//
+//	go test ./integration/model -model.survey -model.schema /path/to/install.sql
+package model_test
+
+import (
+	"flag"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+var (
+	schemaFile = flag.String("model.schema", "", "SQL script to install instead of the current schema")
+	survey     = flag.Bool("model.survey", false, "continue after a difference, and report one short history for each broken rule")
+)
+
+func TestMain(m *testing.M) {
+	// Defaults, which the command line overrides.
+	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": "40", "rapid.steps": "130", "rapid.nofailfile": "true"} {
+		must(flag.Set(name, value))
+	}
+	pgtest.Main(m, pgtest.Options{})
+}
+
+// seeds are built from bits because rapid's integers favour small values, which would repeat steps.
+var seeds = rapid.Custom(func(t *rapid.T) (seed uint64) {
+	for bit := range 32 {
+		if rapid.Bool().Draw(t, "bit") {
+			seed |= 1 << bit
+		}
+	}
+	return seed
+})
+
+// maxSteps keeps graphs below the size at which an outcome leaves part of a cascade to maintenance (G13).
+const maxSteps = 300
+
+var plans = rapid.Custom(func(t *rapid.T) plan {
+	p := plan{features: seeds.Draw(t, "features")}
+	t.Repeat(map[string]func(*rapid.T){"step": func(t *rapid.T) { p.steps = append(p.steps, seeds.Draw(t, "step")) }})
+	p.steps = p.steps[:min(len(p.steps), maxSteps)]
+	return p
+})
+
+const progressEvery = 25_000 // operations
+
+// explore plays generated histories on one variant.
+func explore(t *testing.T, db *database, start func(*history) variant) {
+	reached, differences := counts{}, 0
+	rapid.Check(t, func(rt *rapid.T) {
+		p, before := plans.Draw(rt, "plan"), reached["operations"]
+		if d := play(db, p, reached, start); d != nil && !*survey {
+			rt.Log(d.detail)
+			rt.Fatal(d.rule)
+		} else if d != nil {
+			differences++
+			name := "DIFFERENCE: " + d.rule
+			if reached.add(name); reached[name] == 1 {
+				t.Logf("%s: %s", name, shorten(db, p, d, start).detail)
+			}
+		}
+		if after := reached["operations"]; after/progressEvery > before/progressEvery {
+			t.Logf("%d operations, %d differences", after, differences)
+		}
+	})
+	t.Log(reached)
+	if differences > 0 {
+		t.Errorf("%d histories differ from the model", differences)
+	}
+}
+
+// shorten removes steps for as long as the same rule breaks. A survey needs it because rapid shrinks only one failure.
+func shorten(db *database, p plan, found *difference, start func(*history) variant) *difference {
+	p.steps = p.steps[:found.steps]
+	for size := max(1, len(p.steps)/4); size > 0; size /= 2 {
+		for end := len(p.steps); end >= size; end -= size {
+			shorter := plan{p.features, slices.Delete(slices.Clone(p.steps), end-size, end)}
+			if d := play(db, shorter, counts{}, start); d != nil && d.rule == found.rule {
+				p, found = shorter, d
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,136 @@
+package model_test
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const resourceClass = "r:*"
+
+// limits holds the declarations and the recent use of resource keys.
+type limits struct {
+	declared map[string]args
+	closed   map[string]time.Time
+	starts   map[string][]time.Time
+	// changed is when a key's rate last changed. The guarantees leave open whether earlier starts count.
+	changed map[string]time.Time
+	fences  map[string]int64
+}
+
+func newLimits() limits {
+	return limits{map[string]args{}, map[string]time.Time{}, map[string][]time.Time{}, map[string]time.Time{}, map[string]int64{}}
+}
+
+func (l limits) change(c *call, now time.Time) {
+	key := arg[string](c.args, "key")
+	if c.function == "close_scope" {
+		if until := now.Add(arg[time.Duration](c.args, "delay")); until.After(l.closed[key]) {
+			l.closed[key] = until
+		}
+		return
+	}
+	l.declared[key] = c.args
+	for _, affected := range resourceKeys {
+		if key == affected || key == resourceClass {
+			l.changed[affected] = now
+		}
+	}
+}
+
+// of returns a key's limits, with those of its class as defaults (S1, S11).
+func (l limits) of(key string) (capacity, rate int, per time.Duration) {
+	own, class := l.declared[key], l.declared[resourceClass]
+	rate, per = argOr(own, "rate", arg[int](class, "rate")), argOr(own, "per", arg[time.Duration](class, "per"))
+	capacity = 1
+	if rate > 0 {
+		capacity = 1000
+	}
+	return argOr(own, "capacity", argOr(class, "capacity", capacity)), rate, per
+}
+
+// room reports whether another task may start at a key, and whether it must be able to: S14 leaves 5% of a rate unused.
+func (l limits) room(key string, inUse int, now time.Time) (may, must bool) {
+	capacity, rate, per := l.of(key)
+	if inUse >= capacity || l.closed[key].After(now) || l.closed[resourceClass].After(now) {
+		return false, false
+	}
+	starts := l.starts[key]
+	if rate == 0 || len(starts) < rate {
+		return true, true
+	}
+	oldest := starts[len(starts)-rate]
+	may = now.Sub(oldest) >= per || oldest.Before(l.changed[key])
+	return may, now.Sub(oldest) > per*105/100 && now.Sub(l.changed[key]) > per*105/100
+}
+
+func (m *model) room(t *task) (may, must bool) {
+	may, must = true, true
+	for _, key := range t.resources {
+		users := m.where(func(u *task) bool { return u.is(running) && slices.Contains(u.resources, key) })
+		keyMay, keyMust := m.limits.room(key, len(users), m.now)
+		may, must = may && keyMay, must && keyMust
+	}
+	return may, must
+}
+
+// runnable reports whether nothing but resource keys can keep the task from starting.
+func (m *model) runnable(t *task) bool {
+	return t.is(ready) && !t.blocked() && !t.due.After(m.now) && !m.paused[t.queue]
+}
+
+func claimOrder(a, b *task) int {
+	return cmp.Or(cmp.Compare(b.priority, a.priority), a.due.Compare(b.due), cmp.Compare(a.id, b.id))
+}
+
+// claim checks that every claimed task may start and that no task without resource keys was skipped (L1).
+func (m *model) claim(a args, claimed []row) {
+	from := argOr(a, "queues", queues[:1])
+	wanted := func(t *task) bool { return m.runnable(t) && (from[0] == "*" || slices.Contains(from, t.queue)) }
+	for _, r := range claimed {
+		t := m.byID[r.ID]
+		if t == nil || !wanted(t) {
+			differ("L1 G1 F3 claimed too early", "%s", r.ID)
+		}
+		if may, _ := m.room(t); !may {
+			differ("S1 S14 S15 limit exceeded", "%s", t.id)
+		}
+		same("claimed payload", t.id, r.Payload, t.payload)
+		same("L2 lease number rises", t.id, r.LeaseNumber > t.number, true)
+		t.status, t.attempt, t.number, t.lease = running, t.attempt+1, r.LeaseNumber, arg[string](a, "lease_id")
+		for _, key := range t.resources {
+			same("S13 fence rises", t.id, r.Fence > m.limits.fences[key], true)
+			m.limits.starts[key] = append(m.limits.starts[key], m.now)
+			_, rate, _ := m.limits.of(key)
+			m.reached.when(rate > 0, "start under a rate")
+		}
+		m.reached.add("start")
+	}
+	for _, r := range claimed {
+		for _, key := range r.ResourceKeys {
+			m.limits.fences[key] = max(m.limits.fences[key], r.Fence)
+		}
+	}
+	for _, t := range m.where(wanted) {
+		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && claimOrder(t, m.byID[r.ID]) < 0 })
+		if len(t.resources) == 0 && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
+			differ("L1 claim skipped a task", "%s", t.id)
+		}
+	}
+}
+
+// checkIdle runs when a claim after maintenance has found nothing. No task may be left that could start (S5), unless a task
+// with several keys has precedence over it (S9).
+func (m *model) checkIdle() {
+	for _, t := range m.where(m.runnable) {
+		_, must := m.room(t)
+		yields := slices.ContainsFunc(m.tasks, func(u *task) bool {
+			_, free := m.room(u)
+			return m.runnable(u) && len(u.resources) > 1 && !free && claimOrder(u, t) < 0
+		})
+		if must && !yields {
+			differ("S5 S11 a task that may run does not start", "%s", t.id)
+		}
+		m.reached.add("held back by a limit")
+	}
+}

@@ -1,0 +1,206 @@
+package model_test
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+type window struct {
+	task    *task
+	request string
+	ends    time.Time
+}
+
+// resolve adds the defaults and keys of the request's type (D1), or the derived key (A8).
+func (m *model) resolve(item args) args {
+	r := maps.Clone(item)
+	switch name := r["task_name"]; {
+	case name == declaredType:
+		keys := append([]string{declaredKey}, arg[[]string](r, "resource_keys")...)
+		r["resource_keys"], r["priority"] = slices.Compact(keys), argOr(r, "priority", 1)
+		r["active_key"], r["on_duplicate"] = arg[payload](r, "payload").K, "LATEST"
+	case name == adoptedType && m.adopting:
+		r["active_key"] = arg[payload](r, "payload").K
+	case r.has("unique") && !r.has("window_key"):
+		r["active_key"] = argOr(r, "queue", "default") + text(r["payload"])
+	}
+	return r
+}
+
+// fingerprint is equal for requests that W5 calls the same.
+func fingerprint(r args) string {
+	return text([]any{
+		r["payload"], r["queue"], r["priority"], r["run_after"], r["delay"], r["active_key"], r["resource_keys"], r["metadata"],
+	})
+}
+
+func reportsErrors(c *call) bool {
+	return strings.HasPrefix(c.function, "try_") || arg[bool](c.args, "continue_on_conflict")
+}
+
+// enqueueRejections tries the items on a copy of the keys, because a rejected batch writes nothing (B2).
+func (m *model) enqueueRejections(c *call) (codes []string) {
+	if g := m.byID[arg[string](c.args, "group_id")]; g != nil && !g.joinable() && !strings.HasPrefix(c.function, "try_") {
+		codes = append(codes, "PQ009")
+	}
+	trial := newModel(counts{}, nil)
+	trial.now, trial.windows = m.now, maps.Clone(m.windows)
+	for key, holder := range m.holders {
+		trial.holders[key] = new(*holder)
+	}
+	rejected := map[int]bool{}
+	for i, item := range c.items {
+		_, want := trial.admit(m.resolve(item), text(i))
+		if rejected[i+1] = want.ErrorCode != ""; rejected[i+1] && !reportsErrors(c) {
+			return append(codes, want.ErrorCode)
+		}
+		if slices.ContainsFunc(arg[[]int](item, "after"), func(earlier int) bool { return rejected[earlier] }) {
+			return append(codes, "22023")
+		}
+	}
+	return codes
+}
+
+// enqueue applies the items one after another (B1).
+func (m *model) enqueue(c *call, receipts []receipt) {
+	same("B1 number of receipts", c.function, len(receipts), len(c.items))
+	joins := m.byID[arg[string](c.args, "group_id")]
+	if joins != nil && !joins.joinable() {
+		same("G3 join after the seal", joins.id, receipts[0].ErrorCode, "PQ009")
+		return
+	}
+	members := make([]member, len(c.items))
+	for i, item := range c.items {
+		t, want := m.admit(m.resolve(item), receipts[i].TaskID)
+		same("receipt", c.function, receipts[i], want)
+		m.reached.add("enqueue: " + strings.TrimSpace(want.ErrorCode+want.Disposition+" "+want.Match))
+		for _, earlier := range arg[[]int](item, "after") {
+			members[earlier-1].joined = true // even if this item does not wait
+		}
+		if t == nil {
+			continue
+		}
+		members[i] = member{t.successor(), want.Disposition == "REUSED", t.deleted}
+		if want.Disposition != "REUSED" && (item.has("after") || c.function == "open_group") {
+			m.reached.when(t.follows != nil, "follower with a group")
+			m.reached.when(want.Disposition == "REPLACED", "REPLACED task gains a group")
+			t.await(c.function == "open_group", argOr(item, "needs_success", item.has("after")))
+			for _, earlier := range arg[[]int](item, "after") {
+				t.join(members[earlier-1])
+			}
+		}
+		if joins != nil {
+			joins.join(members[i])
+		}
+	}
+}
+
+// admit decides one request by the table of both keys (C1 to C4). newID is the id for a new task.
+func (m *model) admit(r args, newID string) (*task, receipt) {
+	name := arg[string](r, "task_name")
+	holder := m.holders[scoped{name, arg[string](r, "active_key")}]
+	windowKey := scoped{name, arg[string](r, "window_key")}
+	if w, ok := m.windows[windowKey]; ok && w.ends.After(m.now) {
+		switch {
+		case w.request != fingerprint(r):
+			return nil, receipt{ErrorCode: "PQ001"}
+		case holder == nil || holder.id != w.task.id && r.has("on_duplicate"): // F6
+			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "WINDOW"}
+		case holder.id == w.task.id:
+			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "BOTH"}
+		}
+		return nil, receipt{ErrorCode: "PQ002"}
+	}
+	t, want := holder, receipt{Disposition: "REUSED", Match: "ACTIVE"}
+	switch latest := r.has("on_duplicate"); {
+	case holder == nil || latest && holder.status == running:
+		t, want = m.create(r, newID), receipt{Disposition: "CREATED"}
+		t.follows = holder
+		m.reached.when(holder != nil, "follower")
+	case latest:
+		want.Disposition = "REPLACED"
+		m.replace(t, r)
+	}
+	if windowKey.key != "" {
+		m.windows[windowKey] = window{t, fingerprint(r), m.now.Add(arg[time.Duration](r, "window_length"))}
+	}
+	want.TaskID = t.id
+	return t, want
+}
+
+func (m *model) create(r args, id string) *task {
+	t := &task{
+		id: id, name: arg[string](r, "task_name"), queue: "default", status: ready, key: arg[string](r, "active_key"),
+		created: m.now, due: argOr(r, "run_after", m.now.Add(arg[time.Duration](r, "delay"))),
+	}
+	t.take(r)
+	m.tasks, m.byID[id] = append(m.tasks, t), t
+	if t.key != "" {
+		m.holders[t.activeKey()] = t
+	}
+	return t
+}
+
+// take copies what both a new and a REPLACED task get from a request (F2).
+func (t *task) take(r args) {
+	t.payload, t.metadata, t.resources = arg[payload](r, "payload"), arg[int](r, "metadata"), arg[[]string](r, "resource_keys")
+	t.maxAttempts, t.timeout = t.attempt+arg[int](r, "max_attempts"), arg[time.Duration](r, "timeout")
+	t.queue, t.priority = argOr(r, "queue", t.queue), argOr(r, "priority", t.priority)
+}
+
+// replace implements F2 and F4.
+func (m *model) replace(t *task, r args) {
+	t.take(r)
+	t.due = argOr(r, "run_after", t.due)
+	if r.has("delay") {
+		t.due = m.now.Add(arg[time.Duration](r, "delay"))
+		if limit := t.created.Add(arg[time.Duration](r, "delay_at_most")); r.has("delay_at_most") && limit.Before(t.due) {
+			t.due = limit
+		}
+	}
+}
+
+// passKeys frees the keys of tasks that have ended (A3), or passes them to another pending task of that key (L7).
+func (m *model) passKeys() {
+	for key, holder := range m.holders {
+		if holder.pending() {
+			continue
+		}
+		heirs := m.where(func(t *task) bool { return t.pending() && t.activeKey() == key })
+		if len(heirs) == 0 {
+			delete(m.holders, key)
+			continue
+		}
+		m.reached.add("active key passed on")
+		m.holders[key] = heirs[0]
+		if len(heirs) > 1 && m.seen[heirs[0].id] != nil {
+			if chosen := m.byID[m.askHolder(scoped{key.name, m.seen[heirs[0].id].ActiveKey})]; slices.Contains(heirs, chosen) {
+				m.holders[key] = chosen
+			}
+		}
+	}
+}
+
+// adopt implements D6.
+func (m *model) adopt() {
+	keyless := m.where(func(t *task) bool { return t.pending() && t.name == adoptedType && t.key == "" })
+	slices.SortFunc(keyless, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
+	for _, t := range keyless {
+		if key := (scoped{t.name, t.payload.K}); m.holders[key] == nil {
+			t.key, m.holders[key] = key.key, t
+			m.reached.add("adopted task")
+		}
+	}
+}
+
+func (m *model) where(matches func(*task) bool) (tasks []*task) {
+	for _, t := range m.tasks {
+		if matches(t) {
+			tasks = append(tasks, t)
+		}
+	}
+	return tasks
+}

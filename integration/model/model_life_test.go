@@ -1,0 +1,182 @@
+package model_test
+
+import (
+	"slices"
+	"time"
+)
+
+func (m *model) end(t *task, status string) {
+	t.status, t.finished, t.blames, m.ended[t] = status, m.now, nil, true
+	if m.strict {
+		m.unannounced[t] = true
+	}
+}
+
+// handBack ends an execution of a task that has attempts left (L8, F2).
+func (m *model) handBack(t *task) {
+	switch holder := m.holders[t.activeKey()]; {
+	case t.cancelled:
+		m.end(t, discarded)
+	case holder.pending() && holder.follows == t:
+		m.supersede(t, holder)
+	default:
+		t.status = ready
+	}
+}
+
+// revive makes a settled task READY with at least one more attempt (L7).
+func (m *model) revive(t *task) {
+	t.status, t.cancelled, t.blames, t.supersededBy, t.revival = ready, false, nil, nil, nil
+	t.maxAttempts = max(t.maxAttempts, t.attempt+1)
+	if t.key != "" && m.holders[t.activeKey()] == nil {
+		m.holders[t.activeKey()] = t
+	}
+	m.reached.when(t.follows.pending(), "follower revived")
+}
+
+// report applies the outcomes of complete, fail, snooze and their batch forms (L2, L4, L6).
+func (m *model) report(c *call, a answer) {
+	for i, item := range c.items {
+		t := m.byID[arg[string](item, "task_id")]
+		late := t.is(lost) && c.outcome() != "snooze"
+		valid := t.number == item["lease_number"] && (t.is(running) || late)
+		same("L2 outcome accepted", t.id, accepted(c, a, i), valid)
+		m.reached.when(valid && late, "late outcome")
+		switch {
+		case !valid:
+			m.reached.add("stale outcome")
+		case c.outcome() == "complete":
+			m.end(t, successful)
+			t.result = arg[int](item, "result")
+			if late {
+				m.scheduleRevivals(t, m.strict)
+			}
+		case c.outcome() == "snooze":
+			t.attempt, t.due = t.attempt-1, m.now.Add(arg[time.Duration](item, "delay"))
+			m.handBack(t)
+		default:
+			m.fail(t, item)
+			same("F2 L4 status that fail reports", t.id, decode[struct{ Status string }](a)[i].Status, t.status)
+		}
+		if late {
+			delete(m.ended, t) // it had ended before
+		}
+	}
+}
+
+// accepted reports whether the database wrote the outcome of item i.
+func accepted(c *call, a answer, i int) bool {
+	switch c.function {
+	case "fail", "fail_many":
+		return decode[struct{ Result string }](a)[i].Result == "OK"
+	case "complete", "snooze":
+		return decode[string](a)[0] == "OK"
+	}
+	return !slices.Contains(decode[string](a), arg[string](c.items[i], "task_id"))
+}
+
+func (m *model) fail(t *task, item args) {
+	switch {
+	case t.status != lost && (t.cancelled || arg[bool](item, "discard")):
+		m.end(t, discarded)
+	case t.attempt >= t.maxAttempts:
+		m.end(t, failed)
+	case item.has("retry_after"):
+		t.due = m.now.Add(arg[time.Duration](item, "retry_after"))
+		m.handBack(t)
+	default:
+		backoff := min(5*time.Second<<min(t.attempt-1, 10), time.Hour)
+		t.due, t.slack = m.now.Add(backoff*9/10), backoff/5
+		m.handBack(t)
+	}
+}
+
+func (m *model) changeLease(c *call, a answer) {
+	id := arg[string](c.args, "lease_id")
+	switch l := m.leases[id]; c.function {
+	case "open_lease":
+		length := arg[time.Duration](c.args, "length")
+		m.leases[decode[string](a)[0]] = &lease{length, m.now.Add(length)}
+	case "renew_lease":
+		same("lease renewed", id, decode[struct{ Renewed bool }](a)[0].Renewed, l != nil)
+		if l != nil {
+			l.expires = m.now.Add(l.length)
+		}
+	case "close_lease":
+		delete(m.leases, id)
+		for _, t := range m.where(func(t *task) bool { return t.is(running) && t.lease == id }) {
+			t.attempt, t.slack = t.attempt-1, m.now.Sub(t.due)
+			m.handBack(t)
+		}
+	}
+}
+
+// reap implements L5.
+func (m *model) reap() {
+	for id, l := range m.leases {
+		if !l.expires.After(m.now) {
+			delete(m.leases, id)
+		}
+	}
+	for _, t := range m.where(func(t *task) bool { return t.is(running) && m.leases[t.lease] == nil }) {
+		m.reached.add("reaped")
+		if t.attempt >= t.maxAttempts && !t.cancelled {
+			m.end(t, lost)
+		} else {
+			t.slack = m.now.Sub(t.due)
+			m.handBack(t)
+		}
+	}
+}
+
+// operatorStatuses lists the statuses that each operator action accepts.
+var operatorStatuses = map[string][]string{
+	"retry": {failed, lost, discarded}, "discard": {ready, failed, lost}, "cancel": {ready, running}, "reschedule": {ready},
+}
+
+func (m *model) operate(c *call, a answer) {
+	t := m.byID[arg[string](c.args, "task_id")]
+	switch {
+	case c.function == "retry":
+		m.retry(t, arg[bool](c.args, "ignore_members"))
+		holds := decode[struct {
+			Key bool `json:"holds_key"`
+		}](a)[0]
+		same("L7 retried task holds its key", t.id, holds.Key, m.holders[t.activeKey()] == t)
+	case c.function == "reschedule":
+		t.priority = argOr(c.args, "priority", t.priority)
+		if c.args.has("delay") {
+			t.due = m.now.Add(arg[time.Duration](c.args, "delay"))
+		}
+	case c.function == deleteByHand:
+		t.deleted, t.status, m.unannounced[t] = true, "", true
+		m.reached.when(t.joined, "member deleted by hand")
+	case t.status == running:
+		t.cancelled = true
+	case t.status == ready:
+		m.end(t, discarded)
+	default:
+		t.status = discarded
+	}
+}
+
+// retry implements L7, G8 and G12.
+func (m *model) retry(t *task, ignoreMembers bool) {
+	m.reached.when(t.supersededBy != nil, "superseded task retried")
+	m.revive(t)
+	if !t.unreleased {
+		t.due = m.now
+	} else if ignoreMembers && !t.open {
+		t.unreleased, t.needsSuccess = false, false
+		m.reached.add("retry ignores members")
+	}
+	if _, culprit := t.verdict(); culprit == nil {
+		m.advanceGroup(t) // in a cycle, the task may be released before its own members are revived
+	}
+	m.reviveDependents(t)
+	// A member's end that awaits maintenance may count as later than the retry.
+	if m.seen[t.id].reason("member") != "" || !m.awaitsAnnouncement(t) {
+		_, t.blames = t.verdict()
+	}
+	m.reached.when(t.blames != nil, "retried task waits for a failed member")
+}

@@ -1,0 +1,265 @@
+package model_test
+
+import (
+	"cmp"
+	"slices"
+)
+
+// group is what a task waits for besides the task that it follows.
+type group struct {
+	members                        []member // in join order
+	unreleased, open, needsSuccess bool
+	// blames is the unsuccessful member because of which the task is DISCARDED (G7) or, after a retry, still waits (G12).
+	blames  *task
+	revival *revival
+}
+
+type member struct {
+	*task
+	reused bool
+	// resultLost means that the task was deleted before it joined by its window key (G5).
+	resultLost bool
+}
+
+func (t *task) joinable() bool { return t.is(ready) && t.open }
+
+func (t *task) hasMember(other *task) bool {
+	return slices.ContainsFunc(t.members, func(e member) bool { return e.task == other })
+}
+
+func (t *task) groupReason() string {
+	switch {
+	case !t.unreleased:
+		return ""
+	case t.open:
+		return t.id + " open"
+	case t.needsSuccess:
+		return t.id + " success"
+	}
+	return t.id + " end"
+}
+
+// await adds a request's dependencies to those that the task has (F7).
+func (t *task) await(open, needsSuccess bool) {
+	t.unreleased, t.open, t.needsSuccess = true, t.open || open, t.needsSuccess || needsSuccess
+}
+
+// successor returns the task that joins a group in place of this one (G5).
+func (t *task) successor() *task {
+	for t.supersededBy != nil && !t.deleted {
+		t = t.supersededBy
+	}
+	return t
+}
+
+func (t *task) join(e member) {
+	if e.joined = true; e.task != t && !t.hasMember(e.task) {
+		t.members = append(t.members, e)
+	}
+}
+
+func (m *model) seal(t *task, needsSuccess bool) {
+	t.open, t.needsSuccess, m.decides[t] = false, t.needsSuccess || needsSuccess, true
+}
+
+// verdict reports whether the group is sealed and all members have ended, and which member then fails it (G6, G7).
+func (t *task) verdict() (decided bool, culprit *task) {
+	for _, e := range t.members {
+		if e.pending() {
+			return false, nil
+		}
+		if culprit == nil && t.needsSuccess && e.status != successful {
+			culprit = e.task
+		}
+	}
+	if t.open {
+		return false, nil
+	}
+	return true, culprit
+}
+
+// propagate applies the consequences of a call until none is left. One that the guarantees allow to be left to maintenance
+// is applied only if task_view shows it.
+func (m *model) propagate() {
+	for {
+		m.passKeys()
+		if !slices.ContainsFunc(m.tasks, m.advanceFollower) && !slices.ContainsFunc(m.tasks, m.advanceRevival) &&
+			!slices.ContainsFunc(m.tasks, m.advanceGroup) {
+			break
+		}
+	}
+	m.reached.when(slices.ContainsFunc(m.tasks, func(t *task) bool {
+		decided, _ := t.verdict()
+		return t.is(ready) && (t.unreleased && decided && t.blames == nil || t.follows != nil && !t.follows.pending())
+	}), "call while an effect awaits maintenance")
+}
+
+func (m *model) advanceFollower(t *task) bool {
+	switch ahead := t.follows; {
+	case ahead == nil || !t.pending():
+		return false
+	case ahead.is(ready) && m.holders[t.activeKey()] == t && (m.maintained || m.seen.status(ahead.id) != ready):
+		m.supersede(ahead, t)
+	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict || m.seen[t.id].reason("task") == ""):
+		t.follows = nil
+	default:
+		return false
+	}
+	return true
+}
+
+// supersede discards a task in favour of its follower, which replaces it in its groups (F2, G5).
+func (m *model) supersede(t, follower *task) {
+	m.end(t, discarded)
+	t.supersededBy = follower
+	m.reached.add("superseded")
+	m.reached.when(len(t.resources) > 0, "superseded with a resource key")
+	for _, g := range m.where(func(g *task) bool { return g.hasMember(t) }) {
+		m.reached.add("superseded member")
+		i := slices.IndexFunc(g.members, func(e member) bool { return e.task == t })
+		if follower.joined = true; g == follower || g.hasMember(follower) {
+			g.members = slices.Delete(g.members, i, i+1)
+		} else {
+			g.members[i] = member{task: follower, reused: true}
+		}
+	}
+}
+
+func (m *model) advanceGroup(t *task) bool {
+	if !t.is(ready) || !t.unreleased {
+		return false
+	}
+	decided, culprit := t.verdict()
+	if t.blames != nil {
+		// The wait of G12 moves to another member or ends.
+		if culprit == t.blames || !m.maintained && m.seen[t.id].reason("member") == t.blames.id {
+			return false
+		}
+		t.blames = culprit
+		return true
+	}
+	shown := m.seen.status(t.id) != ready || m.seen[t.id].reason("group") == ""
+	if !decided || !shown && !m.mustDecide(t) {
+		return false
+	}
+	for _, e := range t.members {
+		m.reached.when(e.deleted, "group decided with a deleted member")
+		m.reached.when(e.reused, "group decided with a reused member")
+	}
+	if culprit == nil {
+		t.unreleased, t.needsSuccess = false, false
+		m.reached.add("group released")
+		return true
+	}
+	m.end(t, discarded)
+	t.blames = culprit
+	m.reached.add("discarded because of a member")
+	m.reached.when(culprit.blames != nil, "cascading discard")
+	return true
+}
+
+// mustDecide reports whether G2 requires this call to release or discard the task.
+func (m *model) mustDecide(t *task) bool {
+	direct, deferred := m.decides[t], m.strict || m.awaitsAnnouncement(t)
+	for _, e := range t.members {
+		if m.ended[e.task] {
+			direct, deferred = true, deferred || e.reused
+		}
+	}
+	return m.maintained || direct && !deferred
+}
+
+func (m *model) awaitsAnnouncement(t *task) bool {
+	return slices.ContainsFunc(t.members, func(e member) bool { return m.unannounced[e.task] })
+}
+
+// dependents returns the tasks that were discarded because of a member.
+func (m *model) dependents(of *task) []*task {
+	tasks := m.where(func(t *task) bool { return t.is(discarded) && t.blames == of })
+	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
+	return tasks
+}
+
+// reviveDependents implements G8 for a retry, level by level.
+func (m *model) reviveDependents(of *task) {
+	for next := m.dependents(of); len(next) > 0; next = append(next[1:], m.dependents(next[0])...) {
+		m.revive(next[0])
+		m.reached.add("dependent revived by a retry")
+		m.reached.when(next[0].due.After(m.now), "dependent revived before its start time")
+	}
+}
+
+// revival is a pending effect of a late success (G8).
+type revival struct {
+	deferred bool // it may be left to maintenance
+	optional bool // another task has held the key in the meantime
+}
+
+func (m *model) scheduleRevivals(of *task, deferred bool) {
+	for _, t := range m.dependents(of) {
+		t.revival = &revival{deferred: deferred || slices.Contains(t.members, member{task: of, reused: true})}
+	}
+}
+
+func (m *model) advanceRevival(t *task) bool {
+	r := t.revival
+	if r == nil || t.deleted {
+		return false
+	}
+	seen, due := m.seen[t.id], m.maintained || !r.deferred
+	held := m.holders[t.activeKey()] != nil
+	r.optional = r.optional || held
+	rival := slices.ContainsFunc(m.tasks, func(u *task) bool { return u != t && u.revival != nil && t.key != "" && u.activeKey() == t.activeKey() })
+	switch shown := seen != nil && !seen.FinishedAt.Equal(t.finished); {
+	case !held && (shown || due && seen != nil && !r.optional && !rival):
+		m.revive(t)
+		m.scheduleRevivals(t, false)
+		m.reached.add("dependent revived by a late success")
+		m.decides[t] = true
+	case due:
+		t.revival = nil
+	default:
+		return false
+	}
+	return true
+}
+
+// hasCycle reports whether READY tasks wait for each other (G14).
+func (m *model) hasCycle() bool {
+	edges := map[string][]string{}
+	for _, t := range m.where(func(t *task) bool { return t.is(ready) }) {
+		edges[t.id] = []string{idOf(t.follows)}
+		if t.unreleased {
+			for _, e := range t.members {
+				edges[t.id] = append(edges[t.id], e.id)
+			}
+		}
+	}
+	return cyclic(edges)
+}
+
+// cyclic consumes a graph by removing nodes without successors.
+func cyclic(edges map[string][]string) bool {
+	for size := -1; size != len(edges); {
+		size = len(edges)
+		for id, targets := range edges {
+			if !slices.ContainsFunc(targets, func(target string) bool { return edges[target] != nil }) {
+				delete(edges, id)
+			}
+		}
+	}
+	return len(edges) > 0
+}
+
+// compareResults checks G9.
+func (m *model) compareResults(t *task, got []memberResult) {
+	want := make([]memberResult, len(t.members))
+	for i, e := range t.members {
+		want[i] = memberResult{e.id, e.status, e.result}
+		if e.resultLost {
+			want[i].Result = 0
+		}
+		m.reached.when(e.deleted && want[i].Result > 0, "result of a deleted member read")
+	}
+	same("G9 group_results", t.id, text(got), text(want))
+}

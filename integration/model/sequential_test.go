@@ -1,0 +1,103 @@
+package model_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestSequential compares every answer, and all of task_view after every call, with the reference model.
+func TestSequential(t *testing.T) {
+	explore(t, newDatabase(t, 0), func(h *history) variant {
+		return &sequential{h, newModel(h.reached, func(key scoped) string {
+			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
+			return decode[receipt](h.db.query(holder.sql()))[0].TaskID
+		})}
+	})
+}
+
+// sequential runs each call in its own transaction, at any isolation level.
+type sequential struct {
+	*history
+	model *model
+}
+
+func (s *sequential) step() {
+	level, audit := readCommitted, s.chance(4)
+	if s.with("isolation", 30) {
+		level = oneOf(s.generator, repeatableRead, serializable)
+	}
+	if s.with("resources", 2) {
+		s.claimAll(s, func() {})
+		s.model.checkIdle()
+	} else if c := s.next(); c != nil && s.supported(c) {
+		s.doAt(level, c)
+	}
+	if audit {
+		s.audit()
+	}
+}
+
+// supported excludes the calls whose result the guarantees leave open.
+func (s *sequential) supported(c *call) bool {
+	// A join by window key to a superseded task whose follower is deleted.
+	joins := c.args.has("group_id") || slices.ContainsFunc(c.items, func(item args) bool { return item.has("after") })
+	for _, item := range c.items {
+		w := s.model.windows[scoped{arg[string](item, "task_name"), arg[string](item, "window_key")}]
+		if joins && w.task != nil && w.task.successor() != w.task && w.task.successor().deleted {
+			return false
+		}
+	}
+	// Deletion by hand, except of a pending task (G6) without members whose rows it would orphan.
+	t := s.model.byID[arg[string](c.args, "task_id")]
+	return c.function != deleteByHand || t.pending() && len(t.members) == 0
+}
+
+func (s *sequential) do(c *call) answer { return s.doAt(readCommitted, c) }
+
+func (s *sequential) doAt(level string, c *call) answer {
+	s.now = s.now.Add(time.Millisecond)
+	statement, who := c.sql(), ""
+	answers, err := s.db.send("begin isolation level " + level + "; " + setClock(s.now) + statement + "; commit; execute tasks")
+	if err != nil {
+		answers = []answer{rejection(err), s.db.query("rollback; execute tasks")}
+	}
+	if level != readCommitted {
+		who = "[" + level + "] "
+	}
+	a := answers[len(answers)-2]
+	s.record(who, c, statement, a)
+	s.observe(s.db.view(answers[len(answers)-1]))
+	s.model.apply(c, level, s.now, a, s.view)
+	if c.function == "claim" {
+		for _, r := range decode[row](a) {
+			s.checkResults(s.model.byID[r.ID])
+		}
+	}
+	return a
+}
+
+func (s *sequential) checkResults(t *task) {
+	if len(t.members) > 0 && !t.deleted && t.status != successful {
+		s.model.compareResults(t, s.db.groupResults(t.id))
+	}
+}
+
+// audit runs the checks that cost too much for every step.
+func (s *sequential) audit() {
+	cycle := s.model.hasCycle()
+	same("G14 cycle reported", "check_invariants", s.db.checkInvariants(s.model.maintained), cycle)
+	s.reached.when(cycle, "cycle")
+	for _, t := range s.model.tasks {
+		s.checkResults(t)
+	}
+}
+
+func (s *sequential) finish() {
+	s.audit()
+	s.drain(s)
+	for _, t := range s.model.where(func(t *task) bool { return t.pending() && !t.blocked() }) {
+		differ("a task that may run never ran", "%s", t.id)
+	}
+	s.audit()
+}
