@@ -227,7 +227,15 @@
 {{ template "claim/_every_queue.sql" . }}
 {{ template "claim/_announce.sql" . }}
 {{ template "claim/_hush.sql" . }}
+{{ template "claim/_timeline.sql" . }}
+{{ template "claim/_next_lease_number.sql" . }}
+{{ template "claim/_suspect_floor.sql" . }}
+{{ template "claim/_running_suspects.sql" . }}
+{{ template "claim/_put_back.sql" . }}
+{{ template "claim/_isolate_suspects.sql" . }}
+{{ template "claim/_unsafe_to_prefetch.sql" . }}
 {{ template "claim/claim.sql" . }}
+{{ template "claim/next_due.sql" . }}
 {{ template "claim/list_unhandled.sql" . }}
 {{ template "claim/pause_queue.sql" . }}
 {{ template "claim/resume_queue.sql" . }}
@@ -308,6 +316,7 @@
 {{ template "diagnose/_each_found.sql" . }}
 {{ template "diagnose/_diagnose_failures.sql" . }}
 {{ template "diagnose/_diagnose_groups.sql" . }}
+{{ template "diagnose/_diagnose_crashes.sql" . }}
 {{ template "diagnose/_diagnose_maintenance.sql" . }}
 {{ template "diagnose/_diagnose_privileges.sql" . }}
 {{ template "diagnose/_diagnose_queues.sql" . }}

@@ -911,6 +911,7 @@ type ClaimParams struct {
 	MaxTasks  *int
 	WaitFor   *time.Duration
 	Namespace *string
+	Prefetch  *int
 }
 
 // Claim calls pgqueue.claim.
@@ -927,6 +928,11 @@ type ClaimParams struct {
 // this long; claim once more before you wait, for what came in between. 0: you claim again within milliseconds anyway, so
 // enqueues need not notify, until a claim returns max_tasks; default: change nothing. namespace: default 'default'.
 //
+// prefetch: how many of max_tasks the worker cannot start immediately; default 0. For those it gets no last attempt, no task
+// with resource keys and none that was in a crash, so claim again if all free slots were filled.
+//
+// Tasks that were in repeated crashes are given to one lease only a few at a time, see reap_lost.
+//
 // Run it at READ COMMITTED; at stricter levels claims that meet in a queue fail with 40001. Errors: PQ009 the lease has expired
 // or is unknown, 22023 bad argument.
 func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
@@ -936,6 +942,7 @@ func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "wait_for", "interval", p.WaitFor)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "prefetch", "integer", p.Prefetch)
 	return many(ctx, db, claimedTaskColumns, "pgqueue.claim", &a, claimedTaskTargets)
 }
 
@@ -2230,6 +2237,31 @@ func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) 
 	return one(ctx, db, maintainedColumns, "pgqueue.maintain", &a, maintainedTargets)
 }
 
+// NextDueParams are the arguments of pgqueue.next_due. What is nil is left out and takes the function's default.
+type NextDueParams struct {
+	LeaseID uuid.UUID
+
+	Since     *time.Duration
+	Namespace *string
+}
+
+// NextDue calls pgqueue.next_due.
+//
+// Returns the time until the next scheduled task that a lease can run is due, at most 24 hours. An idle worker uses it to set a
+// timer. It considers the next 1000 tasks of each queue and priority, so keep polling as well.
+//
+// since: how long ago the worker's last claim began; the result is 0 if a task became due since then. Default 0. namespace:
+// default 'default'.
+//
+// Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.
+func NextDue(ctx context.Context, db DB, p NextDueParams) (time.Duration, error) {
+	var a args
+	a.add("lease_id", "uuid", p.LeaseID)
+	optional(&a, "since", "interval", p.Since)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.next_due", &a, value[time.Duration])
+}
+
 // NextTickParams are the arguments of pgqueue.next_tick. What is nil is left out and takes the function's default.
 type NextTickParams struct {
 	Cron string
@@ -2514,7 +2546,8 @@ type ReapLostParams struct {
 //
 // Takes back the tasks of workers whose lease has expired: READY again while attempts are left (the active key stays held),
 // LOST on the last (the key is free), DISCARDED when they were asked to stop or a LATEST follower supersedes them. Closes their
-// sessions.
+// sessions. Tasks that are in repeated crashes are retried in ever smaller sets, and a last attempt after a crash runs without
+// other such tasks, so that a task which kills its worker does not use up their attempts.
 //
 // max_tasks: at most so many in this call; default 1000. namespace: default all. Safe from many workers and from pg_cron at
 // once: leases and tasks that others hold are passed over. Errors: 22023 bad argument.

@@ -53,8 +53,8 @@ var bystanderCalls = map[string][]string{
 		`'{lease}', array['{type}']`, `'{lease}', array['{type}'], 10, '1 second'`, `'{lease}', array['{type} empty'], 10, '1 second'`, `'{lease}', array['{type}'], 10, '0'`,
 		`'{lease}', array['{type} keyed'], 10`,
 	},
-	"list_unhandled": {`'{lease}'`},
-	"complete":       {`'{run 1}', 1`}, "complete_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
+	"list_unhandled": {`'{lease}'`}, "next_due": {`'{lease}'`},
+	"complete": {`'{run 1}', 1`}, "complete_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
 	"fail": {`'{run 1}', 1, 'boom'`, `'{run 1}', 1, 'boom', discard => true`}, "fail_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}', '{boom,boom}'`},
 	"snooze": {`'{run 1}', 1, '1 second'`}, "snooze_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}', '{1 second,0}'`}, "set_progress": {`'{run 1}', 1, '1'`},
 

@@ -24,7 +24,7 @@ var rolesMatrix = map[string]string{
 	"pending_holder": "P-RA", "unique_key": "P-RA", "fingerprint": "P-RA", "next_tick": "P-RA", "declare_schedule": "P--A", "declare_schedules": "P--A", "end_schedule": "P--A", "schedule_warning": "P-RA", "schema_version": "PWRA",
 	"get_result": "PWRA", "list_settled": "PWRA", "open_group": "P--A", "seal_group": "P--A", "group_results": "PWRA",
 
-	"open_lease": "-W-A", "renew_lease": "-W-A", "close_lease": "-W-A", "claim": "-W-A", "list_unhandled": "-W-A", "complete": "-W-A", "complete_many": "-W-A",
+	"open_lease": "-W-A", "renew_lease": "-W-A", "close_lease": "-W-A", "claim": "-W-A", "list_unhandled": "-W-A", "next_due": "-W-A", "complete": "-W-A", "complete_many": "-W-A",
 	"fail": "-W-A", "fail_many": "-W-A", "snooze": "-W-A", "snooze_many": "-W-A", "set_progress": "-W-A", "guard": "-W-A", "close_scope": "-W-A", "wake_step": "-W-A", "run_schedules": "-W-A",
 	"reap_lost": "-W-A", "release_stale": "-W-A", "prune": "-W-A", "prune_step": "-W-A", "preview_prune": "-WRA", "maintain": "-W-A", "maintain_all": "-W-A",
 

@@ -33,3 +33,6 @@ func (a *ahead) tasks(more bool) int {
 	}
 	return a.last
 }
+
+// startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is wasted work.
+func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }

@@ -74,6 +74,7 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
 	if more {
 		w.log.Info("took back tasks of lost workers", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+		w.look.ring()
 	}
 	return next(more, w.config.ReapInterval), err
 }

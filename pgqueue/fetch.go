@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -11,18 +12,24 @@ import (
 // fetch claims tasks while there are free slots, until ctx ends. It claims what it can start at once, and short tasks ahead.
 func (w *Worker) fetch(ctx context.Context) {
 	var a ahead
-	p := pace{wake: w.look, poll: w.config.PollInterval, pause: w.config.PollInterval, quiet: w.config.NoListen}
-	more := false // the last claim got all that it asked for
+	p := pace{wake: w.look, poll: w.config.PollInterval, pause: w.config.PollInterval, quiet: w.config.NoListen, timer: dueTimer{ask: w.nextDue}}
+	more := false    // the last claim filled all free slots
+	backlog := false // it got all that it asked for, and only tasks of a kind that can be prefetched
 	for failures := 0; ; {
 		if !w.awaitSlots(ctx, more) {
 			return
 		}
-		most := w.slots.take(min(a.tasks(more), maxConcurrency-w.config.Concurrency))
+		prefetch := min(a.tasks(backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
+		most := w.slots.take(prefetch)
 		busy := w.leases.busy()
 		w.look.reset()
 		begun := time.Now()
-		runs, err := w.claim(ctx, most, p.waitFor())
-		more = len(runs) == most
+		runs, err := w.claim(ctx, most, prefetch, p.waitFor())
+		more = len(runs) >= most-prefetch
+		backlog = len(runs) == most && !slices.ContainsFunc(runs, (*run).startsWhenClaimed)
+		if len(runs) > 0 || err != nil {
+			p.timer.forget()
+		}
 		w.slots.release(most - len(runs))
 		w.slots.start(runs)
 		if err == nil {
@@ -100,12 +107,12 @@ func (w *Worker) handBack() {
 var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no new one yet")
 
 // claim makes runs of due tasks. Their contexts do not end with ctx, because the worker drains.
-func (w *Worker) claim(ctx context.Context, most int, waitFor *time.Duration) ([]*run, error) {
+func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration) ([]*run, error) {
 	under := w.leases.forClaims()
 	if under == nil {
 		return nil, errNoLease
 	}
-	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, WaitFor: waitFor, Namespace: &w.own.namespace}
+	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.own.namespace}
 	// A claim that is broken off may be committed all the same, so it is not broken off at the end of ctx, and has more time than other calls.
 	ctx = context.WithoutCancel(ctx)
 	claiming, cancel := context.WithTimeout(ctx, 3*w.callLimit())

@@ -139,8 +139,8 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 		o.w.warn("write outcomes", err)
 	}
 	o.w.leases.forget(batch...)
-	if slices.ContainsFunc(batch, (*run).keyed) {
-		o.w.look.ring() // the next tasks with these keys may start
+	if slices.ContainsFunc(batch, (*run).affectsClaims) {
+		o.w.look.ring()
 	}
 }
 

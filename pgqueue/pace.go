@@ -19,6 +19,7 @@ type pace struct {
 	wake  signal
 	poll  time.Duration
 	quiet bool // nobody notifies this worker
+	timer dueTimer
 
 	flows bool
 	found time.Time // when tasks were found last
@@ -66,7 +67,7 @@ func (p *pace) next(ctx context.Context, begun time.Time, tasks int) {
 	}
 	// Only what is enqueued after the worker has said that it waits brings a notification, so it looks once more after that.
 	p.again = !told && tasks == 0
-	if told && !p.wake.wait(ctx, pause) {
+	if told && !p.timer.wait(ctx, p.wake, begun, pause) {
 		p.pause = min(2*p.pause, p.poll)
 	}
 }

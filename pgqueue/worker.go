@@ -46,6 +46,9 @@ type WorkerConfig struct {
 	ListenConfig *pgx.ConnConfig
 	// NoListen makes the worker live from polling alone.
 	NoListen bool
+	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but a crash then costs
+	// an attempt only of the tasks that were running.
+	NoPrefetch bool
 	// ExitWhenEmpty makes Run return when it finds no due task and runs none. One that waits for a resource key counts as due when the key has room
 	// within a second.
 	ExitWhenEmpty bool

@@ -1,9 +1,12 @@
--- A task can wait for several things, and a group records its members' outcomes.
+-- A task can wait for several things, and a group records its members' outcomes. Tasks that crash their worker are isolated.
 
 alter table pgqueue.task
 	add column also_waits_for text[] collate "C",
 	add column superseded_by uuid,
-	add column large_group boolean;
+	add column large_group boolean,
+	add column crash_limit integer;
+comment on column pgqueue.task.crash_limit is
+'Set on a suspect: a task whose last attempt ended with its worker''s death. It runs only under a lease with at most this many suspects, itself included.';
 comment on column pgqueue.task.waits_for is
 'The first reason why a READY task cannot be claimed, apart from its start time: task ID, member ID, group ID open, group ID success, group ID end or key K. A settled task keeps its reasons for a retry, except key K. Null for a RUNNING task.';
 comment on column pgqueue.task.also_waits_for is 'The reasons after waits_for; null if there are none.';
@@ -21,6 +24,10 @@ alter table pgqueue.group_member set (autovacuum_vacuum_scale_factor = 0.02);
 comment on column pgqueue.group_member.state is
 'PENDING, SUCCEEDED or FAILED (any other end). UNTRACKED: the task existed before it joined, and maintenance has not yet set its grouped flag.';
 comment on column pgqueue.group_member.status is 'Copied from the task when that is deleted, as are name, result and error.';
+
+alter table pgqueue.lease add column suspects uuid[];
+comment on column pgqueue.lease.suspects is 'The tasks with a crash_limit that were started under this lease. Those that are still RUNNING count.';
+alter type pgqueue._claimed add attribute suspects boolean;
 
 alter table pgqueue.unique_window add column task_status pgqueue.task_status;
 comment on column pgqueue.unique_window.task_status is 'The final status of the task, set when it is deleted.';

@@ -6,7 +6,7 @@
 -- is put before that place meanwhile waits for the next look from the beginning. Tasks of the last second are always looked at, because a task can be
 -- seen only a moment after the time that it is dated.
 create or replace function pgqueue._claim_onward(
-	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_limit integer, p_now timestamptz, p_setting text)
+	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz, p_setting text)
 returns pgqueue._claimed
 language plpgsql
 volatile
@@ -22,7 +22,7 @@ declare
 	v_last pgqueue.claimed_task;
 begin
 	if (extract(epoch from p_now) * 1000000)::bigint - v_since between 0 and 1000000 then
-		v_claimed := pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_limit, p_now, v_position[1]::integer,
+		v_claimed := pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, v_position[1]::integer,
 			timestamptz 'epoch' + v_position[2]::bigint * interval '1 microsecond', v_position[3]::uuid,
 			timestamptz 'epoch' + (v_since - 1000000) * interval '1 microsecond');
 		if (v_claimed.tasks[p_limit]).priority > v_position[1]::integer then
@@ -30,7 +30,7 @@ begin
 		end if;
 	else
 		v_walked := pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass);
-		v_claimed := pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_limit, p_now);
+		v_claimed := pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now);
 		if pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass) - v_walked <= 500 + 2 * cardinality(v_claimed.tasks) then
 			perform set_config(p_setting, '', false);
 			return v_claimed;

@@ -1,11 +1,11 @@
 -- Claims due tasks of one queue, the higher priority first, then by due time and id. It reads one range of the index for each priority, so
 -- that tasks that are not due yet are never walked.
 --
--- p_task_names: the task types to claim; null for all.
+-- p_task_names: the task types to claim; null for all. p_floor: see _suspect_floor.
 -- p_priority, p_after, p_after_id: a position in the queue. Tasks of its priority that come before it are not looked at, and of higher
 -- priorities not those that were due before p_seen.
 create or replace function pgqueue._claim_queue(
-	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_limit integer, p_now timestamptz,
+	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
 	p_priority integer default null, p_after timestamptz default null, p_after_id uuid default null, p_seen timestamptz default null)
 returns pgqueue._claimed
 language plpgsql
@@ -35,7 +35,7 @@ begin
 			select t.ctid as place
 			from pgqueue.task t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = l.priority and t.run_after <= p_now
-				and (p_task_names is null or t.name = any (p_task_names))
+				and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
 				and (t.run_after, t.id) > (case when l.priority = p_priority then p_after when l.priority > p_priority then p_seen else '-infinity' end,
 					case when l.priority = p_priority then p_after_id else '00000000-0000-0000-0000-000000000000' end)
 			order by t.run_after, t.id
@@ -48,14 +48,15 @@ begin
 		-- ctid is a row's physical place. It can be used here because a locked row does not move.
 		update pgqueue.task t
 		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now,
-			lease_id = p_lease_id, lease_number = t.lease_number + 1, cancel_requested_at = null
+			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
 		from candidate c
 		where t.namespace = p_namespace and t.ctid = c.place
-		returning t.*
+		returning t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.policy, t.run_after,
+			t.scheduled_at, t.created_at, t.crash_limit
 	)
 	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
 			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task
-		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null)
+		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null)
 	into v_claimed
 	from claimed c;
 	return v_claimed;

@@ -13,6 +13,7 @@ values
 	('schedules', 'NAMESPACE', 'No schedule is late.'),
 	('groups', 'NAMESPACE', 'No group has been open for a day.'),
 	('stuck_tasks', 'NAMESPACE', 'No task waits for something that cannot happen.'),
+	('poison_tasks', 'NAMESPACE', 'No task repeatedly crashes its worker.'),
 	('failures', 'NAMESPACE', 'Few tasks have failed in the last hour.'),
 	('expired_leases', 'NAMESPACE', 'The tasks of workers that fell silent are taken back.'),
 	('retention', 'NAMESPACE', format('Settled tasks are deleted in time: successful ones after %s, others after %s, in namespace %s, unless a queue or a type has a time of its own.',

@@ -26,6 +26,7 @@ begin
 			|| array(select f from pgqueue._diagnose_schedules(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_groups(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_stuck(v_namespace, v_now) f)
+			|| array(select f from pgqueue._diagnose_crashes(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_failures(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_maintenance(v_namespace, v_now, diagnose.retention) f);
 	end loop;

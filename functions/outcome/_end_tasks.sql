@@ -3,10 +3,10 @@
 --
 -- p_run_afters: when READY tasks are due; null keeps the time. p_refund: the attempt does not count.
 -- p_fence: the task is taken from its worker, whose lease number must stop working. A LOST task keeps its number, so that its worker can still report.
--- p_failed_member: the member that causes the discard. statuses: what the tasks became, in input order.
+-- p_failed_member: the member that causes the discard. p_crash_limits: see _reap_lease. statuses: what the tasks became, in input order.
 create or replace function pgqueue._end_tasks(
 	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
-	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null,
+	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null, p_crash_limits integer[] default null,
 	out statuses pgqueue.task_status[], out ended pgqueue._ended_task[])
 returns record
 language plpgsql
@@ -18,8 +18,8 @@ set jit = off
 as $$
 begin
 	with item as materialized (
-		select i.ordinal, t.place, i.run_after, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for
-		from unnest(p_task_ids, p_statuses, p_run_afters) with ordinality i (id, status, run_after, ordinal)
+		select i.ordinal, t.place, i.run_after, i.crash_limit, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for
+		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
 			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits
 			from pgqueue.task o
@@ -45,6 +45,7 @@ begin
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
+			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end, -- a task that reports an outcome has not crashed its worker
 			lease_id = case when i.status <> 'READY' then t.lease_id end,
 			run_after = coalesce(i.run_after, t.run_after),
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end

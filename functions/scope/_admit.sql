@@ -15,6 +15,8 @@ declare
 	v_asked pgqueue._room[]; -- v_rooms before the tasks that must wait are removed
 	v_full text[];
 	v_waiting jsonb; -- a set of ids
+	v_waiting_ids uuid[];
+	v_waiting_keys text[];
 	v_crowded boolean;
 	v_rated boolean;
 begin
@@ -26,7 +28,10 @@ begin
 	-- Most often there is room for all, and no need to look at one task after the other.
 	if v_crowded or cardinality(v_keys.taken) < cardinality(v_asking) then
 		v_full := pgqueue._full_keys(p_namespace, p_tasks, v_rooms);
-		select coalesce(jsonb_object_agg(w, true), '{}') into v_waiting from unnest(pgqueue._let_wait(p_namespace, p_tasks, v_full)) w;
+		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(t.full_key) into v_waiting, v_waiting_ids, v_waiting_keys
+		from rows from (unnest(v_full), unnest(p_tasks)) t (full_key)
+		where t.full_key is not null;
+		perform pgqueue._let_wait(p_namespace, v_waiting_ids, v_waiting_keys);
 		v_asked := v_rooms;
 		v_rooms := array(
 			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i where not v_waiting ? i::text),

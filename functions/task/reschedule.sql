@@ -19,6 +19,7 @@ declare
 		'task_name', 'reschedule', 'priority', reschedule.priority, 'run_after', reschedule.run_after, 'delay', reschedule.delay)));
 	v_due timestamptz;
 	v_waits_for text;
+	v_queue text;
 begin
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
@@ -26,12 +27,13 @@ begin
 	update pgqueue.task t
 	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority)
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
-	returning t.run_after, t.waits_for into v_due, v_waits_for;
+	returning t.run_after, t.waits_for, t.queue into v_due, v_waits_for, v_queue;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'reschedule', reschedule.task_id, 'READY');
 	elsif pgqueue._is_wait(v_waits_for, 'key') then
 		perform pgqueue._set_waits(v_namespace, reschedule.task_id, null);
 	end if;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q; -- idle workers reset their timers
 	return v_due;
 end
 $$;

@@ -1,0 +1,36 @@
+-- Puts back those of the tasks just claimed that would exceed a crash_limit under this lease. They stay claimable for other workers.
+-- tasks: the others. floor: see _suspect_floor.
+create or replace function pgqueue._isolate_suspects(
+	p_namespace text, p_lease_id uuid, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out floor integer)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_running uuid[];
+	v_lowest integer;
+	v_task record;
+	v_back uuid[];
+begin
+	-- Concurrent claims under one lease take turns. Waiting closes no cycle: the row's other writer, a renewal, locks no task.
+	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
+	select s.ids, s.lowest into v_running, v_lowest from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;
+	for v_task in
+		select c.id, t.crash_limit
+		from unnest(p_tasks) with ordinality c
+		cross join lateral (select o.crash_limit from pgqueue.task o where o.namespace = p_namespace and o.id = c.id limit 1) t
+		where t.crash_limit is not null
+		order by c.ordinality
+	loop
+		if v_task.crash_limit > pgqueue._suspect_floor(cardinality(v_running), v_lowest) then
+			v_running := v_running || v_task.id;
+			v_lowest := least(v_lowest, v_task.crash_limit);
+		else
+			v_back := v_back || v_task.id;
+		end if;
+	end loop;
+	update pgqueue.lease l set suspects = v_running where l.namespace = p_namespace and l.id = p_lease_id;
+	floor := pgqueue._suspect_floor(cardinality(v_running), v_lowest);
+	tasks := pgqueue._put_back(p_namespace, p_tasks, v_back);
+end
+$$;

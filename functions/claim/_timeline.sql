@@ -1,0 +1,12 @@
+-- The server's WAL timeline, which every promotion raises. It cannot change while a session can write, so it is immutable and a plan keeps it as a constant.
+create or replace function pgqueue._timeline()
+returns integer
+language plpgsql
+immutable
+as $$
+begin
+	return ('x' || left(pg_walfile_name('1/1'), 8))::bit(32)::integer;
+exception when feature_not_supported or insufficient_privilege or object_not_in_prerequisite_state then
+	return 1; -- a managed server that does not expose its WAL, see docs/guarantees.md
+end
+$$;

@@ -1,0 +1,59 @@
+create or replace function pgqueue.next_due(
+	lease_id uuid,
+	since interval default null,
+	namespace text default null)
+returns interval
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('next_due', next_due.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_after timestamptz;
+	v_queues text[];
+	v_task_names text[];
+	v_due timestamptz;
+begin
+	if next_due.since not between interval '0' and interval '1 day' then
+		raise exception using errcode = '22023', message = format('since is %s, it must be from 0 to 1 day', next_due.since);
+	end if;
+	v_after := v_now - coalesce(next_due.since, interval '0');
+	select coalesce(l.queues, array['default']), l.task_names into v_queues, v_task_names
+	from pgqueue.lease l
+	where l.namespace = v_namespace and l.id = next_due.lease_id and l.expires_at > v_now;
+	if not found then
+		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', next_due.lease_id);
+	elsif '*' = any (v_queues) then
+		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
+	end if;
+	-- One probe for each possible priority. Finding the priorities in use would walk the dead entries at the front of the queue.
+	select min(n.run_after) into v_due
+	from unnest(v_queues) q (name)
+	cross join generate_series(-100, 100) p (priority)
+	cross join lateral (
+		select s.run_after
+		from (
+			select t.run_after, t.name
+			from pgqueue.task t
+			where t.namespace = v_namespace and t.queue = q.name and t.claimable and t.priority = p.priority and t.run_after > v_after
+			order by t.run_after
+			limit 1000
+		) s
+		where (s.name = any (v_task_names)) is not false
+			and not exists (select from pgqueue.queue o where o.namespace = v_namespace and o.name = q.name and o.paused_at is not null)
+		limit 1
+	) n;
+	return greatest(least(v_due - v_now, interval '24 hours'), interval '0');
+end
+$$;
+comment on function pgqueue.next_due is
+'Returns the time until the next scheduled task that a lease can run is due, at most 24 hours. An idle worker uses it to set a timer. It considers the next 1000 tasks of each queue and priority, so keep polling as well.
+since: how long ago the worker''s last claim began; the result is 0 if a task became due since then. Default 0. namespace: default ''default''.
+Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';

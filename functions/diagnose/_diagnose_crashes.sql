@@ -1,0 +1,22 @@
+-- Up to three tasks that were the only suspect of a worker that died in the last day, and have not run to an outcome since. It reads the newest 1,000 leases.
+create or replace function pgqueue._diagnose_crashes(p_namespace text, p_now timestamptz)
+returns setof pgqueue.finding
+language sql
+stable
+parallel safe
+as $$
+select 'poison_tasks', 'WARNING'::pgqueue.severity, p_namespace,
+	format('Task %s of type %s probably crashes its worker: %s of its attempts ended with the worker''s death. It is %s.', c.id, t.name,
+		(select count(*) from pgqueue.attempt a where a.namespace = p_namespace and a.task_id = c.id and a.outcome = 'LOST'), t.status),
+	format('Check its payload and the worker''s memory limit. To stop it: `select pgqueue.%s(%L, %L)`.',
+		case when t.status = 'LOST' then 'discard' else 'cancel' end, c.id, p_namespace)
+from (
+	select distinct l.suspects[1] as id
+	from (select o.suspects, o.lost_at from pgqueue.lease o where o.namespace = p_namespace order by o.id desc limit 1000) l
+	where cardinality(l.suspects) = 1 and l.lost_at > p_now - interval '1 day'
+) c
+cross join lateral (select o.name, o.status, o.crash_limit from pgqueue.task o where o.namespace = p_namespace and o.id = c.id limit 1) t
+where t.crash_limit = 1 and t.status in ('READY', 'RUNNING', 'LOST')
+order by c.id
+limit 3
+$$;

@@ -1,0 +1,68 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+const (
+	// idleAfter is how long a worker must be idle before it asks when the next task is due. A busier worker finds it by claiming.
+	idleAfter = 25 * time.Millisecond
+	// latencyMargin covers the difference in latency between a claim and the question that follows it.
+	latencyMargin = 5 * time.Millisecond
+)
+
+// dueTimer ends an idle worker's pause when its next scheduled task is due. It asks the database only after something has happened, so polling an
+// idle queue costs no extra query.
+type dueTimer struct {
+	// ask returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
+	ask func(ctx context.Context, since time.Duration) time.Duration
+	at  time.Time // zero if unknown
+}
+
+func (d *dueTimer) forget() { d.at = time.Time{} }
+
+// wait is signal.wait, but also returns when a task is due. claimed is when the last claim began.
+func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, most time.Duration) (woken bool) {
+	end := time.Now().Add(most)
+	if d.ask != nil && !d.at.After(claimed) && most > idleAfter {
+		if woken = wake.wait(ctx, idleAfter); !woken && ctx.Err() == nil {
+			left := d.ask(ctx, time.Since(claimed)+latencyMargin)
+			d.at = time.Now().Add(left)
+		}
+	}
+	if d.at.After(claimed) && d.at.Before(end) {
+		end = d.at
+	}
+	if woken = woken || wake.wait(ctx, time.Until(end)); woken {
+		d.forget()
+	}
+	return woken
+}
+
+// nextDue asks when the worker's next task is due. Without an answer it falls back to the next poll.
+func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
+	under := w.leases.forClaims()
+	if under == nil {
+		return w.config.PollInterval
+	}
+	asking, cancel := context.WithTimeout(ctx, w.callLimit())
+	defer cancel()
+	left, err := call(asking, w.own, func(db gen.DB) (time.Duration, error) {
+		return gen.NextDue(asking, db, gen.NextDueParams{LeaseID: under.id, Since: &since, Namespace: &w.own.namespace})
+	})
+	if err != nil {
+		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease
+			w.warn("find the next due task", err)
+		}
+		return w.config.PollInterval
+	}
+	return left
+}
+
+// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, schedules another attempt,
+// or may be the retry after a crash that others wait for.
+func (r *run) affectsClaims() bool { return r.keyed() || r.err != nil || r.Attempt > 1 }

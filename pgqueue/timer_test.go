@@ -1,0 +1,36 @@
+package pgqueue
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// L19: the pause ends when a task is due, and an idle worker asks only once.
+func TestL19_DueTimer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const poll = 2 * time.Second
+		wake, due, asked := newSignal(), time.Now().Add(poll+200*time.Millisecond), 0
+		timer := dueTimer{ask: func(context.Context, time.Duration) time.Duration { asked++; return time.Until(due) }}
+		expect := func(what string, pause time.Duration, questions int) {
+			t.Helper()
+			begun := time.Now()
+			timer.wait(t.Context(), wake, begun, poll)
+			if got := time.Since(begun); got != pause || asked != questions {
+				t.Errorf("%s: paused %s after %d questions, want %s and %d", what, got, asked, pause, questions)
+			}
+		}
+		expect("due after the next poll", poll, 1)
+		expect("due", 200*time.Millisecond, 1)
+		due = due.Add(time.Hour)
+		for range 10 {
+			expect("idle", poll, 2)
+		}
+		due = time.Now().Add(time.Second)
+		wake.ring()
+		expect("notified", 0, 2)
+		expect("the new task", time.Second, 3)
+	})
+}
