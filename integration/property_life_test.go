@@ -198,7 +198,7 @@ func (l *life) claimOne(rt *rapid.T) {
 		}
 		return
 	}
-	want := l.due()
+	want := l.due(lease)
 	if anyDue && len(got) == 1 && want != nil {
 		want = l.task(got[0].ID)
 		if want == nil || want.status != gen.TaskStatusReady || want.runAfter.After(l.now) {
@@ -245,6 +245,7 @@ func (l *life) failOne(rt *rapid.T) {
 		}
 		return
 	}
+	delete(l.crashLimits, id)
 	if want := t.fail(discard); err != nil || got.Result != gen.WriteResultOK || got.Status != want {
 		rt.Fatalf("fail: %s, %v, want %s", show(got), err, want)
 	}
@@ -264,6 +265,7 @@ func (l *life) snoozeOne(rt *rapid.T) {
 	if t := l.task(id); t.mayWrite(number, false) {
 		want, t.runAfter = gen.WriteResultOK, l.now.Add(delay)
 		t.giveBack()
+		delete(l.crashLimits, id)
 	}
 	if err != nil || got != want {
 		rt.Fatalf("snooze: %s, %v, want %s", got, err, want)

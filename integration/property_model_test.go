@@ -2,6 +2,8 @@ package integration_test
 
 import (
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -13,11 +15,12 @@ import (
 // The model: what the queue must answer, in the plainest words. It has no lock table: a key is held by the pending task that was
 // enqueued under it, or retried, before the others.
 type model struct {
-	now     time.Time
-	tasks   []*modelTask // not pruned, by id
-	windows map[string]*modelWindow
-	leases  []*modelLease
-	turns   int
+	crashLimits map[uuid.UUID]int // of the suspects, see L18
+	now         time.Time
+	tasks       []*modelTask // not pruned, by id
+	windows     map[string]*modelWindow
+	leases      []*modelLease
+	turns       int
 }
 
 type modelTask struct {
@@ -130,13 +133,47 @@ func (m *model) created(r modelRequest, id uuid.UUID, runAfter time.Time) {
 }
 
 // due is the task to be claimed first: the one that has been due the longest.
-func (m *model) due() (first *modelTask) {
+func (m *model) due(lease *modelLease) (first *modelTask) {
 	for _, t := range m.tasks {
-		if t.status == gen.TaskStatusReady && !t.runAfter.After(m.now) && (first == nil || t.runAfter.Before(first.runAfter)) {
+		if t.status == gen.TaskStatusReady && !t.runAfter.After(m.now) && !m.isolated(t, lease) && (first == nil || t.runAfter.Before(first.runAfter)) {
 			first = t
 		}
 	}
 	return first
+}
+
+func (m *model) suspects(lease *modelLease) (limits []int) {
+	for _, t := range m.tasks {
+		if limit, found := m.crashLimits[t.id]; found && t.status == gen.TaskStatusRunning && t.lease == lease {
+			limits = append(limits, limit)
+		}
+	}
+	return limits
+}
+
+// isolated reports whether starting the task would give the lease more suspects than one of them allows.
+func (m *model) isolated(t *modelTask, lease *modelLease) bool {
+	limit, found := m.crashLimits[t.id]
+	limits := append(m.suspects(lease), limit)
+	return found && len(limits) > slices.Min(limits)
+}
+
+// suspect sets the limits of the tasks that are about to be reaped.
+func (m *model) suspect() {
+	next := map[uuid.UUID]int{}
+	maps.Copy(next, m.crashLimits)
+	for _, t := range m.tasks {
+		switch {
+		case t.status != gen.TaskStatusRunning || !m.expired(t.lease):
+		case t.attempt+1 >= t.max:
+			next[t.id] = 1
+		case m.crashLimits[t.id] == 0:
+			next[t.id] = math.MaxInt
+		default:
+			next[t.id] = (len(m.suspects(t.lease)) + 3) / 4
+		}
+	}
+	m.crashLimits = next
 }
 
 func (t *modelTask) claim(lease *modelLease) {
@@ -187,6 +224,7 @@ func (m *model) closeLease(lease *modelLease) (n int64) {
 }
 
 func (m *model) reap() (r gen.Reaped) {
+	m.suspect()
 	for _, t := range m.tasks {
 		if t.status != gen.TaskStatusRunning || !m.expired(t.lease) {
 			continue
@@ -250,6 +288,7 @@ func (m *model) discard(t *modelTask) string {
 		return "PQ009"
 	}
 	t.status = gen.TaskStatusDiscarded
+	delete(m.crashLimits, t.id)
 	return ""
 }
 
@@ -261,6 +300,7 @@ func (m *model) cancel(t *modelTask) (string, gen.TaskStatus) {
 		return "PQ009", ""
 	case t.status == gen.TaskStatusReady:
 		t.status = gen.TaskStatusDiscarded
+		delete(m.crashLimits, t.id)
 	default:
 		t.cancelled = true
 	}

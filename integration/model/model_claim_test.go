@@ -113,10 +113,15 @@ func (m *model) claim(a args, claimed []row) {
 	}
 	for _, t := range m.where(wanted) {
 		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && claimOrder(t, m.byID[r.ID]) < 0 })
-		if len(t.resources) == 0 && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
+		if len(t.resources) == 0 && !m.mayBeIsolated(t) && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
 			differ("L1 claim skipped a task", "%s", t.id)
 		}
 	}
+}
+
+// mayBeIsolated reports whether a claim may skip the task to keep it apart from another one that was in a crash (L18).
+func (m *model) mayBeIsolated(t *task) bool {
+	return t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && u.is(running) })
 }
 
 // checkIdle runs when a claim after maintenance has found nothing. No task may be left that could start (S5), unless a task
@@ -126,9 +131,9 @@ func (m *model) checkIdle() {
 		_, must := m.room(t)
 		yields := slices.ContainsFunc(m.tasks, func(u *task) bool {
 			_, free := m.room(u)
-			return m.runnable(u) && len(u.resources) > 1 && !free && claimOrder(u, t) < 0
+			return m.runnable(u) && len(u.resources) > 1 && (!free || m.mayBeIsolated(u)) && claimOrder(u, t) < 0
 		})
-		if must && !yields {
+		if must && !yields && !m.mayBeIsolated(t) {
 			differ("S5 S11 a task that may run does not start", "%s", t.id)
 		}
 		m.reached.add("held back by a limit")

@@ -42,6 +42,7 @@ func (m *model) report(c *call, a answer) {
 		valid := t.number == item["lease_number"] && (t.is(running) || late)
 		same("L2 outcome accepted", t.id, accepted(c, a, i), valid)
 		m.reached.when(valid && late, "late outcome")
+		t.suspect = t.suspect && !valid
 		switch {
 		case !valid:
 			m.reached.add("stale outcome")
@@ -120,6 +121,7 @@ func (m *model) reap() {
 	}
 	for _, t := range m.where(func(t *task) bool { return t.is(running) && m.leases[t.lease] == nil }) {
 		m.reached.add("reaped")
+		t.suspect = true
 		if t.attempt >= t.maxAttempts && !t.cancelled {
 			m.end(t, lost)
 		} else {
