@@ -109,6 +109,8 @@ func bars(groups []group) []bar {
 		case "W14":
 			add(g, "p50 after the outcome, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 60)
 			add(g, "queries a second", median(pick(g.samples(mine), extra("queries_per_second"))), false, 20)
+		case "W16":
+			add(g, "p50 after the due time, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 25)
 		case "W15":
 			if g.Name == oneWorker {
 				add(g, "rate, members of one group / others", ratio(g.samples(grouped), g.samples(mine), rate), true, 0.85)

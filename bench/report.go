@@ -144,6 +144,9 @@ func (g group) remarks(v variant) string {
 		say("known after p50 %.0f ms", median(pick(v.Samples, extra("p50_ms"))))
 		say("p99 %.0f ms", median(pick(v.Samples, extra("p99_ms"))))
 		say("%.1f queries a second", median(pick(v.Samples, extra("queries_per_second"))))
+	case "W16":
+		say("late by p50 %.1f ms", median(pick(v.Samples, extra("p50_ms"))))
+		say("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W15":
 		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":

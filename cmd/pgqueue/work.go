@@ -19,7 +19,7 @@ type workOptions struct {
 	queues, env                      []string
 	command                          string
 	concurrency                      int
-	drain, result                    bool
+	drain, result, noPrefetch        bool
 	lease, poll, reap, drainInterval duration
 }
 
@@ -83,6 +83,7 @@ every run of a task.`,
 	flags.BoolVar(&o.drain, "drain", false, "end when no task is due and none runs; what is scheduled for later stays")
 	flags.BoolVar(&o.result, "result", false, "store the command's stdout with the task, if it is JSON")
 	flags.Var(&o.lease, "lease", "how long a silent worker keeps its tasks")
+	flags.BoolVar(&o.noPrefetch, "no-prefetch", false, "claim only tasks that can start immediately")
 	flags.Var(&o.poll, "poll", "how often to look for tasks that no notification told of")
 	flags.Var(&o.reap, "reap", "how often to take back tasks of workers that fell silent")
 	complete(cmd, "queue", a.queueNames)
@@ -120,7 +121,7 @@ func (o workOptions) check() error {
 
 func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions) error {
 	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{
-		Queues: o.queues, Concurrency: o.concurrency, Lease: time.Duration(o.lease), PollInterval: time.Duration(o.poll),
+		Queues: o.queues, Concurrency: o.concurrency, Lease: time.Duration(o.lease), PollInterval: time.Duration(o.poll), NoPrefetch: o.noPrefetch,
 		ReapInterval: time.Duration(o.reap), DrainTimeout: time.Duration(o.drainInterval), ExitWhenEmpty: o.drain, Logger: a.log,
 	})
 	g, err := newGuard()
