@@ -39,7 +39,7 @@ var (
 	ErrRace = errors.New("unique enqueue race")
 	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument breaks a rule.
 	ErrInvalidArgument = errors.New("invalid argument")
-	// ErrStandby: the server is in recovery. Answers from a standby would be stale.
+	// ErrStandby (25006): the server is a standby, or the server or the transaction is read-only. Error.Message has the server's reason.
 	ErrStandby = errors.New("pgqueue: the server is a standby in recovery; connect to the primary")
 	// ErrSchema: the database has no schema of the queue, or one that is too old.
 	ErrSchema = errors.New("pgqueue: the database's schema does not fit")
@@ -48,6 +48,7 @@ var (
 const (
 	codeUnknownTask = "PQ008"
 	codeRace        = "40001"
+	codeReadOnly    = "25006"
 	raceConstraint  = "unique_enqueue_race"
 )
 
@@ -55,7 +56,7 @@ var sentinels = map[string]error{
 	"PQ001": ErrConflict, "PQ002": ErrCompositionConflict, "PQ003": ErrKeyMismatch, "PQ004": ErrKeyRequired, "PQ005": ErrKeySelector,
 	"PQ006": ErrInvalidKey, "PQ007": ErrInvalidWindow, codeUnknownTask: ErrUnknownTask, "PQ009": ErrInvalidState, "PQ011": ErrLeaseLost,
 	"22023": ErrInvalidArgument, "22004": ErrInvalidArgument, "22P02": ErrInvalidArgument, "22P05": ErrInvalidArgument,
-	"25006": ErrStandby,
+	codeReadOnly: ErrStandby,
 }
 
 // Error is a refusal by the queue's functions. It wraps one of the Err values above, and the server's error if there was one.
@@ -72,7 +73,7 @@ type Error struct {
 	Cause string
 
 	err    error
-	server *pgconn.PgError
+	server error // as the driver returned it
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("pgqueue: %s (%s)", e.Message, e.Code) }
@@ -103,8 +104,8 @@ func detailOf(text string) (d errorDetail) {
 
 // wrap turns a server's error that has a meaning here into *Error, and leaves others as they are.
 func wrap(err error) error {
-	var server *pgconn.PgError
-	if !errors.As(err, &server) {
+	server := serverError(err)
+	if server == nil {
 		return err
 	}
 	kind := sentinels[server.Code]
@@ -118,8 +119,40 @@ func wrap(err error) error {
 	d := detailOf(server.Detail)
 	return &Error{
 		Code: server.Code, Message: server.Message, Detail: server.Detail, Hint: server.Hint,
-		TaskID: d.TaskID, HolderID: d.HolderID, Cause: d.Cause, err: kind, server: server,
+		TaskID: d.TaskID, HolderID: d.HolderID, Cause: d.Cause, err: kind, server: err,
 	}
+}
+
+// serverError returns the fields of a PostgreSQL error from any driver, or nil for other errors.
+func serverError(err error) *pgconn.PgError {
+	if err == nil {
+		return nil
+	}
+	var (
+		native *pgconn.PgError
+		bun    interface{ Field(byte) string }
+		pq     interface{ Get(byte) string }
+		other  interface{ SQLState() string }
+		field  func(byte) string // by its code in the wire protocol
+	)
+	switch {
+	case errors.As(err, &native):
+		return native
+	case errors.As(err, &bun):
+		field = bun.Field
+	case errors.As(err, &pq):
+		field = pq.Get
+	case errors.As(err, &other):
+		return &pgconn.PgError{Code: other.SQLState(), Message: err.Error()}
+	default:
+		return nil
+	}
+	return &pgconn.PgError{Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n')}
+}
+
+func readOnly(err error) bool {
+	server := serverError(err)
+	return server != nil && server.Code == codeReadOnly
 }
 
 // advise adds to the error of a program's first call what to run against it. grant is the function that gives the right to the call.

@@ -27,8 +27,7 @@ type SQLConn interface {
 //
 //	receipt, err := sendInvoice.EnqueueTx(ctx, client, pgqueue.SQLTx(tx), SendInvoice{OrderID: 42})
 //
-// Its driver should be that of pgx (github.com/jackc/pgx/v5/stdlib): of another one's errors it can't say what they mean. What a single enqueue is refused for is known with every
-// driver.
+// Errors are typed (see Error) with pgx's stdlib driver, lib/pq and Bun's pgdriver.
 func SQLTx(tx SQLConn) DB { return sqlTx{tx} }
 
 type sqlTx struct{ tx SQLConn }
