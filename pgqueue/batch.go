@@ -38,7 +38,7 @@ func (c *Client) EnqueueMany(ctx context.Context, requests []Request, options Ba
 func (c *Client) EnqueueManyTx(ctx context.Context, tx DB, requests []Request, options BatchOptions) ([]Outcome, error) {
 	return c.enqueueMany(ctx, requests, options, func(ctx context.Context, p gen.EnqueueArraysParams) ([]gen.Receipt, error) {
 		receipts, err := gen.EnqueueArrays(ctx, tx, p)
-		return receipts, wrap(err)
+		return receipts, c.txError(ctx, err)
 	})
 }
 

@@ -36,9 +36,10 @@ type Config struct {
 	Hooks Hooks
 }
 
-// Client enqueues tasks and looks at them. It is safe for concurrent use and keeps no connection of its own.
+// Client enqueues tasks and looks at them. It is safe for concurrent use. It opens connections of its own only to find and reach a new primary.
 type Client struct {
 	pool       *pgxpool.Pool
+	route      *route
 	namespace  string
 	role       string // of the database, that the pool connects as
 	log        *slog.Logger
@@ -60,7 +61,7 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")
 	}
-	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
+	c := &Client{pool: pool, route: routeOf(pool), namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
 	if c.namespace == "" {
 		c.namespace = "default"
 	}
@@ -73,7 +74,9 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 	}
 	var isolation string
 	var standby bool
-	err := pool.QueryRow(ctx, serverState).Scan(&isolation, &standby, &c.role)
+	err := c.route.use(ctx, pool, func(conn *pgxpool.Conn) error {
+		return conn.QueryRow(ctx, serverState).Scan(&isolation, &standby, &c.role)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("pgqueue: look at the server: %w", err)
 	}
@@ -81,7 +84,7 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 		return nil, ErrStandby
 	}
 	c.plain = isolation == "read committed" || isolation == "read uncommitted"
-	version, err := gen.SchemaVersion(ctx, pool)
+	version, err := call(ctx, c, func(db gen.DB) (int, error) { return gen.SchemaVersion(ctx, db) })
 	if err != nil {
 		return nil, advise(err, c.role, "grant_producer")
 	}
@@ -115,21 +118,19 @@ func call[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (
 			}
 		}()
 	}
-	conn, err := c.pool.Acquire(ctx)
-	if err != nil {
-		if pool := c.pool.Stat(); ctx.Err() != nil && pool.AcquiredConns() == pool.MaxConns() {
-			err = fmt.Errorf("pgqueue: no connection came free in time, all %d of the pool are in use: %w", pool.MaxConns(), err)
-		}
-		return result, err
-	}
-	defer conn.Release()
-	if c.plain {
-		result, err = f(conn)
-		return result, wrap(err)
-	}
-	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		result, err = f(tx)
+	statement := func(db gen.DB) (err error) {
+		result, err = f(db)
 		return err
-	})
+	}
+	if c.plain {
+		err = c.route.use(ctx, c.pool, func(conn *pgxpool.Conn) error { return statement(conn) })
+	} else {
+		err = c.transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return statement(tx) })
+	}
 	return result, wrap(err)
+}
+
+// transact runs f in a transaction on the primary.
+func (c *Client) transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
+	return c.route.use(ctx, c.pool, func(conn *pgxpool.Conn) error { return pgx.BeginTxFunc(ctx, conn, options, f) })
 }

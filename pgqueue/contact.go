@@ -71,6 +71,6 @@ func unanswered(err error) bool {
 	if !errors.As(err, &server) {
 		return err != nil
 	}
-	// The server stops, starts, has crashed or has no connection left.
-	return strings.HasPrefix(server.Code, "08") || strings.HasPrefix(server.Code, "57P") || server.Code == "53300"
+	// The server stops, starts, has crashed, has no connection left or is no longer the primary.
+	return strings.HasPrefix(server.Code, "08") || strings.HasPrefix(server.Code, "57P") || server.Code == "53300" || server.Code == codeReadOnly
 }

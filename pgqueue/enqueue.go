@@ -90,7 +90,7 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 				found = *fresh
 			}
 		}
-		return finish(found, wrap(err))
+		return finish(found, c.txError(ctx, err))
 	})
 }
 

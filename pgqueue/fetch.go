@@ -44,7 +44,7 @@ func (w *Worker) fetch(ctx context.Context) {
 		case err != nil:
 			failures++
 			w.warn("claim", err)
-			sleep(ctx, jitter(backoff(failures)))
+			w.client.route.pause(ctx, jitter(backoff(failures)))
 		case more:
 			p.found = time.Now()
 		case !w.config.ExitWhenEmpty:
@@ -108,6 +108,8 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 
 // claim makes runs of due tasks. Their contexts do not end with ctx, because the worker drains.
 func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration) ([]*run, error) {
+	w.leases.claiming.RLock()
+	defer w.leases.claiming.RUnlock()
 	under := w.leases.forClaims()
 	if under == nil {
 		return nil, errNoLease

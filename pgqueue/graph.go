@@ -77,7 +77,7 @@ func (c *Client) EnqueueGraph(ctx context.Context, g *Graph, options GraphOption
 func (c *Client) EnqueueGraphTx(ctx context.Context, tx DB, g *Graph, options GraphOptions) ([]Receipt, error) {
 	return c.enqueueGraph(ctx, g, options, func(ctx context.Context, p gen.EnqueueManyParams) ([]gen.Receipt, error) {
 		receipts, err := gen.EnqueueMany(ctx, tx, p)
-		return receipts, wrap(err)
+		return receipts, c.txError(ctx, err)
 	})
 }
 

@@ -19,7 +19,7 @@ type GroupOptions struct {
 
 // EnqueueGroup enqueues tasks and one more that starts when all of them have ended. All are committed together. The id of the last one is that of the group.
 func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Request, options GroupOptions) (receipt Receipt, err error) {
-	err = pgx.BeginTxFunc(ctx, c.pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+	err = c.transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		receipt, err = c.EnqueueGroupTx(ctx, tx, last, members, options)
 		return err
 	})
@@ -67,7 +67,7 @@ func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 func (c *Client) OpenGroupTx(ctx context.Context, tx DB, last Request) (Receipt, error) {
 	return c.throughOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		receipt, err := c.openGroup(ctx, tx, last)
-		return finish(receipt, wrap(err))
+		return finish(receipt, c.txError(ctx, err))
 	})
 }
 
@@ -88,7 +88,7 @@ func (c *Client) SealGroup(ctx context.Context, id TaskID, options GroupOptions)
 
 // SealGroupTx is SealGroup in the caller's transaction.
 func (c *Client) SealGroupTx(ctx context.Context, tx DB, id TaskID, options GroupOptions) error {
-	return wrap(c.sealGroup(ctx, tx, id, options))
+	return c.txError(ctx, c.sealGroup(ctx, tx, id, options))
 }
 
 func (c *Client) sealGroup(ctx context.Context, db gen.DB, id TaskID, options GroupOptions) error {

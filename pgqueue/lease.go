@@ -25,7 +25,11 @@ type lease struct {
 // known goes on, and the rest is handed back.
 type leases struct {
 	w       *Worker
-	missing signal // there is no current lease
+	missing signal          // there is no current lease
+	moved   context.Context // ends at the next failover
+
+	// claiming is read-locked during a claim. Retiring the lease meanwhile would hand back tasks that are about to start.
+	claiming sync.RWMutex
 
 	mu      sync.Mutex
 	current *lease // claims go under it; nil while there is none
@@ -34,7 +38,7 @@ type leases struct {
 }
 
 func newLeases(w *Worker) *leases {
-	return &leases{w: w, missing: newSignal(), runs: make(map[*run]struct{})}
+	return &leases{w: w, missing: newSignal(), moved: w.client.route.moved.next(), runs: make(map[*run]struct{})}
 }
 
 func (l *leases) open(ctx context.Context) error {
@@ -89,6 +93,9 @@ func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (hande
 // keep renews until ctx ends: one statement for a lease, however many tasks run. A lease that is missing is opened at once. What got no answer
 // has waited long enough, so pauses count from the beginning of a try.
 func (l *leases) keep(ctx context.Context) {
+	var reconciler sync.WaitGroup
+	defer reconciler.Wait()
+	reconciler.Go(func() { l.reconcile(ctx) })
 	usual, soon := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
 	for next := time.Now().Add(usual); ; {
 		if l.missing.wait(ctx, time.Until(next)); ctx.Err() != nil {

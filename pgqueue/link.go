@@ -16,6 +16,7 @@ import (
 type link struct {
 	clients   *pgxpool.Pool // which it is for
 	pool      *pgxpool.Pool // the workers' own
+	route     *route
 	workers   int
 	listeners map[*pgx.ConnConfig]*listener
 }
@@ -36,17 +37,12 @@ func connect(ctx context.Context, clients *pgxpool.Pool) (*link, error) {
 	defer links.Unlock()
 	l := links.of[clients]
 	if l == nil {
-		config := clients.Config()
-		config.MaxConns, config.MinConns, config.MinIdleConns = ownConnections, 0, 0
-		// What a busy moment has opened goes soon. Each check turns the order in which idle connections are taken, so with a shorter period all would be used again
-		// before they are old enough.
-		config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
-		config.PingTimeout = time.Second // an idle connection that has died must not take up the time of a whole call
-		pool, err := pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
+		route := routeOf(clients)
+		pool, err := route.newPool(ctx, ownConnections)
 		if err != nil {
 			return nil, err
 		}
-		l = &link{clients: clients, pool: pool, listeners: make(map[*pgx.ConnConfig]*listener)}
+		l = &link{clients: clients, route: route, pool: pool, listeners: make(map[*pgx.ConnConfig]*listener)}
 		links.of[clients] = l
 	}
 	l.workers++

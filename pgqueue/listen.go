@@ -2,21 +2,23 @@ package pgqueue
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// listenCheck is how often a silent listener asks the server whether the connection still lives.
+// listenCheck is how often a silent listener asks the server whether the connection still leads to a primary.
 const listenCheck = 10 * time.Second
 
 // listener is one connection that wakes workers on notifications.
 type listener struct {
 	link          *link
-	config        *pgx.ConnConfig
+	config        *pgxpool.Config
 	notifications *contact
 	stop          context.CancelFunc
 	ended         sync.WaitGroup
@@ -38,11 +40,11 @@ func (w *Worker) joinListener() *listener {
 	defer links.Unlock()
 	l := w.link.listeners[w.config.ListenConfig]
 	if l == nil {
-		l = &listener{link: w.link, config: w.config.ListenConfig, interrupt: func() {}, notifications: &contact{
+		l = &listener{link: w.link, config: w.client.pool.Config(), interrupt: func() {}, notifications: &contact{
 			log: w.log, lost: "no connection for notifications, polling goes on", back: "notifications come again",
 		}}
-		if l.config == nil {
-			l.config = w.client.pool.Config().ConnConfig
+		if w.config.ListenConfig != nil {
+			l.config.ConnConfig = w.config.ListenConfig
 		}
 		w.link.listeners[w.config.ListenConfig] = l
 		var ctx context.Context
@@ -79,12 +81,15 @@ func (l *listener) change(do func()) {
 func (l *listener) run(ctx context.Context) {
 	alone := 0 // failures in a row with the database within reach
 	for failures := 1; ctx.Err() == nil; failures++ {
-		begun := time.Now()
-		err := l.once(ctx)
+		var connected time.Time
+		err := l.link.route.tracker.WithConn(ctx, l.config, listenCheck, func(conn *pgx.Conn) error {
+			connected = time.Now()
+			return l.receive(ctx, conn)
+		})
 		if ctx.Err() != nil {
 			return
 		}
-		if time.Since(begun) > listenCheck {
+		if !connected.IsZero() && time.Since(connected) > listenCheck && !errors.Is(err, errListenReadOnly) {
 			failures, alone = 1, 0
 		}
 		if alone++; !l.link.reachable(ctx) {
@@ -93,26 +98,15 @@ func (l *listener) run(ctx context.Context) {
 		if alone > 1 {
 			l.notifications.fail(time.Now(), err)
 		}
-		if !sleep(ctx, jitter(backoff(failures))) {
+		if !l.link.route.pause(ctx, jitter(backoff(failures))) {
 			return
 		}
 	}
 }
 
-func (l *listener) once(ctx context.Context) error {
-	connecting, cancel := context.WithTimeout(ctx, listenCheck)
-	defer cancel()
-	conn, err := pgx.ConnectConfig(connecting, l.config)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		if err := conn.Close(closing); err != nil {
-			l.notifications.log.Debug("listen: close", "error", err)
-		}
-	}()
+var errListenReadOnly = errors.New("the listener's server is read-only")
+
+func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 	heard := make(map[string]bool) // the channels
 	for {
 		workers, n, err := l.next(ctx, conn, heard)
@@ -151,7 +145,10 @@ func (l *listener) next(ctx context.Context, conn *pgx.Conn, heard map[string]bo
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil && !conn.IsClosed() {
 		checking, cancel := context.WithTimeout(ctx, listenCheck)
 		defer cancel()
-		err = conn.Ping(checking)
+		var writable bool
+		if writable, err = l.link.route.tracker.Check(checking, conn.PgConn()); err == nil && !writable {
+			err = errListenReadOnly
+		}
 	}
 	return workers, n, err
 }

@@ -129,7 +129,7 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 			}
 			break
 		}
-		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !sleep(ctx, jitter(backoff(failures))) {
+		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !o.w.client.route.pause(ctx, jitter(backoff(failures))) {
 			o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(batch), "error", err)
 			for _, r := range batch {
 				o.w.leases.retire(r.lease)

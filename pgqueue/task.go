@@ -119,7 +119,10 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
 	}
-	return wrap(gen.Guard(ctx, tx, gen.GuardParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &t.client.namespace}))
+	if err := gen.Guard(ctx, tx, gen.GuardParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &t.client.namespace}); err != nil {
+		return wrap(err)
+	}
+	return t.client.trackTx(ctx, tx)
 }
 
 // CompleteTx makes the task SUCCESSFUL in the handler's own transaction, with the result of SetResult: what the handler writes there

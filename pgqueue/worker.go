@@ -178,7 +178,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	defer w.link.disconnect()
-	w.own = &Client{pool: w.link.pool, namespace: w.client.namespace, plain: w.client.plain}
+	w.own = &Client{pool: w.link.pool, route: w.link.route, namespace: w.client.namespace, plain: w.client.plain}
 	if err := w.leases.open(ctx); err != nil {
 		return advise(err, w.client.role, "grant_worker")
 	}

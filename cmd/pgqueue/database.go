@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/failover"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -71,6 +72,7 @@ func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) e
 			return badURL(err)
 		}
 		tune(config.ConnConfig)
+		pgqueue.ConfigureFailover(config)
 		if !strings.Contains(url, "pool_max_conns") {
 			config.MaxConns = maxConnections
 		}
@@ -109,6 +111,7 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 
 // tune sets what the URL leaves open. pgx fills in a connect timeout of two minutes.
 func tune(config *pgx.ConnConfig) {
+	failover.LimitHosts(config)
 	config.ConnectTimeout = min(config.ConnectTimeout, connectTimeout)
 	if config.ConnectTimeout == 0 {
 		config.ConnectTimeout = connectTimeout

@@ -1,0 +1,158 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// HostTimeout is how long a host may take to accept a connection before the next one is tried. pgxpool's default is two minutes.
+const HostTimeout = 3 * time.Second
+
+// trackTimeout bounds the first query of a connection, for which the pool sets no deadline. It may have to queue at a pooler.
+const trackTimeout = 30 * time.Second
+
+const stopDialingKey = "pgqueue.stopDialing"
+
+type host struct {
+	name string
+	port uint16
+}
+
+// MultiHost reports whether config names several hosts. A single host also has a fallback with sslmode=prefer.
+func MultiHost(config *pgx.ConnConfig) bool {
+	return slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
+}
+
+// LimitHosts applies HostTimeout if config has several hosts and no connect_timeout.
+func LimitHosts(config *pgx.ConnConfig) {
+	if MultiHost(config) {
+		config.ConnectTimeout = cmp.Or(config.ConnectTimeout, HostTimeout)
+	}
+}
+
+// Configure makes a pool skip silent hosts, and tracks all its connections. Existing hooks keep running.
+func (t *Tracker) Configure(config *pgxpool.Config) {
+	LimitHosts(config.ConnConfig)
+	before, after := config.BeforeConnect, config.AfterConnect
+	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
+		if before != nil {
+			if err := before(ctx, c); err != nil {
+				return err
+			}
+		}
+		t.preferLastHost(c)
+		makeDialsAbortable(c)
+		return nil
+	}
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		if after != nil {
+			if err := after(ctx, conn); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := context.WithTimeout(ctx, trackTimeout)
+		defer cancel()
+		_, err := t.Track(ctx, conn.PgConn())
+		return err
+	}
+}
+
+// preferLastHost starts with the host that was reached last, so that only one connection pays for a silent host.
+func (t *Tracker) preferLastHost(c *pgx.ConnConfig) {
+	if c.ValidateConnect == nil {
+		return // without target_session_attrs, that host could be a standby
+	}
+	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+	t.mu.Lock()
+	slices.SortStableFunc(hosts, func(a, b *pgconn.FallbackConfig) int {
+		return t.reached[host{b.Host, b.Port}].Compare(t.reached[host{a.Host, a.Port}])
+	})
+	t.mu.Unlock()
+	c.Host, c.Port, c.TLSConfig, c.Fallbacks = hosts[0].Host, hosts[0].Port, hosts[0].TLSConfig, hosts[1:]
+
+	lookup, resolved := c.LookupFunc, map[string][]string{}
+	c.LookupFunc = func(ctx context.Context, name string) ([]string, error) {
+		ips, err := lookup(ctx, name)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		resolved[name] = ips
+		return ips, err
+	}
+	onConnect(c, func(conn *pgconn.PgConn) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for _, h := range hosts {
+			for _, ip := range resolved[h.Host] {
+				if _, address := pgconn.NetworkAddress(ip, h.Port); address == remoteAddress(conn) {
+					t.reached[host{h.Host, h.Port}] = time.Now()
+				}
+			}
+		}
+	})
+}
+
+// makeDialsAbortable lets the tracker end the cancel request that pgx sends for a broken connection. On a silent host that request would hold the
+// connection's slot in the pool for 15 seconds.
+func makeDialsAbortable(c *pgx.ConnConfig) {
+	alive, stop := context.WithCancel(context.Background())
+	dial := c.DialFunc
+	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(alive, cancel)()
+		socket, err := dial(ctx, network, address)
+		if err == nil {
+			context.AfterFunc(alive, func() { _ = socket.Close() }) // it may be closed already
+		}
+		return socket, err
+	}
+	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
+}
+
+func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
+	next := c.AfterConnect
+	c.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		do(conn)
+		if next == nil {
+			return nil
+		}
+		return next(ctx, conn)
+	}
+}
+
+// WithConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
+// connectLimit bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
+func (t *Tracker) WithConn(ctx context.Context, config *pgxpool.Config, connectLimit time.Duration, f func(*pgx.Conn) error) (err error) {
+	config = config.Copy()
+	t.Configure(config)
+	hosts := time.Duration(1 + len(config.ConnConfig.Fallbacks))
+	connecting, cancel := context.WithTimeout(ctx, max(connectLimit, hosts*config.ConnConfig.ConnectTimeout))
+	defer cancel()
+	if err := config.BeforeConnect(connecting, config.ConnConfig); err != nil {
+		return err
+	}
+	conn, err := pgx.ConnectConfig(connecting, config.ConnConfig)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		err = errors.Join(err, conn.Close(closing))
+	}()
+	if err := config.AfterConnect(connecting, conn); err != nil {
+		return err
+	}
+	if config.BeforeClose != nil {
+		defer config.BeforeClose(conn)
+	}
+	return f(conn)
+}

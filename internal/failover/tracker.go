@@ -1,0 +1,158 @@
+// Package failover detects that another server has become the primary, and closes the connections to the previous one.
+//
+// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that has not
+// been seen before. A restart counts too, which is harmless: it has already ended the old connections.
+package failover
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const (
+	startedColumn   = "select extract(epoch from pg_catalog.pg_postmaster_start_time())" //sql:connection
+	writableColumn  = "not (pg_catalog.pg_is_in_recovery() or pg_catalog.current_setting('default_transaction_read_only')::boolean)"
+	privilegeColumn = "pg_catalog.has_function_privilege('pg_catalog.pg_control_system()', 'execute')"
+	sessionQuery    = startedColumn + ", " + writableColumn + ", pg_catalog.pg_backend_pid(), " + privilegeColumn
+	clusterQuery    = "select system_identifier from pg_catalog.pg_control_system()" //sql:connection
+)
+
+// session describes where a connection leads.
+type session struct {
+	server   string // the postmaster's start time
+	cluster  string // shared by a primary and its standbys, but not by Citus nodes; empty if the role may not read it
+	address  string
+	writable bool
+	pooled   bool // a pooler is in between
+
+	abort   func() // safe to call while the connection is in use
+	aborted bool
+}
+
+// replaces reports whether s, a session on a new primary, makes old useless. A pooler that leads to the new primary moves its own sessions.
+func (s session) replaces(old session) bool {
+	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
+}
+
+// Tracker follows the primary of one database. It is safe for concurrent use.
+type Tracker struct {
+	onMove func()
+
+	mu        sync.Mutex
+	primaries map[string]string // the cluster of each writable server seen so far
+	sessions  map[*pgconn.PgConn]session
+	reached   map[host]time.Time
+}
+
+// NewTracker returns a tracker that calls onMove after each change of primary.
+func NewTracker(onMove func()) *Tracker {
+	return &Tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
+}
+
+// Track makes sure that conn is closed when its server is replaced, and reports whether that has already happened.
+// It queries the server only the first time it sees a connection.
+func (t *Tracker) Track(ctx context.Context, conn *pgconn.PgConn) (aborted bool, err error) {
+	t.mu.Lock()
+	s, known := t.sessions[conn]
+	t.mu.Unlock()
+	if !known {
+		_, err = t.Check(ctx, conn)
+	}
+	return s.aborted, err
+}
+
+// Check is like Track, but always queries the server, and reports whether it accepts writes.
+func (t *Tracker) Check(ctx context.Context, conn *pgconn.PgConn) (writable bool, err error) {
+	s, err := t.identify(ctx, conn)
+	if err != nil {
+		return false, fmt.Errorf("identify the server: %w", err)
+	}
+	if t.record(conn, s) {
+		t.onMove()
+	}
+	return s.writable, nil
+}
+
+func (t *Tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, error) {
+	row, err := queryRow(ctx, conn, sessionQuery)
+	if err != nil {
+		return session{}, err
+	}
+	s := session{
+		server: string(row[0]), writable: string(row[1]) == "t", pooled: string(row[2]) != strconv.FormatUint(uint64(conn.PID()), 10),
+		address: remoteAddress(conn), abort: aborter(conn),
+	}
+	t.mu.Lock()
+	s.cluster = t.primaries[s.server]
+	t.mu.Unlock()
+	if s.cluster == "" && string(row[3]) == "t" {
+		if row, err = queryRow(ctx, conn, clusterQuery); err != nil {
+			return session{}, err
+		}
+		s.cluster = string(row[0])
+	}
+	return s, nil
+}
+
+func (t *Tracker) record(conn *pgconn.PgConn, s session) (moved bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.sessions, func(c *pgconn.PgConn, _ session) bool { return closed(c) })
+	t.sessions[conn] = s
+	if _, seen := t.primaries[s.server]; seen || !s.writable {
+		return false
+	}
+	t.primaries[s.server] = s.cluster
+	for c, old := range t.sessions {
+		if s.replaces(old) {
+			old.abort()
+			old.aborted, moved = true, true
+			t.sessions[c] = old
+		}
+	}
+	return moved || len(t.primaries) > 1
+}
+
+// queryRow uses the simple protocol, which works behind every pooler.
+func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte, error) {
+	results, err := conn.Exec(ctx, query).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	if len(results) != 1 || len(results[0].Rows) != 1 {
+		return nil, fmt.Errorf("%q did not return one row", query)
+	}
+	return results[0].Rows[0], nil
+}
+
+func aborter(conn *pgconn.PgConn) func() {
+	socket := conn.Conn()
+	if encrypted, ok := socket.(*tls.Conn); ok {
+		socket = encrypted.NetConn() // closing TLS writes to the peer, which can block
+	}
+	stopDialing, _ := conn.CustomData()[stopDialingKey].(context.CancelFunc)
+	return func() {
+		if stopDialing != nil {
+			stopDialing()
+		}
+		_ = socket.Close() // it may be closed already
+	}
+}
+
+func remoteAddress(conn *pgconn.PgConn) string { return fmt.Sprint(conn.Conn().RemoteAddr()) }
+
+func closed(conn *pgconn.PgConn) bool {
+	select {
+	case <-conn.CleanupDone():
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,267 @@
+package pgqueue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+	"weak"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/internal/failover"
+)
+
+// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not need it.
+// The pool skips a silent host after 3 s unless connect_timeout is set, tries the last working host first, and closes all its connections to the
+// old primary once a new one is found. Call it after setting the pool's hooks and before pgxpool.NewWithConfig.
+func ConfigureFailover(config *pgxpool.Config) {
+	config.PingTimeout = cmp.Or(config.PingTimeout, failover.HostTimeout)
+	failover.NewTracker(func() {}).Configure(config)
+}
+
+const (
+	// stallTime is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
+	stallTime = time.Second
+	// probeLimit bounds a probe whose hooks or DNS lookups hang.
+	probeLimit = 10 * time.Second
+	// spareTime is how long calls bypass a pool that is stuck on a silent host.
+	spareTime = 5 * time.Minute
+)
+
+// route leads the calls of all clients and workers of one pool to the current primary.
+//
+// The pool is the user's and cannot be reconfigured. If it is stuck on a silent host, calls use a temporary spare pool with the same hooks.
+type route struct {
+	pool    *pgxpool.Pool
+	tracker *failover.Tracker
+
+	moved    broadcast // there is a new primary
+	rerouted broadcast // calls that are waiting for a connection should start over
+
+	spare   atomic.Pointer[pgxpool.Pool]
+	movedAt atomic.Pointer[time.Time]
+	probing atomic.Bool
+	starved atomic.Bool // a call has waited too long for a connection from pool
+	flushed atomic.Bool // pool was reset within the last stallTime
+}
+
+// routes holds weak pointers because a Client has no Close method.
+var routes = struct {
+	sync.Mutex
+	of map[weak.Pointer[pgxpool.Pool]]weak.Pointer[route]
+}{of: make(map[weak.Pointer[pgxpool.Pool]]weak.Pointer[route])}
+
+func routeOf(pool *pgxpool.Pool) *route {
+	routes.Lock()
+	defer routes.Unlock()
+	key := weak.Make(pool)
+	previous, known := routes.of[key]
+	if r := previous.Value(); r != nil {
+		return r
+	}
+	if !known {
+		runtime.AddCleanup(pool, forgetRoute, key)
+	}
+	r := &route{pool: pool}
+	r.tracker = failover.NewTracker(r.move)
+	routes.of[key] = weak.Make(r)
+	return r
+}
+
+func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
+	routes.Lock()
+	defer routes.Unlock()
+	delete(routes.of, key)
+}
+
+func (r *route) move() {
+	r.movedAt.Store(new(time.Now()))
+	r.pool.Reset() // for connections that the tracker has never seen
+	r.rerouted.send()
+	r.moved.send()
+}
+
+// newPool returns a pool with the user's settings and hooks that follows the primary and opens connections on demand.
+func (r *route) newPool(ctx context.Context, size int32) (*pgxpool.Pool, error) {
+	config := r.pool.Config()
+	config.MaxConns, config.MinConns, config.MinIdleConns = size, 0, 0
+	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to close.
+	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
+	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
+	r.tracker.Configure(config)
+	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
+}
+
+// use runs f on a connection from pool, which is the user's or the workers'. If a read-only server rejects f, nothing was written, so f is
+// retried once on a new connection. It is never retried after a lost reply.
+func (r *route) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) error {
+	err := r.attempt(ctx, pool, f)
+	if !readOnly(err) {
+		return err
+	}
+	r.flush(pool)
+	connected := false
+	again := r.attempt(ctx, pool, func(conn *pgxpool.Conn) error {
+		connected = true
+		return f(conn)
+	})
+	if !connected {
+		return errors.Join(err, again)
+	}
+	return again
+}
+
+// flush replaces the connections of pool. The user's pool also serves reads, so a server that stays read-only must not reset it on every call.
+func (r *route) flush(pool *pgxpool.Pool) {
+	if pool = r.choose(pool); pool != r.pool {
+		pool.Reset()
+	} else if !r.flushed.Swap(true) {
+		pool.Reset()
+		time.AfterFunc(stallTime, func() { r.flushed.Store(false) })
+	}
+}
+
+func (r *route) attempt(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) (err error) {
+	var connected, done atomic.Bool
+	stalled := func() {
+		if pool == r.pool && !connected.Load() {
+			r.starved.Store(true)
+		}
+		r.suspect(ctx)
+	}
+	watchdog := time.AfterFunc(stallTime, func() {
+		for ; !done.Load(); time.Sleep(stallTime / 4) {
+			stalled()
+		}
+	})
+	defer func() {
+		done.Store(true)
+		if watchdog.Stop() && err != nil && ctx.Err() != nil && pool == r.pool {
+			stalled() // the caller gave up before stallTime
+		}
+	}()
+	conn, err := r.acquire(ctx, pool)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	connected.Store(true)
+	return f(conn)
+}
+
+func (r *route) choose(pool *pgxpool.Pool) *pgxpool.Pool {
+	if spare := r.spare.Load(); spare != nil && pool == r.pool {
+		return spare
+	}
+	return pool
+}
+
+func (r *route) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+	for {
+		rerouted := r.rerouted.next()
+		from := r.choose(pool)
+		acquiring, cancel := until(ctx, rerouted)
+		conn, err := r.acquireTracked(acquiring, from)
+		cancel()
+		if err == nil {
+			return conn, nil
+		}
+		if stat := from.Stat(); ctx.Err() != nil && stat.AcquiredConns() == stat.MaxConns() {
+			return nil, fmt.Errorf("pgqueue: no connection came free in time, all %d of the pool are in use: %w", stat.MaxConns(), err)
+		}
+		if ctx.Err() != nil || rerouted.Err() == nil {
+			return nil, err
+		}
+	}
+}
+
+func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+	for {
+		conn, err := pool.Acquire(ctx)
+		if err != nil {
+			return nil, err
+		}
+		aborted, err := r.tracker.Track(ctx, conn.Conn().PgConn())
+		if err != nil {
+			conn.Release()
+			return nil, err
+		}
+		if !aborted {
+			return conn, nil
+		}
+		_ = conn.Conn().Close(ctx) // the socket is closed already; this makes the pool drop it
+		conn.Release()
+	}
+}
+
+// suspect starts a probe, unless one is running or has just finished.
+func (r *route) suspect(ctx context.Context) {
+	if r.probing.Swap(true) {
+		return
+	}
+	go func() {
+		defer r.probing.Store(false)
+		_ = r.probe(context.WithoutCancel(ctx)) // fails while there is no primary, which the stalled calls report themselves
+		time.Sleep(stallTime)
+	}()
+}
+
+// probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare pool.
+func (r *route) probe(ctx context.Context) error {
+	config := r.pool.Config()
+	config.ConnConfig.ConnectTimeout = failover.HostTimeout
+	return r.tracker.WithConn(ctx, config, probeLimit, func(*pgx.Conn) error {
+		movedAt := r.movedAt.Load()
+		stuck := movedAt != nil && time.Since(*movedAt) < spareTime || failover.MultiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
+		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
+			return nil
+		}
+		spare, err := r.newPool(ctx, config.MaxConns)
+		if err != nil {
+			return err
+		}
+		r.spare.Store(spare)
+		r.rerouted.send()
+		time.AfterFunc(spareTime, func() {
+			r.spare.Store(nil)
+			r.rerouted.send()
+			spare.Close()
+		})
+		return nil
+	})
+}
+
+// pause is a backoff that a failover cuts short. It reports whether ctx is still alive.
+func (r *route) pause(ctx context.Context, d time.Duration) bool {
+	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTime {
+		d = min(d, backoff(1)) // the failover itself may have ended the last attempt
+	}
+	sleeping, cancel := until(ctx, r.moved.next())
+	defer cancel()
+	sleep(sleeping, d)
+	return ctx.Err() == nil
+}
+
+// txError is wrap for a call in the caller's transaction. A program that makes no other calls must notice a failover too.
+func (c *Client) txError(ctx context.Context, err error) error {
+	if err = wrap(err); readOnly(err) || errors.Is(err, context.DeadlineExceeded) {
+		c.route.suspect(ctx)
+	}
+	return err
+}
+
+// trackTx makes a failover end a guarded transaction on the old primary, where its lock no longer excludes anyone.
+func (c *Client) trackTx(ctx context.Context, db DB) error {
+	tx, ok := db.(pgx.Tx)
+	if !ok || tx.Conn() == nil {
+		return nil
+	}
+	_, err := c.route.tracker.Track(ctx, tx.Conn().PgConn())
+	return err
+}
