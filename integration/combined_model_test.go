@@ -8,17 +8,15 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// G9: members join in the order in which "after" names them, whatever their ids.
+// G9: members join in the order of their items, whatever their ids and their order in "after".
 func TestG9_AfterKeepsOrder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	after := []int{8, 1, 7, 2, 6, 3, 5, 4}
-	ids := e.graph(t, append(make([][]int, len(after)), after)...)
-	var got, want []uuid.UUID
-	for _, item := range after {
-		want = append(want, ids[item-1])
-	}
-	for _, m := range e.members(t, ids[len(after)]) {
+	e.create(t, e.active("k")) // the reused member has the lowest id
+	ids := e.flow(t, `[{"task_name": "a"}, {"task_name": "b"}, {"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [3, 2, 1]}]`)
+	var got []uuid.UUID
+	want := ids[:3]
+	for _, m := range e.members(t, ids[3]) {
 		got = append(got, m.TaskID)
 	}
 	if show(got) != show(want) {

@@ -23,12 +23,14 @@ begin
 		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
 	into v
 	from (
-		-- Members join in the order in which they are named, also when several items replace one task.
+		-- Members join in the order of their items, also when several items replace one task.
 		select r.item, r.ordinal, r.task_id, r.disposition, sum(n.named) over (order by r.ordinal) - n.named as earlier_references
 		from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) r (item)
 		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)
 	) i
-	cross join lateral (select e.value::integer as position, e.number from jsonb_array_elements(nullif(i.item -> 'after', 'null')) with ordinality e (value, number)) a;
+	cross join lateral (
+		select e::integer as position, row_number() over (order by e::integer) as number from jsonb_array_elements(nullif(i.item -> 'after', 'null')) e
+	) a;
 	if v.refused is not null then
 		perform pgqueue._raise(pgqueue._refusal('22023',
 			format('item %s waits for item %s, which was refused: %s', v.refused[1], v.refused[2], (p_receipts[v.refused[2]]).error_message)));

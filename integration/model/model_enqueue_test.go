@@ -88,7 +88,7 @@ func (m *model) enqueue(c *call, receipts []receipt) {
 			m.reached.when(t.follows != nil, "follower with a group")
 			m.reached.when(want.Disposition == "REPLACED", "REPLACED task gains a group")
 			t.await(c.function == "open_group", argOr(item, "needs_success", item.has("after")))
-			for _, earlier := range arg[[]int](item, "after") {
+			for _, earlier := range slices.Sorted(slices.Values(arg[[]int](item, "after"))) {
 				t.join(members[earlier-1])
 			}
 		}
