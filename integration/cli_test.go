@@ -7,7 +7,6 @@ import (
 	"errors"
 	"os"
 	osexec "os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -20,10 +19,7 @@ import (
 // TestCommandLine runs the command as its users do: as processes.
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
-	bin := filepath.Join(t.TempDir(), "pgqueue")
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-o", bin, "github.com/pgqueue/pgqueue/cmd/pgqueue").CombinedOutput(); err != nil {
-		t.Fatalf("build the command: %v\n%s", err, out)
-	}
+	bin := cliBinary(t)
 	for name, test := range map[string]func(t *testing.T, bin string){
 		"adopt":          cliAdopt,
 		"batch":          cliBatch,

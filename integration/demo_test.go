@@ -5,27 +5,13 @@ import (
 	"encoding/json"
 	"os"
 	osexec "os/exec"
-	"path/filepath"
 	"regexp"
-	"runtime"
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 var demoLine = regexp.MustCompile(`(?m)^demo: offered \d+, created \d+, reused \d+ \(active \d+, window \d+, both \d+\), conflicts \d+, errors 0, retried \d+, reaped \d+, settled \d+: ok\n\z`)
-
-func buildDemo(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "pgqueue")
-	if runtime.GOOS == "windows" {
-		program += ".exe"
-	}
-	if out, err := osexec.Command("go", "build", "-o", program, "../cmd/pgqueue").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	return program
-}
 
 // runDemo runs the command with almost no environment. Its home may be where the programs of PostgreSQL are.
 func runDemo(t *testing.T, program string, env []string, args ...string) (stdout, stderr string) {
@@ -43,7 +29,7 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 // The demo as people run it: on a server of its own, and on a database that was given.
 func TestDemoCommand(t *testing.T) {
 	t.Parallel()
-	program := buildDemo(t)
+	program := cliBinary(t)
 	t.Run("own server", func(t *testing.T) {
 		t.Parallel()
 		onLocalPrograms(t)

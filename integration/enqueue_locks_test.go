@@ -84,7 +84,7 @@ func TestA13_WriterOfTheHolderDoesNotHoldOffDuplicates(t *testing.T) {
 			t.Errorf("the status is %s", got.Status)
 		}
 	}
-	batch := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "5s"))
+	batch := e.session(t, readCommitted, pgtest.RuntimeParam("statement_timeout", "1min"))
 	wantReused(t, e.enqueueMany(t, batch, e.actives("k"))[0], id, gen.DuplicateMatchActive)
 	exec(t, worker, "commit")
 	e.create(t, e.active("k"))

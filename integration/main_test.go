@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"testing"
 
@@ -21,7 +22,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	pgtest.Failed = printPromises
-	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: noGoroutineLeft})
+	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: func() error { return errors.Join(noGoroutineLeft(), removeCLI()) }})
 }
 
 func migrate(ctx context.Context, conn *pgx.Conn) error {

@@ -319,3 +319,17 @@ func TestT1_Refused(t *testing.T) {
 		t.Errorf("%d schedules are there", n)
 	}
 }
+
+// T3: run_schedules asks to be called again at the next tick, and after a second at the latest.
+func TestT3_PauseEndsAtTheNextTick(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	tick := value[time.Time](t, e.pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '1 hour', namespace => $1)`, e.ns)
+	for before, want := range map[time.Duration]time.Duration{time.Minute: time.Second, 300 * time.Millisecond: 300 * time.Millisecond} {
+		clock.stop(t, tick.Add(-before))
+		if got := e.runSchedules(t, e.pool); got != want {
+			t.Errorf("%s before the tick, the pause is %s, want %s", before, got, want)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package pgqueue
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// T3: a worker first runs schedules within a second, and then exactly when the database says.
+func TestT3_WorkerFollowsThePause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &Worker{}
+		all := w.chores()
+		schedules := all[slices.IndexFunc(all, func(c chore) bool { return c.name == "schedules" })]
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		want := []time.Duration{time.Second, 300 * time.Millisecond, 0, time.Second}
+		var pauses []time.Duration
+		last := time.Now()
+		schedules.do = func(context.Context) (time.Duration, error) {
+			pauses, last = append(pauses, time.Since(last)), time.Now()
+			if len(pauses) > len(want) {
+				stop()
+				return 0, nil
+			}
+			return want[len(pauses)-1], nil
+		}
+		w.repeat(ctx, schedules)
+		if pauses[0] > time.Second || !slices.Equal(pauses[1:], want) {
+			t.Errorf("paused %v, want at most a second and then %v", pauses, want)
+		}
+	})
+}
