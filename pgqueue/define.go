@@ -38,6 +38,9 @@ type TaskOptions[T any] struct {
 	// Latest is for work that must see the newest state: a task that waits takes over the payload of a new enqueue, and one that runs is followed by one
 	// more. It needs an active key.
 	Latest bool
+	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no enqueue has come for
+	// Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
+	Delay, DelayAtMost time.Duration
 
 	// ResourceKeys name what the task uses, such as "tenant:42" and "api:acme", at most 16. It starts only when each of them has a place free:
 	// a key has one place, unless Client.DeclareScope says otherwise.
@@ -61,8 +64,21 @@ func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 		panic(fmt.Sprintf("pgqueue: Define(%q): UniqueRequest and a positive Window come together", name))
 	case options.Latest && !options.UniquePayload && options.UniqueWhileActive == nil:
 		panic(fmt.Sprintf("pgqueue: Define(%q): Latest needs UniqueWhileActive", name))
+	case options.DelayAtMost != 0 && (!options.Latest || options.Delay <= 0 || options.Delay > options.DelayAtMost):
+		panic(fmt.Sprintf("pgqueue: Define(%q): DelayAtMost needs Latest and a positive Delay that does not exceed it", name))
+	}
+	for _, d := range []*time.Duration{&options.Backoff, &options.MaxBackoff, &options.Timeout, &options.Lease, &options.Window} {
+		*d = wholeMilliseconds(*d)
 	}
 	return &TaskType[T]{name: name, options: options}
+}
+
+// wholeMilliseconds rounds a positive duration to the database's resolution, but never to 0.
+func wholeMilliseconds(d time.Duration) time.Duration {
+	if d <= 0 {
+		return d
+	}
+	return max(d.Round(time.Millisecond), time.Millisecond)
 }
 
 // Name returns the name of the type, as it stands in the database.
@@ -96,7 +112,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	*r = Request{
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
-		byPayload: o.UniquePayload,
+		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost,
 	}
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
@@ -116,6 +132,10 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	}
 	for _, option := range options {
 		option(r)
+	}
+	overridden := o.Delay > 0 && (r.Delay == 0 || r.Delay == o.Delay && !r.RunAfter.IsZero())
+	if overridden || r.Delay < 0 {
+		r.Delay, r.DelayAtMost = 0, 0
 	}
 }
 
@@ -185,7 +205,7 @@ func WithPriority(priority int) EnqueueOption { return func(r *Request) { r.Prio
 // WithRunAfter is the earliest start of the task.
 func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAfter = t } }
 
-// WithDelay is the earliest start of the task, from the server's now on.
+// WithDelay is the earliest start of the task, from the server's now on. A negative delay means now.
 func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
 
 // WithDelayAtMost lets the task start no later than so long after the first of several enqueues that each put it off with WithDelay; see Request.Latest.
@@ -199,9 +219,9 @@ func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = 
 // WithActiveKey gives the active key of a type that makes none.
 func WithActiveKey(key string) EnqueueOption { return func(r *Request) { r.ActiveKey = key } }
 
-// WithWindowKey gives the window key of a type that makes none.
+// WithWindowKey gives the window key of a type that makes none. The window is rounded to milliseconds.
 func WithWindowKey(key string, window time.Duration) EnqueueOption {
-	return func(r *Request) { r.WindowKey, r.Window = key, window }
+	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
 }
 
 // WithResourceKeys gives the task more resource keys, besides those of its type.
