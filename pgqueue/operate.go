@@ -79,6 +79,7 @@ func (c *Client) Reap(ctx context.Context) (Reaped, error) {
 }
 
 // RetentionOptions say for which tasks SetRetention is, and how long they are kept. Nil for Retention or FailedRetention takes a setting back.
+// Fields of [gen.SetRetentionParams]: Retention, FailedRetention, TaskName, Queue, Namespace.
 type RetentionOptions = gen.SetRetentionParams
 
 // SetRetention says how long tasks are kept after their end: those of a type, of a queue, or all of the namespace; see pgqueue.set_retention.
@@ -92,6 +93,7 @@ func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (er
 }
 
 // PruneOptions say what Prune deletes; nil takes the defaults of pgqueue.prune, and of MaxTasks 1,000.
+// Fields of [gen.PruneParams]: Retention, FailedRetention, MaxTasks, After, Namespace, DiscardedRetention, LostRetention.
 type PruneOptions = gen.PruneParams
 
 // Prune deletes settled tasks past their retention in batches, each a transaction, until none is left; see pgqueue.prune. Workers do it by
