@@ -261,6 +261,7 @@
 {{ template "task/list_errors.sql" . }}
 {{ template "task/list_tasks.sql" . }}
 {{ template "task/list_attempts.sql" . }}
+{{ template "task/_force_cancel.sql" . }}
 {{ template "task/cancel.sql" . }}
 {{ template "task/discard.sql" . }}
 {{ template "task/retry.sql" . }}
@@ -317,6 +318,10 @@
 {{ template "diagnose/_diagnose_failures.sql" . }}
 {{ template "diagnose/_diagnose_groups.sql" . }}
 {{ template "diagnose/_diagnose_crashes.sql" . }}
+{{ template "diagnose/_stuck_handlers.sql" . }}
+{{ template "diagnose/_diagnose_handlers.sql" . }}
+{{ template "diagnose/list_stuck_handlers.sql" . }}
+{{ template "diagnose/report_stuck.sql" . }}
 {{ template "diagnose/_diagnose_maintenance.sql" . }}
 {{ template "diagnose/_diagnose_privileges.sql" . }}
 {{ template "diagnose/_diagnose_queues.sql" . }}

@@ -629,6 +629,29 @@ func settledTaskTargets(r *SettledTask) []any {
 	}
 }
 
+// StuckHandler is a row of pgqueue.stuck_handler.
+//
+// A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
+type StuckHandler struct {
+	Namespace string
+	TaskID    uuid.UUID
+	TaskName  string
+	Queue     string
+	Worker    string
+	// timeout or cancellation, whichever came first.
+	Cause string
+	// When the attempt timed out or was cancelled.
+	Since time.Time
+}
+
+const stuckHandlerColumns = "r.namespace, r.task_id, r.task_name, r.queue, r.worker, r.cause, r.since"
+
+func stuckHandlerTargets(r *StuckHandler) []any {
+	return []any{
+		&r.Namespace, (*[16]byte)(&r.TaskID), &r.TaskName, &r.Queue, &r.Worker, &r.Cause, &r.Since,
+	}
+}
+
 // TaskExplanation is a row of pgqueue.task_explanation.
 //
 // Why a task waits or was discarded, see explain_task.
@@ -873,17 +896,23 @@ type CancelParams struct {
 	TaskID uuid.UUID
 
 	Namespace *string
+	Force     *bool
 }
 
 // Cancel calls pgqueue.cancel.
 //
 // Asks a RUNNING task to stop: its worker learns it at its next renewal, and the attempt then ends as DISCARDED instead of
 // being tried again (SUCCESSFUL when it finishes first). A READY task is DISCARDED at once. Returns the status after the call.
-// Errors: PQ008 unknown task, PQ009 the task is settled.
+//
+// force: discard a RUNNING task at once too; default false. Its active key and resource keys are freed although the handler may
+// still be running. That handler can no longer pass guard or write an outcome.
+//
+// Errors: PQ008 unknown task, PQ009 the task is settled, or force waited 2 seconds for a transaction that has locked it.
 func Cancel(ctx context.Context, db DB, p CancelParams) (TaskStatus, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "force", "boolean", p.Force)
 	return one(ctx, db, "r", "pgqueue.cancel", &a, value[TaskStatus])
 }
 
@@ -1258,9 +1287,9 @@ type DiagnoseParams struct {
 // first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the
 // catalog, and a bounded number of tasks.
 //
-// thorough: check_invariants too, which reads every task several times; default false. retention: deprecated, use
-// set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of
-// its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.
+// thorough: check_invariants too, which reads every task several times, and a full search for stuck handlers; default false.
+// retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one.
+// namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.
 func Diagnose(ctx context.Context, db DB, p DiagnoseParams) ([]Finding, error) {
 	var a args
 	optional(&a, "thorough", "boolean", p.Thorough)
@@ -1696,6 +1725,7 @@ type FailParams struct {
 	RetryAfter *time.Duration
 	Discard    *bool
 	Namespace  *string
+	Wait       *bool
 }
 
 // Fail calls pgqueue.fail.
@@ -1707,11 +1737,12 @@ type FailParams struct {
 //
 // error, error_trace: kept with the attempt, the first 65,536 characters of each. error_type: the class or kind of the error,
 // such as 'TimeoutError', by which people and programs tell failures apart; the first 200 characters are kept; default none.
-// lease_number: as claimed.
+// lease_number: as claimed. wait: false does not wait for a transaction that has locked the task, such as that of a stuck
+// handler; default true.
 //
 // Returns the new status, or result = LEASE_LOST when the task has moved on or is settled: nothing was changed. A worker whose
 // task was given up as LOST may still report the error: the task becomes FAILED and is not retried. Errors: 22023 negative
-// retry_after.
+// retry_after, 55P03 the task is locked and wait is false.
 func Fail(ctx context.Context, db DB, p FailParams) (Failure, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1722,6 +1753,7 @@ func Fail(ctx context.Context, db DB, p FailParams) (Failure, error) {
 	optional(&a, "retry_after", "interval", p.RetryAfter)
 	optional(&a, "discard", "boolean", p.Discard)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
 	return one(ctx, db, failureColumns, "pgqueue.fail", &a, failureTargets)
 }
 
@@ -2139,6 +2171,27 @@ func ListSettled(ctx context.Context, db DB, p ListSettledParams) ([]SettledTask
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, settledTaskColumns, "pgqueue.list_settled", &a, settledTaskTargets)
+}
+
+// ListStuckHandlersParams are the arguments of pgqueue.list_stuck_handlers. What is nil is left out and takes the function's
+// default.
+type ListStuckHandlersParams struct {
+	Thorough  *bool
+	Namespace *string
+}
+
+// ListStuckHandlers calls pgqueue.list_stuck_handlers.
+//
+// Lists tasks of live workers that are still RUNNING 5 seconds after their timeout, or one lease length plus 5 seconds after
+// their cancellation. A task passed to report_stuck is listed without these delays.
+//
+// thorough: read every task that live workers have run; default false, which reads the reported tasks and a sample of a few
+// thousand others per namespace. namespace: default all.
+func ListStuckHandlers(ctx context.Context, db DB, p ListStuckHandlersParams) ([]StuckHandler, error) {
+	var a args
+	optional(&a, "thorough", "boolean", p.Thorough)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, stuckHandlerColumns, "pgqueue.list_stuck_handlers", &a, stuckHandlerTargets)
 }
 
 // ListTasksParams are the arguments of pgqueue.list_tasks. What is nil is left out and takes the function's default.
@@ -2599,12 +2652,38 @@ type RenewLeaseParams struct {
 //
 // Renews a lease by its length: one row, however many tasks run under it. Returns renewed = false when the lease is gone (it
 // expired and was reaped, or was closed): the worker should then stop its tasks, because their outcomes would be refused. A
-// lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop.
+// lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop, and for one
+// lease length those that were cancelled by force.
 func RenewLease(ctx context.Context, db DB, p RenewLeaseParams) (LeaseRenewal, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, leaseRenewalColumns, "pgqueue.renew_lease", &a, leaseRenewalTargets)
+}
+
+// ReportStuckParams are the arguments of pgqueue.report_stuck. What is nil is left out and takes the function's default.
+type ReportStuckParams struct {
+	LeaseID      uuid.UUID
+	TaskIDs      []uuid.UUID
+	LeaseNumbers []int
+
+	Namespace *string
+}
+
+// ReportStuck calls pgqueue.report_stuck.
+//
+// Records which handlers of a worker have outlived their timeout or cancellation, so that diagnose and list_stuck_handlers find
+// them in a table of any size. Each call replaces the previous list. Returns the tasks whose attempt was ended by a forced
+// cancel: the worker can stop waiting for those handlers.
+//
+// task_ids, lease_numbers: as claimed, at most 10000. namespace: default 'default'. Errors: 22023 bad argument.
+func ReportStuck(ctx context.Context, db DB, p ReportStuckParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("lease_id", "uuid", p.LeaseID)
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.report_stuck", &a, value[[]uuid.UUID])
 }
 
 // RescheduleParams are the arguments of pgqueue.reschedule. What is nil is left out and takes the function's default.

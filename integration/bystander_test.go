@@ -64,9 +64,9 @@ var bystanderCalls = map[string][]string{
 
 	"expand_id": {`'{ready}'`}, "explain_task": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
 	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
-	"diagnose": {``, `namespace => null`},
+	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 
-	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
+	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
 	"guard": {`'{run 1}', 1`}, "wake_step": {``}, "explain_scope": {`'{type} run 1'`}, "list_scopes": {``},
 	"declare_scope": {`'{type} run 1', 2`, `'{type}:*', rate => 2, per => '1 second'`}, "close_scope": {`'{type} run 1', delay => '1 hour'`},
 	"pause_queue": {`'{type}'`}, "resume_queue": {`'{type} paused'`}, "forget_window": {`'{type}', '{old window}'`},

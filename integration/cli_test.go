@@ -28,6 +28,7 @@ func TestCommandLine(t *testing.T) {
 		"completion":     cliCompletion,
 		"dev":            cliDev,
 		"doctor":         cliDoctor,
+		"force cancel":   cliForceCancel,
 		"doctor flag":    cliDoctorRetention,
 		"enqueue":        cliEnqueue,
 		"environment":    cliEnvironment,

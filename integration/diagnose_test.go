@@ -75,9 +75,9 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 		}
 		fine[f.CheckName] = 1
 	}
-	want := 12
+	want := 13
 	if p.Namespace == nil {
-		want = 20
+		want = 21
 	}
 	if p.Thorough != nil && *p.Thorough {
 		want++

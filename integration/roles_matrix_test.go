@@ -30,7 +30,7 @@ var rolesMatrix = map[string]string{
 
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"find_tasks": "--RA", "list_errors": "--RA", "list_tasks": "--RA", "list_windows": "--RA", "list_workers": "--RA", "queue_activity": "--RA",
-	"diagnose": "--RA", "list_retention": "--RA", "explain_scope": "--RA", "list_scopes": "--RA", "list_schedules": "--RA",
+	"diagnose": "--RA", "list_stuck_handlers": "--RA", "report_stuck": "-W-A", "list_retention": "--RA", "explain_scope": "--RA", "list_scopes": "--RA", "list_schedules": "--RA",
 
 	"retry": "---A", "discard": "---A", "cancel": "---A", "reschedule": "---A", "pause_queue": "---A", "resume_queue": "---A",
 	"forget_window": "---A", "adopt_pending": "---A", "declare_task": "---A", "delete_namespace": "---A", "set_retention": "---A", "declare_scope": "---A", "pause_schedule": "---A", "resume_schedule": "---A", "run_schedule_now": "---A",

@@ -14,6 +14,9 @@ func errorType(err error) string {
 	if err == nil {
 		return ""
 	}
+	if f, ok := err.(*frozenError); ok { //nolint:errorlint // wrapped errors have their turn below
+		return f.kind
+	}
 	if name := fmt.Sprintf("%T", err); !vague.MatchString(name) {
 		return name
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -19,6 +20,9 @@ type run struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
+	phase      atomic.Int32
+	handlerCtx context.Context // ctx with the timeout; set before phaseRunning
+
 	// What the handler leaves.
 	result, progress json.RawMessage
 	err              error
@@ -26,6 +30,13 @@ type run struct {
 	// completed tells that the handler called CompleteTx: the task is SUCCESSFUL already if the handler has committed.
 	completed bool
 }
+
+// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the slot.
+const (
+	phaseRunning = iota + 1
+	phaseReturned
+	phaseDetached
+)
 
 // keyed tells whether the task has resource keys, for which others may wait.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
@@ -49,27 +60,45 @@ func (w *Worker) execute(r *run) {
 		defer cancel()
 		ctx = timed
 	}
-	r.err = errExited // unless the handler returns or panics
-	defer func() {
-		if p := recover(); p != nil {
-			r.err = r.panicked(p)
+	r.handlerCtx = ctx
+	r.phase.Store(phaseRunning)
+	defer w.finish(r)
+	r.invoke(func() {
+		r.err = errExited // unless the handler returns or panics
+		defer func() {
+			if p := recover(); p != nil {
+				r.err = r.panicked(p)
+			} else if errors.Is(r.err, errExited) {
+				r.trace = string(debug.Stack())
+			}
+		}()
+		err := w.client.handle(ctx, r, w.client.hooks.wrapHandler(w.config.Name, h))
+		if err != nil {
+			err, _ = r.freeze(err)
 		}
-		cause := context.Cause(ctx)
-		if r.err != nil && (errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost)) {
-			// Not the task's fault. It is handed back when the lease is closed, or belongs to somebody else already.
-			w.log.Debug("task broken off", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
-			w.leases.forget(r)
-			return
-		}
-		w.conclude(r, cause)
-	}()
-	r.err = w.client.handle(ctx, r, w.client.hooks.wrapHandler(w.config.Name, h))
+		r.err = err
+	})
 }
 
-// panicked keeps where a handler panicked, and returns the error that it ends with.
-func (r *run) panicked(p any) error {
-	r.trace = string(debug.Stack())
-	return fmt.Errorf("panic: %v", p)
+// finish runs after all user code of a run, however that ended.
+func (w *Worker) finish(r *run) {
+	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
+		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)
+		w.vitals.detached.Add(-1)
+		return
+	}
+	cause := context.Cause(r.handlerCtx)
+	if r.err != nil && interrupted(cause) {
+		// Not the task's fault. It is handed back when the lease is closed, or belongs to somebody else already.
+		w.log.Debug("task broken off", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
+		w.leases.forget(r)
+		return
+	}
+	w.conclude(r, cause)
+}
+
+func interrupted(cause error) bool {
+	return errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost)
 }
 
 // conclude hands a run over to be written.

@@ -121,11 +121,7 @@ func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Du
 	defer cancel()
 	begun := time.Now()
 	tasks, err := call(claiming, w.own, func(db gen.DB) ([]gen.ClaimedTask, error) { return gen.Claim(claiming, db, p) })
-	for _, m := range w.client.middleware {
-		if m.Claimed != nil {
-			m.Claimed(claiming, w.config.Name, len(tasks), time.Since(begun), err)
-		}
-	}
+	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
 	switch {
 	case errors.Is(err, ErrInvalidState):
 		w.leases.remove(under)

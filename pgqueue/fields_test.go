@@ -57,7 +57,8 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 			t.Errorf("Request drops TaskOptions.%s", name)
 		}
 		// The database cannot call a Go function, and the function may return no keys, so they cannot be required either.
-		if name != "ResourceKeys" && reflect.DeepEqual(with.declaration(), without.declaration()) {
+		// A declared type has no delay.
+		if name != "ResourceKeys" && name != "Delay" && name != "DelayAtMost" && reflect.DeepEqual(with.declaration(), without.declaration()) {
 			t.Errorf("Register drops TaskOptions.%s", name)
 		}
 	}

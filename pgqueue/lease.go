@@ -55,6 +55,7 @@ func (l *leases) open(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	one := &lease{id: id}
+	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry = time.AfterFunc(l.left(asked), func() { l.lose(one, errNotRenewed) })
 	l.current, l.all = one, append(l.all, one)
 	return nil
@@ -144,6 +145,7 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 		l.remove(one)
 		return false
 	}
+	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry.Reset(l.left(asked))
 	l.cancel(ErrCancelled, func(r *run) bool { return slices.Contains(renewal.Cancelled, r.ID) })
 	if one == l.forClaims() {

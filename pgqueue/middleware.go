@@ -27,6 +27,8 @@ type Middleware struct {
 	Claimed func(ctx context.Context, worker string, tasks int, took time.Duration, err error)
 	// Written is called when the outcomes of handlers are in the database. It must be quick.
 	Written func(ctx context.Context, worker string, outcomes int, took time.Duration, err error)
+	// Stuck is called once for each handler that is logged as stuck, with the cause of its context. It must be quick.
+	Stuck func(ctx context.Context, id TaskID, name, queue string, cause error)
 }
 
 var errRequests = errors.New("pgqueue: a middleware changed the number of requests or of outcomes")
@@ -84,7 +86,12 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 				err = r.panicked(p)
 			}
 		}()
-		return h(ctx, r)
+		if err = h(ctx, r); err != nil {
+			if frozen, ok := r.freeze(err); !ok {
+				return frozen // middleware can use it safely
+			}
+		}
+		return err
 	}
 	for _, m := range slices.Backward(c.middleware) {
 		if m.Handle != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
 // maxOutcomes is how many outcomes are written at once, and wait for it at most.
@@ -115,18 +116,15 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 		trying, cancel := context.WithTimeout(ctx, time.Duration(min(failures, 3))*o.w.callLimit())
 		lost, err := write(trying, batch)
 		cancel()
-		for _, m := range o.w.client.middleware {
-			if m.Written != nil {
-				m.Written(ctx, o.w.config.Name, len(batch), time.Since(tried), err)
-			}
-		}
+		o.w.onWritten(ctx, len(batch), time.Since(tried), err)
 		if err == nil {
 			if failures > 1 {
 				lost = nil // an earlier try may have gone through although its answer was lost, and the tasks have ended by it
 			}
 			if len(lost) > 0 {
-				o.w.log.Warn("outcomes not written: their tasks were given to others, because the lease was lost", "tasks", len(lost), "first", lost[0])
+				o.w.log.Warn("outcomes not written: their tasks were given to others, because the lease was lost, or were ended by force", "tasks", len(lost), "first", lost[0])
 			}
+			o.observeBatch(batch, lost)
 			break
 		}
 		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !o.w.client.route.pause(ctx, jitter(backoff(failures))) {
@@ -167,6 +165,10 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 		}
 	}
 	for key, delay := range longest {
+		if key != cleanText(key) {
+			o.w.log.Error("resource key not closed", "key", key, "error", "it is not valid text")
+			continue
+		}
 		err := o.w.own.CloseScope(ctx, key, delay)
 		if unanswered(err) {
 			return err
@@ -188,7 +190,8 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 		if retry := (retryAfter{}); errors.As(r.err, &retry) {
 			after = &retry.delay
 		}
-		p.Errors = append(p.Errors, cleanText(r.err.Error()))
+		text := r.err.Error()
+		p.Errors = append(p.Errors, cleanText(text[:min(len(text), maxErrorBytes)]))
 		p.ErrorTypes = append(p.ErrorTypes, errorType(r.err))
 		p.ErrorTraces = append(p.ErrorTraces, cleanText(r.trace))
 		p.RetryAfter = append(p.RetryAfter, after)
@@ -201,6 +204,8 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 			o.report(failed[i], f)
 		case !failed[i].completed:
 			lost = append(lost, f.TaskID)
+		default: // CompleteTx was committed
+			o.observe(failed[i], Successful)
 		}
 	}
 	return lost, err
@@ -208,6 +213,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 
 // report logs a failure: as an error what somebody should look into, which a task that will be tried again or was to end is not.
 func (o *outcomes) report(r *run, f gen.Failure) {
+	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, it will be tried again"
 	switch {
 	case f.Status == gen.TaskStatusFailed:
@@ -245,4 +251,35 @@ func named(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 		ids, leaseNumbers = append(ids, r.ID), append(leaseNumbers, r.LeaseNumber)
 	}
 	return ids, leaseNumbers
+}
+
+// observeBatch passes successes and snoozes to the observer. Failures reach it through report.
+func (o *outcomes) observeBatch(batch []*run, lost []uuid.UUID) {
+	if o.w.observer == nil {
+		return
+	}
+	for _, r := range batch {
+		switch {
+		case slices.Contains(lost, r.ID):
+		case r.err == nil:
+			o.observe(r, Successful)
+		case IsSnooze(r.err):
+			o.observe(r, Ready)
+		}
+	}
+}
+
+func (o *outcomes) observe(r *run, status TaskStatus) {
+	if o.w.observer == nil {
+		return
+	}
+	a := observe.Attempt{
+		Task: r.ClaimedTask, Status: status, Snoozed: IsSnooze(r.err), Delay: RequestedDelay(r.err), Stack: r.trace, Result: r.result, Progress: r.progress,
+	}
+	if f, ok := errors.AsType[*frozenError](r.err); ok {
+		a.Err = f.original
+	} else if status != Successful {
+		a.Err = r.err
+	}
+	o.w.observer.Ended(a)
 }

@@ -102,29 +102,38 @@ func (s *slots) call() {
 	}
 }
 
+// detach frees the slot of a goroutine that will take no more runs.
+func (s *slots) detach() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releaseLocked(1)
+	s.at--
+	s.call()
+}
+
 func (s *slots) work() {
-	inHandler := false
+	var r *run
 	defer func() {
-		if inHandler { // it has ended its goroutine by runtime.Goexit
-			s.mu.Lock()
-			s.releaseLocked(1)
+		if r != nil && r.phase.Load() != phaseDetached { // the handler called runtime.Goexit
+			s.detach()
 		}
-		s.at--
-		s.call()
-		s.mu.Unlock()
 	}()
 	s.mu.Lock()
 	s.coming = false
 	for len(s.runs) > 0 {
-		r := s.runs[0]
+		r = s.runs[0]
 		s.runs[0] = nil
 		s.runs = s.runs[1:]
 		s.call()
 		s.mu.Unlock()
-		inHandler = true
 		s.execute(r)
+		if r.phase.Load() == phaseDetached {
+			return
+		}
+		r = nil
 		s.mu.Lock()
-		inHandler = false
 		s.releaseLocked(1)
 	}
+	s.at--
+	s.mu.Unlock()
 }

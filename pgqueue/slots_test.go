@@ -9,6 +9,13 @@ import (
 	"time"
 )
 
+func emptyRuns(n int) (runs []*run) {
+	for range n {
+		runs = append(runs, &run{})
+	}
+	return runs
+}
+
 func TestSlots(t *testing.T) {
 	t.Parallel()
 	const most = 50
@@ -23,7 +30,7 @@ func TestSlots(t *testing.T) {
 		if n := s.take(0); n != most {
 			t.Fatalf("%d slots are free, want %d", n, most)
 		}
-		s.start(make([]*run, most))
+		s.start(emptyRuns(most))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if !s.await(ctx, most) {
@@ -48,7 +55,7 @@ func TestSlotsAhead(t *testing.T) {
 	if n := s.take(ahead); n != most+ahead {
 		t.Fatalf("%d are taken, want %d", n, most+ahead)
 	}
-	s.start(make([]*run, most+ahead))
+	s.start(emptyRuns(most + ahead))
 	for range most {
 		<-begun
 	}

@@ -174,13 +174,28 @@ func Snooze(delay time.Duration, closed ...string) error {
 	return closing(snooze{max(delay, 0)}, delay, closed)
 }
 
+// IsSnooze reports whether err is or wraps the result of Snooze.
+func IsSnooze(err error) bool { return errors.As(err, new(snooze)) }
+
+// RequestedDelay returns the delay that err asks for through Snooze or RetryAfter, or 0.
+func RequestedDelay(err error) time.Duration {
+	if s, ok := errors.AsType[snooze](err); ok {
+		return s.delay
+	}
+	retry, _ := errors.AsType[retryAfter](err)
+	return retry.delay
+}
+
+// errNoReason stands in for a nil error in Discard and RetryAfter.
+var errNoReason = errors.New("no reason given")
+
 type discard struct{ err error }
 
 func (d discard) Error() string { return "discard: " + d.err.Error() }
 func (d discard) Unwrap() error { return d.err }
 
-// Discard is an error that a handler returns to end the task for good, although attempts are left.
-func Discard(reason error) error { return discard{reason} }
+// Discard is an error that a handler returns to end the task for good, although attempts are left. The reason may be nil.
+func Discard(reason error) error { return discard{cmp.Or(reason, errNoReason)} }
 
 type retryAfter struct {
 	err   error
@@ -193,7 +208,7 @@ func (r retryAfter) Unwrap() error { return r.err }
 // RetryAfter is an error that a handler returns to fail with a delay of its own in place of the backoff. Until then no other task with one
 // of the resource keys in closed starts either, as with Snooze.
 func RetryAfter(delay time.Duration, err error, closed ...string) error {
-	return closing(retryAfter{err, max(delay, 0)}, delay, closed)
+	return closing(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
 
 // closes is an error that closes resource keys for a time.

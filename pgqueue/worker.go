@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
 // WorkerConfig says how a worker works.
@@ -42,6 +44,10 @@ type WorkerConfig struct {
 	// DrainTimeout is how long Run waits for running tasks after its context has ended; then their contexts are cancelled with
 	// ErrShutdown, and what does not end in 5 s more goes back to the queue as it is. Defaults to 30 s.
 	DrainTimeout time.Duration
+	// ForceAfter is the grace period for a handler whose context has ended. After it the worker fails the attempt and reuses the slot. Go cannot stop the
+	// goroutine, so it may then overlap with a retry or with other tasks of its resource keys, except in transactions that call Guard. The default, 0,
+	// waits forever and only reports the handler.
+	ForceAfter time.Duration
 	// ListenConfig is a direct connection for LISTEN, where the pool goes through a transaction pooler. Defaults to the pool's own.
 	ListenConfig *pgx.ConnConfig
 	// NoListen makes the worker live from polling alone.
@@ -88,6 +94,8 @@ type Worker struct {
 	look     signal // for tasks, at once
 
 	ran, failed atomic.Int64 // tasks, for the log
+	vitals      vitals
+	observer    observe.Observer // nil outside pgqueuetest
 }
 
 // NewWorker makes a worker. Its configuration is checked by Run.
@@ -123,6 +131,8 @@ func (w *Worker) check() error {
 		return errors.New("pgqueue: the worker has no handler")
 	case w.config.Concurrency < 1 || w.config.Concurrency > maxConcurrency:
 		return fmt.Errorf("pgqueue: Concurrency is %d, it must be from 1 to %d", w.config.Concurrency, maxConcurrency)
+	case w.config.ForceAfter < 0:
+		return errors.New("pgqueue: ForceAfter must not be negative")
 	case w.config.PollInterval < 0 || w.config.ReapInterval < 0 || w.config.DrainTimeout < 0:
 		return errors.New("pgqueue: PollInterval, ReapInterval and DrainTimeout must not be negative")
 	}
@@ -156,7 +166,9 @@ func (w *Worker) Abandon() { w.abandon() }
 
 // Run works until ctx ends, and then drains: it claims no more tasks, waits for those that run, writes their outcomes, hands the
 // rest back, and closes its lease. It returns nil after a drain, and an error when it could not begin.
-func (w *Worker) Run(ctx context.Context) error {
+func (w *Worker) Run(ctx context.Context) error { return w.work(ctx, false) }
+
+func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	if err := w.check(); err != nil {
 		return err
 	}
@@ -164,14 +176,18 @@ func (w *Worker) Run(ctx context.Context) error {
 		return errors.New("pgqueue: the worker runs already")
 	}
 	defer w.running.Store(false)
+	if untilEmpty && !w.config.ExitWhenEmpty {
+		w.config.ExitWhenEmpty = true
+		defer func() { w.config.ExitWhenEmpty = false }()
+	}
+	w.vitals.reset()
 	begun := time.Now()
 	w.settled.Do(w.settle)
 	w.ran.Store(0)
 	w.failed.Store(0)
 	w.leases, w.slots, w.outcomes = newLeases(w), newSlots(w.config.Concurrency, w.execute), newOutcomes(w)
-	if most := w.client.pool.Config().MaxConns; int(most) < w.config.Concurrency {
-		w.log.Warn("the client's pool has fewer connections than tasks may run at once, so handlers that use it will wait for each other: "+
-			"raise pool_max_conns in the connection string, or lower Concurrency", "pool_max_conns", most, "concurrency", w.config.Concurrency)
+	if w.observer = observe.From(ctx); w.observer != nil {
+		w.observer.Started(observe.Worker{DB: w.client.pool, Namespace: w.client.namespace, Queues: w.config.Queues, TaskNames: w.taskNames})
 	}
 	var err error
 	if w.link, err = connect(ctx, w.client.pool); err != nil {
@@ -195,6 +211,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer stop()
 	var helpers, writer sync.WaitGroup
 	helpers.Go(func() { w.leases.keep(background) })
+	helpers.Go(func() { w.watch(background) })
 	writer.Go(func() { w.outcomes.write(background) })
 	fetching, stopFetching := context.WithCancel(ctx)
 	defer stopFetching()
@@ -207,6 +224,7 @@ func (w *Worker) Run(ctx context.Context) error {
 
 	w.fetch(fetching)
 	stopFetching()
+	w.vitals.draining.Store(true)
 	w.drain()
 	w.outcomes.close()
 	writer.Wait()
@@ -218,11 +236,8 @@ func (w *Worker) Run(ctx context.Context) error {
 	return err
 }
 
-// RunUntilEmpty is Run with ExitWhenEmpty, for tests and jobs that end.
-func (w *Worker) RunUntilEmpty(ctx context.Context) error {
-	w.config.ExitWhenEmpty = true
-	return w.Run(ctx)
-}
+// RunUntilEmpty is Run with ExitWhenEmpty for this call only, for tests and jobs that end.
+func (w *Worker) RunUntilEmpty(ctx context.Context) error { return w.work(ctx, true) }
 
 // settle finds out what the worker serves.
 func (w *Worker) settle() {

@@ -154,6 +154,7 @@ var commands = []struct {
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
 	{regexp.MustCompile("`select pgqueue.end_schedule\\(('(?:[^']|'')*'), '[^`]*`"), "schedules $1 --end"},
+	{regexp.MustCompile("`select pgqueue.cancel\\('([0-9a-f-]+)', [^`]*force => true\\)`"), "cancel --force $1"},
 	{regexp.MustCompile("`select pgqueue.reap_lost\\(\\)`"), "reap"},
 	{regexp.MustCompile("`call pgqueue.maintain_all\\(\\)`"), "prune"},
 }

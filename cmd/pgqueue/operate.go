@@ -76,17 +76,27 @@ RUNNING one, use pgqueue cancel.`,
 
 func newCancelCommand(a *app) *cobra.Command {
 	takes := []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Running}
-	return a.operation("Stop RUNNING tasks, discard READY ones",
+	var force bool
+	cmd := a.operation("Stop RUNNING tasks, discard READY ones",
 		`Asks each RUNNING task to stop: its worker learns it when it renews its lease next,
 and the task is then DISCARDED, or SUCCESSFUL if it was faster. A READY task is
-DISCARDED at once.`,
+DISCARDED at once.
+
+--force also discards a RUNNING task at once, for a handler that is stuck. Its
+active key and resource keys are freed although the handler may still be running.
+Use pgqueue retry to run the task again.`,
 		operation{name: "cancel", takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
+			if force {
+				return operated{ID: id, Done: "DISCARDED", Status: pgqueue.Discarded}, c.ForceCancel(ctx, id)
+			}
 			status, err := c.Cancel(ctx, id)
 			if status == pgqueue.Running {
 				return operated{ID: id, Done: "STOPPING", Status: status}, err
 			}
 			return operated{ID: id, Done: "DISCARDED", Status: status}, err
 		}})
+	cmd.Flags().BoolVar(&force, "force", false, "do not wait for the handler to stop")
+	return cmd
 }
 
 // operation is the command that does it, to tasks by id or to those that a filter finds.

@@ -18,6 +18,14 @@ groups:
         annotations:
           summary: "pgqueue: a warning about {{ $labels.check_name }}"
           description: "What was found, and what to do: pgqueue doctor, or select * from pgqueue.diagnose()."
+      - alert: PgqueueHandlersStuck
+        expr: pgqueue_stuck_handlers > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Stuck handlers: {{ $value }}"
+          description: "pgqueue doctor --thorough names the tasks. The log of a Go worker has their stacks."
 
       # How long a task may wait, and how many may fail, is yours to say.
       - alert: PgqueueTasksWait

@@ -80,6 +80,22 @@ tests:
               summary: "More than a tenth of the tasks in queue bad fail"
               description: "Namespace default. Their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}')).task_ids)."
 
+  - name: stuck handlers
+    interval: 1m
+    input_series:
+      - series: pgqueue_stuck_handlers
+        values: 0 1 0 3x10
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: PgqueueHandlersStuck
+      - eval_time: 6m
+        alertname: PgqueueHandlersStuck
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Stuck handlers: 3"
+              description: "pgqueue doctor --thorough names the tasks. The log of a Go worker has their stacks."
+
   - name: silence
     interval: 1m
     input_series:

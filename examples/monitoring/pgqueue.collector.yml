@@ -19,8 +19,11 @@ metrics:
   - {metric_name: pgqueue_workers, type: gauge, help: 'Worker sessions of the namespace', key_labels: [namespace, queue], values: [workers], query_ref: metrics}
   - {metric_name: pgqueue_expired_leases, type: gauge, help: 'Worker sessions of the namespace that fell silent and still have their tasks', key_labels: [namespace, queue], values: [expired_leases], query_ref: metrics}
   - {metric_name: pgqueue_diagnose_findings, type: gauge, help: 'What pgqueue.diagnose found, by check and severity', key_labels: [check_name, severity], values: [findings], query_ref: diagnose}
+  - {metric_name: pgqueue_stuck_handlers, type: gauge, help: 'Tasks still running after their timeout or cancellation', values: [handlers], query_ref: stuck}
 queries:
   - query_name: metrics
     query: select * from pgqueue.metrics
   - query_name: diagnose
     query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
+  - query_name: stuck
+    query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)

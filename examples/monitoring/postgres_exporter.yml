@@ -30,3 +30,10 @@ pgqueue_diagnose:
     - check_name: {usage: LABEL}
     - severity: {usage: LABEL}
     - findings: {usage: GAUGE, description: 'What pgqueue.diagnose found, by check and severity'}
+
+pgqueue_stuck:
+  query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)
+  master: true
+  cache_seconds: 55
+  metrics:
+    - handlers: {usage: GAUGE, description: 'Tasks still running after their timeout or cancellation'}

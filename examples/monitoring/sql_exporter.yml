@@ -32,3 +32,7 @@ jobs:
         labels: [check_name, severity]
         values: [findings]
         query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
+      - name: pgqueue_stuck
+        help: Tasks still running after their timeout or cancellation
+        values: [handlers]
+        query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)

@@ -22,6 +22,7 @@ begin
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop
 		v_found := v_found
 			|| array(select f from pgqueue._diagnose_queues(v_namespace, v_now) f)
+			|| array(select f from pgqueue._diagnose_handlers(v_namespace, v_now, diagnose.thorough) f)
 			|| array(select f from pgqueue._diagnose_scopes(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_schedules(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_groups(v_namespace, v_now) f)
@@ -57,4 +58,4 @@ end
 $$;
 comment on function pgqueue.diagnose is
 'Looks for what makes the queue stand still, slow or large, and says what to do about it: a row for each finding, the worst first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the catalog, and a bounded number of tasks.
-thorough: check_invariants too, which reads every task several times; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.';
+thorough: check_invariants too, which reads every task several times, and a full search for stuck handlers; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.';

@@ -23,9 +23,10 @@ begin
 		select t.id
 		from pgqueue.task t
 		where t.namespace = v_namespace and t.lease_id = renew_lease.lease_id
-			and t.cancel_requested_at is not null and t.status = 'RUNNING');
+			and t.cancel_requested_at is not null and (t.status = 'RUNNING' or v_now - t.finished_at < v_renewal.expires_at - v_now and 'pgqueue.ForcedCancel' = (
+				select a.error_type from pgqueue.attempt a where a.namespace = v_namespace and a.task_id = t.id and a.lease_number = t.lease_number)));
 	return v_renewal;
 end
 $$;
 comment on function pgqueue.renew_lease is
-'Renews a lease by its length: one row, however many tasks run under it. Returns renewed = false when the lease is gone (it expired and was reaped, or was closed): the worker should then stop its tasks, because their outcomes would be refused. A lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop.';
+'Renews a lease by its length: one row, however many tasks run under it. Returns renewed = false when the lease is gone (it expired and was reaped, or was closed): the worker should then stop its tasks, because their outcomes would be refused. A lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop, and for one lease length those that were cancelled by force.';

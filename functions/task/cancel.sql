@@ -1,6 +1,7 @@
 create or replace function pgqueue.cancel(
 	task_id uuid,
-	namespace text default null)
+	namespace text default null,
+	force boolean default null)
 returns pgqueue.task_status
 language plpgsql
 volatile
@@ -17,13 +18,16 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_status pgqueue.task_status;
 begin
+	if cancel.force then
+		perform pgqueue._force_cancel(v_namespace, cancel.task_id, v_now);
+	end if;
 	update pgqueue.task t
 	set cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
 	returning t.status into v_status;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
-	elsif v_status = 'RUNNING' then
+	elsif v_status = 'RUNNING' and cancel.force is not true then
 		return v_status;
 	end if;
 	perform pgqueue._notify(v_namespace, q)
@@ -32,4 +36,6 @@ begin
 end
 $$;
 comment on function pgqueue.cancel is
-'Asks a RUNNING task to stop: its worker learns it at its next renewal, and the attempt then ends as DISCARDED instead of being tried again (SUCCESSFUL when it finishes first). A READY task is DISCARDED at once. Returns the status after the call. Errors: PQ008 unknown task, PQ009 the task is settled.';
+'Asks a RUNNING task to stop: its worker learns it at its next renewal, and the attempt then ends as DISCARDED instead of being tried again (SUCCESSFUL when it finishes first). A READY task is DISCARDED at once. Returns the status after the call.
+force: discard a RUNNING task at once too; default false. Its active key and resource keys are freed although the handler may still be running. That handler can no longer pass guard or write an outcome.
+Errors: PQ008 unknown task, PQ009 the task is settled, or force waited 2 seconds for a transaction that has locked it.';

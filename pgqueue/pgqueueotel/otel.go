@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel"
@@ -34,6 +35,14 @@ type Config struct {
 
 const scope = "github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 
+// Histogram boundaries in seconds. Database calls use those of the messaging conventions plus finer ones; handlers and waits go up to a day.
+var (
+	callBuckets = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10}
+	taskBuckets = slices.Concat(callBuckets, []float64{30, 60, 120, 300, 600, 1800, 3600, 21600, 86400})
+)
+
+var errAborted = errors.New("panic in middleware, or runtime.Goexit")
+
 type telemetry struct {
 	tracer     trace.Tracer
 	propagator propagation.TextMapPropagator
@@ -41,6 +50,7 @@ type telemetry struct {
 	enqueued metric.Int64Counter
 	executed metric.Int64Counter
 	claimed  metric.Int64Counter
+	stuck    metric.Int64Counter
 	waited   metric.Float64Histogram
 	took     metric.Float64Histogram
 	claim    metric.Float64Histogram
@@ -62,7 +72,7 @@ func New(config Config) (pgqueue.Middleware, error) {
 	if err := h.instruments(config.MeterProvider.Meter(scope)); err != nil {
 		return pgqueue.Middleware{}, err
 	}
-	return pgqueue.Middleware{Enqueue: h.enqueue, Handle: h.handle, Claimed: h.onClaimed, Written: h.onWritten}, nil
+	return pgqueue.Middleware{Enqueue: h.enqueue, Handle: h.handle, Claimed: h.onClaimed, Written: h.onWritten, Stuck: h.onStuck}, nil
 }
 
 func (h *telemetry) instruments(m metric.Meter) error {
@@ -72,26 +82,32 @@ func (h *telemetry) instruments(m metric.Meter) error {
 		errs = append(errs, err)
 		return c
 	}
-	seconds := func(name, what string) metric.Float64Histogram {
-		c, err := m.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(what))
+	seconds := func(name, what string, buckets []float64) metric.Float64Histogram {
+		c, err := m.Float64Histogram(name, metric.WithUnit("s"), metric.WithDescription(what), metric.WithExplicitBucketBoundaries(buckets...))
 		errs = append(errs, err)
 		return c
 	}
 	h.enqueued = counter("pgqueue.enqueued", "{task}", "Enqueues by task and outcome: CREATED, REUSED or the SQLSTATE of the refusal")
-	h.executed = counter("pgqueue.executed", "{execution}", "Executions by task and outcome: success, failure or broken_off")
+	h.executed = counter("pgqueue.executed", "{execution}", "Executions by task and outcome: success, snooze, failure or broken_off")
 	h.claimed = counter("pgqueue.claimed", "{task}", "Tasks claimed")
-	h.waited = seconds("pgqueue.wait.duration", "From when a task was due to its claim, by the server's clock")
-	h.took = seconds("pgqueue.execution.duration", "Of a handler")
-	h.claim = seconds("pgqueue.claim.duration", "Of a claim")
-	h.write = seconds("pgqueue.write.duration", "Of writing outcomes")
+	h.stuck = counter("pgqueue.stuck", "{execution}", "Handlers that outlived their context")
+	h.waited = seconds("pgqueue.wait.duration", "From when a task was due to its claim, by the server's clock", taskBuckets)
+	h.took = seconds("pgqueue.execution.duration", "Of a handler", taskBuckets)
+	h.claim = seconds("pgqueue.claim.duration", "Of a claim", callBuckets)
+	h.write = seconds("pgqueue.write.duration", "Of writing outcomes", callBuckets)
 	return errors.Join(errs...)
 }
 
-// Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, until the registration is undone. Each
-// collection counts all tasks of the client's namespace.
+// Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, and its stuck handlers as pgqueue.stuck_handlers,
+// until the registration is undone. Each collection counts all tasks of the client's namespace.
 func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Registration, error) {
 	m := provider.Meter(scope)
 	gauge, err := m.Int64ObservableGauge("pgqueue.tasks", metric.WithUnit("{task}"), metric.WithDescription("Tasks by queue and state"))
+	if err != nil {
+		return nil, fmt.Errorf("pgqueueotel: %w", err)
+	}
+	stuckGauge, err := m.Int64ObservableGauge("pgqueue.stuck_handlers", metric.WithUnit("{task}"),
+		metric.WithDescription("Tasks still running after their timeout or cancellation"))
 	if err != nil {
 		return nil, fmt.Errorf("pgqueueotel: %w", err)
 	}
@@ -100,7 +116,16 @@ func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Regi
 		if err != nil {
 			return err
 		}
+		handlers, err := client.StuckHandlers(ctx)
+		if err != nil {
+			return err
+		}
+		stuck := make(map[string]int64)
+		for _, h := range handlers {
+			stuck[h.Queue]++
+		}
 		for _, s := range stats {
+			o.ObserveInt64(stuckGauge, stuck[s.Queue], metric.WithAttributes(attribute.String("pgqueue.queue", s.Queue)))
 			for state, n := range map[string]int64{
 				"ready": s.Ready, "scheduled": s.Scheduled, "running": s.Running, "successful": s.Successful,
 				"failed": s.Failed, "lost": s.Lost, "discarded": s.Discarded,
@@ -109,7 +134,7 @@ func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Regi
 			}
 		}
 		return nil
-	}, gauge)
+	}, gauge, stuckGauge)
 }
 
 func (h *telemetry) enqueue(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
@@ -119,7 +144,7 @@ func (h *telemetry) enqueue(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
 		if len(requests) == 1 {
 			name, attributes = "enqueue "+requests[0].TaskName, []attribute.KeyValue{taskName(requests[0].TaskName)}
 		}
-		ctx, span := h.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attributes...))
+		ctx, span := h.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(operation("enqueue", "send", attributes...)...))
 		for i := range requests {
 			h.inject(ctx, &requests[i])
 		}
@@ -133,6 +158,7 @@ func (h *telemetry) enqueue(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
 		}
 		if len(outcomes) == 1 && outcomes[0].Err == nil {
 			span.SetAttributes(attribute.String("pgqueue.task.id", outcomes[0].TaskID.String()), attribute.String("pgqueue.disposition", string(outcomes[0].Disposition)))
+			span.SetAttributes(attribute.String("messaging.message.id", outcomes[0].TaskID.String()), attribute.String("messaging.destination.name", outcomes[0].Queue))
 		}
 		end(span, err)
 		return outcomes, err
@@ -154,15 +180,16 @@ func (h *telemetry) count(ctx context.Context, name string, receipt pgqueue.Rece
 	case err != nil:
 		outcome = "error"
 	}
-	h.enqueued.Add(ctx, 1, metric.WithAttributes(taskName(name), attribute.String("pgqueue.outcome", outcome)))
+	h.enqueued.Add(ctx, 1, metric.WithAttributes(operation("enqueue", "send", taskName(name), attribute.String("pgqueue.outcome", outcome))...))
 }
 
 func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 	return func(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
-		attributes := []attribute.KeyValue{taskName(task.Name), attribute.String("pgqueue.queue", task.Queue)}
+		attributes := execution(task.Name, task.Queue)
 		options := []trace.SpanStartOption{
 			trace.WithNewRoot(), trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(attributes...),
 			trace.WithAttributes(attribute.String("pgqueue.task.id", task.ID.String()), attribute.Int("pgqueue.attempt", task.Attempt)),
+			trace.WithAttributes(attribute.String("messaging.message.id", task.ID.String())),
 		}
 		if from := h.extract(task.Metadata); from.IsValid() {
 			options = append(options, trace.WithLinks(trace.Link{SpanContext: from}))
@@ -170,11 +197,14 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 		ctx, span := h.tracer.Start(ctx, "execute "+task.Name, options...)
 		h.waited.Record(ctx, task.Waited.Seconds(), metric.WithAttributes(attributes...))
 		begun := time.Now()
-		err := next(ctx, task)
-		set := metric.WithAttributes(append(attributes, attribute.String("pgqueue.outcome", outcome(ctx, err)))...)
-		h.executed.Add(ctx, 1, set)
-		h.took.Record(ctx, time.Since(begun).Seconds(), set)
-		end(span, err)
+		err := errAborted // unless next returns
+		defer func() {
+			set := metric.WithAttributes(append(attributes, attribute.String("pgqueue.outcome", outcome(ctx, err)))...)
+			h.executed.Add(ctx, 1, set)
+			h.took.Record(ctx, time.Since(begun).Seconds(), set)
+			end(span, err)
+		}()
+		err = next(ctx, task)
 		return err
 	}
 }
@@ -187,6 +217,8 @@ func outcome(ctx context.Context, err error) string {
 		return "success"
 	case errors.Is(cause, pgqueue.ErrShutdown), errors.Is(cause, pgqueue.ErrLeaseLost):
 		return "broken_off"
+	case pgqueue.IsSnooze(err):
+		return "snooze"
 	}
 	return "failure"
 }
@@ -206,20 +238,35 @@ func (h *telemetry) extract(metadata json.RawMessage) trace.SpanContext {
 	return trace.SpanContextFromContext(h.propagator.Extract(context.Background(), carrier))
 }
 
-func (h *telemetry) onClaimed(ctx context.Context, worker string, tasks int, took time.Duration, err error) {
-	set := metric.WithAttributes(attribute.String("pgqueue.worker", worker), attribute.Bool("error", err != nil))
+func (h *telemetry) onClaimed(ctx context.Context, _ string, tasks int, took time.Duration, err error) {
+	set := metric.WithAttributes(operation("claim", "receive", attribute.Bool("error", err != nil))...)
 	h.claimed.Add(ctx, int64(tasks), set)
 	h.claim.Record(ctx, took.Seconds(), set)
 }
 
-func (h *telemetry) onWritten(ctx context.Context, worker string, _ int, took time.Duration, err error) {
-	h.write.Record(ctx, took.Seconds(), metric.WithAttributes(attribute.String("pgqueue.worker", worker), attribute.Bool("error", err != nil)))
+func (h *telemetry) onWritten(ctx context.Context, _ string, _ int, took time.Duration, err error) {
+	h.write.Record(ctx, took.Seconds(), metric.WithAttributes(operation("write", "settle", attribute.Bool("error", err != nil))...))
+}
+
+func (h *telemetry) onStuck(ctx context.Context, _ pgqueue.TaskID, name, queue string, _ error) {
+	h.stuck.Add(ctx, 1, metric.WithAttributes(execution(name, queue)...))
+}
+
+// operation adds the attributes that the messaging conventions require.
+func operation(name, kind string, others ...attribute.KeyValue) []attribute.KeyValue {
+	return append(others, attribute.String("messaging.system", "pgqueue"), attribute.String("messaging.operation.name", name),
+		attribute.String("messaging.operation.type", kind))
+}
+
+func execution(name, queue string) []attribute.KeyValue {
+	return operation("execute", "process", taskName(name), attribute.String("pgqueue.queue", queue), attribute.String("messaging.destination.name", queue))
 }
 
 func taskName(name string) attribute.KeyValue { return attribute.String("pgqueue.task.name", name) }
 
 func end(span trace.Span, err error) {
-	if err != nil {
+	if err != nil && !pgqueue.IsSnooze(err) {
+		span.SetAttributes(attribute.String("error.type", fmt.Sprintf("%T", err)))
 		span.RecordError(err)
 		span.SetStatus(codes.Error, err.Error())
 	}

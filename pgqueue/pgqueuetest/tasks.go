@@ -25,6 +25,15 @@ type Outcome struct {
 	Err error
 	// Result and Progress are what it gave to SetResult and to SetProgress last.
 	Result, Progress json.RawMessage
+	// Snoozed reports whether the handler returned Snooze.
+	Snoozed bool
+	// Delay is what it passed to Snooze or RetryAfter.
+	Delay time.Duration
+	// TaskID and Name identify the task.
+	TaskID pgqueue.TaskID
+	Name   string
+	// Stack is set by DrainWith if the handler panicked or called runtime.Goexit.
+	Stack string
 }
 
 // Run runs a handler once, as a worker would, but without a worker or a database: Guard and CompleteTx of its task do nothing and succeed. The arguments take the way through JSON. It is
@@ -55,10 +64,13 @@ func Run[T any](
 		ctx = timed
 	}
 	err := handler(ctx, task)
-	return Outcome{Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress()}
+	return Outcome{
+		Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress(),
+		Snoozed: pgqueue.IsSnooze(err), Delay: pgqueue.RequestedDelay(err), TaskID: task.ID, Name: task.Name,
+	}
 }
 
-// Drain lets a worker run until no task is due. It may be called again for the same worker. What the tasks came to is in the database.
+// Drain lets a worker run until no task is due. It may be called again for the same worker. DrainWith also returns the outcomes and can run delayed tasks.
 func Drain(t testing.TB, worker *pgqueue.Worker) {
 	t.Helper()
 	if err := worker.RunUntilEmpty(t.Context()); err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+"syscall"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -18,7 +19,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	check(err)
@@ -29,6 +30,7 @@ func main() {
 	pgqueue.Handle(worker, writeInvoice, s.invoice)
 	pgqueue.Handle(worker, sendReminder, remind)
 	http.HandleFunc("POST /orders", s.placeOrder)
+	http.Handle("GET /healthz", worker.HealthHandler())
 	http.Handle("/queue/", http.StripPrefix("/queue", pgqueueui.New(client, pgqueueui.Options{}))) // put your sign-in around it
 	go func() { check(http.ListenAndServe(cmp.Or(os.Getenv("ADDRESS"), "127.0.0.1:8080"), nil)) }()
 	check(worker.Run(ctx))

@@ -1,0 +1,14 @@
+-- One finding for each task type with stuck handlers. It names the oldest.
+create or replace function pgqueue._diagnose_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
+returns setof pgqueue.finding
+language sql
+stable
+as $$
+select distinct on (s.task_name) 'stuck_handlers', 'WARNING'::pgqueue.severity, p_namespace,
+	format('Task %s of type %s is still running on worker %s, %s after its %s.', s.task_id, s.task_name, s.worker, pgqueue._span(p_now - s.since), s.cause)
+		|| coalesce(' Stuck handlers of this type: ' || nullif(count(*) over (partition by s.task_name), 1) || '.', ''),
+	format('Check the worker''s log for the stack. Restart the worker, or discard the task and free its keys while the handler keeps running: '
+		'`select pgqueue.cancel(%L, %L, force => true)`.', s.task_id, p_namespace)
+from pgqueue._stuck_handlers(p_namespace, p_now, p_thorough) s
+order by s.task_name, s.since, s.task_id
+$$;

@@ -1,0 +1,75 @@
+package integration_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
+)
+
+// useMetrics adds OpenTelemetry to the client. collect returns the metrics by name.
+func (h *house) useMetrics(t *testing.T) (collect func() map[string]metricdata.Aggregation) {
+	t.Helper()
+	reader := metric.NewManualReader()
+	provider := metric.NewMeterProvider(metric.WithReader(reader))
+	telemetry, err := pgqueueotel.New(pgqueueotel.Config{MeterProvider: provider})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.use(t, telemetry)
+	if _, err := pgqueueotel.Observe(provider, h.Client); err != nil {
+		t.Fatal(err)
+	}
+	return func() map[string]metricdata.Aggregation {
+		var collected metricdata.ResourceMetrics
+		if err := reader.Collect(t.Context(), &collected); err != nil {
+			t.Fatal(err)
+		}
+		byName := map[string]metricdata.Aggregation{}
+		for _, m := range collected.ScopeMetrics[0].Metrics {
+			byName[m.Name] = m.Data
+		}
+		return byName
+	}
+}
+
+// total adds up a counter or a gauge.
+func total(data metricdata.Aggregation) (n int64) {
+	sum, _ := data.(metricdata.Sum[int64])
+	gauge, _ := data.(metricdata.Gauge[int64])
+	for _, p := range slices.Concat(sum.DataPoints, gauge.DataPoints) {
+		n += p.Value
+	}
+	return n
+}
+
+func TestOpenTelemetryConventions(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	collect := h.useMetrics(t)
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return pgqueue.Snooze(time.Hour) })
+	h.enqueue(t, 1)
+	if err := w.RunUntilEmpty(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	metrics := collect()
+	for name, longest := range map[string]float64{"claim": 10, "write": 10, "wait": 86400, "execution": 86400} {
+		point := metrics["pgqueue."+name+".duration"].(metricdata.Histogram[float64]).DataPoints[0]
+		if point.Bounds[0] != 0.001 || slices.Max(point.Bounds) != longest {
+			t.Errorf("%s: buckets %v", name, point.Bounds)
+		}
+		if a := point.Attributes; !a.HasValue("messaging.system") || !a.HasValue("messaging.operation.name") || a.HasValue("pgqueue.worker") {
+			t.Errorf("%s: attributes %v", name, a.ToSlice())
+		}
+	}
+	if outcome, _ := metrics["pgqueue.executed"].(metricdata.Sum[int64]).DataPoints[0].Attributes.Value("pgqueue.outcome"); outcome.AsString() != "snooze" {
+		t.Errorf("a snooze counts as %s", outcome.AsString())
+	}
+}

@@ -1,0 +1,76 @@
+package pgqueue
+
+import (
+	"encoding/json"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// Health is a snapshot of a worker's state.
+type Health struct {
+	// Healthy means that the worker is running, its lease is valid, and not every slot is stuck. Otherwise Problem says why not.
+	Healthy bool   `json:"healthy"`
+	Problem string `json:"problem,omitempty"`
+	// Running is true during Run. Draining means that it has stopped claiming and waits for its handlers.
+	Running  bool `json:"running"`
+	Draining bool `json:"draining"`
+	// LeaseValid means that the worker is running and its last heartbeat is recent enough for it to keep its tasks.
+	LeaseValid bool `json:"lease_valid"`
+	// LastHeartbeat is when the worker last opened or renewed a lease in the database.
+	LastHeartbeat time.Time `json:"last_heartbeat,omitzero"`
+	// StuckHandlers have outlived their context and still occupy a slot.
+	StuckHandlers int `json:"stuck_handlers"`
+	// DetachedHandlers are still running although their attempt was ended by force.
+	DetachedHandlers int `json:"detached_handlers"`
+}
+
+// vitals are what Health reads.
+type vitals struct {
+	heartbeat       atomic.Pointer[time.Time]
+	draining        atomic.Bool
+	stuck, detached atomic.Int64
+}
+
+// reset prepares for a Run. Detached handlers outlive the previous one.
+func (v *vitals) reset() {
+	v.heartbeat.Store(nil)
+	v.draining.Store(false)
+	v.stuck.Store(0)
+}
+
+// Health reports the worker's state without calling the database. It is safe to call at any time, from any goroutine.
+func (w *Worker) Health() Health {
+	h := Health{
+		Running: w.running.Load(), LastHeartbeat: value(w.vitals.heartbeat.Load()),
+		StuckHandlers: int(w.vitals.stuck.Load()), DetachedHandlers: int(max(w.vitals.detached.Load(), 0)),
+	}
+	h.Draining = h.Running && w.vitals.draining.Load()
+	h.LeaseValid = h.Running && time.Since(h.LastHeartbeat) < w.config.Lease
+	switch {
+	case !h.Running:
+		h.Problem = "the worker is not running"
+	case !h.LeaseValid:
+		h.Problem = "the worker has no valid lease"
+	case h.StuckHandlers >= w.config.Concurrency:
+		h.Problem = "all handlers are stuck"
+	default:
+		h.Healthy = true
+	}
+	return h
+}
+
+// HealthHandler serves [Worker.Health] as JSON, with status 200 if the worker is healthy and 503 if not.
+func (w *Worker) HealthHandler() http.Handler {
+	return http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
+		health := w.Health()
+		response.Header().Set("Content-Type", "application/json")
+		response.Header().Set("Cache-Control", "no-store")
+		if !health.Healthy {
+			response.WriteHeader(http.StatusServiceUnavailable)
+		}
+		if err := json.NewEncoder(response).Encode(health); err != nil {
+			w.log.Debug("write health response", "error", err)
+		}
+	})
+}

@@ -1,0 +1,124 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"time"
+)
+
+const (
+	// maxErrorDepth is where a chain of wrapped errors counts as a cycle.
+	maxErrorDepth = 10000
+	// maxErrorBytes covers the 65,536 characters that the database keeps.
+	maxErrorBytes = 4 << 16
+)
+
+// frozenError is a copy of a handler's error whose methods run no user code, so the worker's own goroutines can use it.
+type frozenError struct {
+	text, kind string
+	directives []error // what Snooze, Discard and RetryAfter asked for
+	original   error
+}
+
+func (f *frozenError) Error() string   { return f.text }
+func (f *frozenError) Unwrap() []error { return f.directives }
+
+// freeze copies err. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If they panic, ok is false and the
+// copy describes the panic.
+func (r *run) freeze(err error) (f *frozenError, ok bool) {
+	f = &frozenError{original: err}
+	defer func() {
+		if p := recover(); p != nil {
+			f.text = fmt.Sprintf("the handler returned a broken error of type %T: %v", err, r.panicked(p))
+		}
+	}()
+	if wrapsDeeper(err, maxErrorDepth) {
+		f.text = fmt.Sprintf("the handler returned a broken error of type %T: it wraps itself", err)
+		return f, false
+	}
+	if s, found := errors.AsType[snooze](err); found {
+		f.directives = append(f.directives, s)
+	}
+	if errors.As(err, new(discard)) {
+		f.directives = append(f.directives, Discard(nil))
+	}
+	if retry, found := errors.AsType[retryAfter](err); found {
+		f.directives = append(f.directives, RetryAfter(retry.delay, nil))
+	}
+	if c, found := errors.AsType[closes](err); found {
+		f.directives = append(f.directives, closes{errNoReason, slices.Clone(c.keys), c.delay})
+	}
+	f.kind = errorType(err)
+	f.text = err.Error()
+	return f, true
+}
+
+func wrapsDeeper(err error, depth int) bool {
+	if depth == 0 {
+		return true
+	}
+	switch e := err.(type) { //nolint:errorlint // it walks the chain itself
+	case interface{ Unwrap() error }:
+		return wrapsDeeper(e.Unwrap(), depth-1)
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), func(part error) bool { return wrapsDeeper(part, depth-1) })
+	}
+	return false
+}
+
+// panicked records the stack of a panic and returns the error that the attempt ends with.
+func (r *run) panicked(p any) error {
+	r.trace = string(debug.Stack())
+	return errors.New("panic: " + describePanic(p))
+}
+
+// describePanic formats a panic value. Package fmt recovers from one panic in an Error or String method, but not from a nested one.
+func describePanic(p any) (text string) {
+	defer func() {
+		if recover() != nil {
+			text = fmt.Sprintf("unprintable value of type %T", p)
+		}
+	}()
+	return fmt.Sprint(p)
+}
+
+// callback runs a middleware callback and waits for it. Only a separate goroutine contains runtime.Goexit.
+func (w *Worker) callback(name string, f func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		returned := false
+		defer func() {
+			if returned {
+				return
+			}
+			reason := "runtime.Goexit"
+			if p := recover(); p != nil {
+				reason = "panic: " + describePanic(p)
+			}
+			w.log.Error("middleware callback failed", "callback", name, "error", reason, "stack", string(debug.Stack()))
+		}()
+		f()
+		returned = true
+	}()
+	<-done
+}
+
+func (w *Worker) onClaimed(ctx context.Context, tasks int, took time.Duration, err error) {
+	for _, m := range w.client.middleware {
+		if f := m.Claimed; f != nil {
+			w.callback("Claimed", func() { f(ctx, w.config.Name, tasks, took, err) })
+		}
+	}
+}
+
+func (w *Worker) onWritten(ctx context.Context, outcomes int, took time.Duration, err error) {
+	for _, m := range w.client.middleware {
+		if f := m.Written; f != nil {
+			w.callback("Written", func() { f(ctx, w.config.Name, outcomes, took, err) })
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package pgqueue
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+)
+
+// invoke calls f under a frame that shows r's address in a stack dump. That identifies the handler's goroutine at no cost per task.
+//
+//go:noinline
+func (r *run) invoke(f func()) {
+	f()
+	runtime.KeepAlive(r)
+}
+
+// stacks maps the address of a run to the stack of its handler.
+type stacks map[string]string
+
+func (s stacks) of(r *run) string { return s[fmt.Sprintf("%p", r)] }
+
+// handlerStacks dumps all goroutines, which briefly stops the program. Handlers beyond the first 64 MiB of the dump are missing.
+func handlerStacks() stacks {
+	var dump []byte
+	for size := 1 << 20; len(dump) == cap(dump) && size <= 64<<20; size *= 8 {
+		dump = make([]byte, size)
+		dump = dump[:runtime.Stack(dump, true)]
+	}
+	found := make(stacks)
+	for stack := range strings.SplitSeq(string(dump), "\n\n") {
+		if _, arguments, ok := strings.Cut(stack, "pgqueue.(*run).invoke("); ok {
+			address, _, _ := strings.Cut(arguments, ",")
+			found[strings.TrimSuffix(address, "?")] = strings.Clone(stack)
+		}
+	}
+	return found
+}

@@ -1,0 +1,214 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// stuckAfter is how long a handler may outlive its context before it is reported.
+const stuckAfter = 5 * time.Second
+
+// StuckHandler is a task that is still RUNNING after its timeout or cancellation.
+type StuckHandler struct {
+	Namespace               string
+	TaskID                  TaskID
+	TaskName, Queue, Worker string
+	// Cause is "timeout" or "cancellation", and Since is when that happened.
+	Cause string
+	Since time.Time
+}
+
+// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. It reads every task that live workers have run.
+func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.StuckHandler, error) {
+		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Thorough: new(true), Namespace: &c.namespace})
+	})
+	var stuck []StuckHandler
+	for _, row := range rows {
+		stuck = append(stuck, StuckHandler(row))
+	}
+	return stuck, err
+}
+
+// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys are freed although the
+// handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState if the task has
+// finished or a guarded transaction stays open.
+func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
+	_, err := call(ctx, c, func(db gen.DB) (TaskStatus, error) {
+		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})
+	})
+	return err
+}
+
+// overdue is the watchdog's state for a handler whose context has ended.
+type overdue struct {
+	since            time.Time
+	stack            string
+	logged, deferred bool
+}
+
+// watchdog finds stuck handlers by polling, so tasks need no timer of their own. It calls the database only while a handler is stuck.
+type watchdog struct {
+	w        *Worker
+	overdue  map[*run]*overdue
+	poolFull int // consecutive checks
+}
+
+// watch runs the watchdog until ctx ends.
+func (w *Worker) watch(ctx context.Context) {
+	d := watchdog{w: w}
+	limit := stuckAfter
+	if w.config.ForceAfter > 0 {
+		limit = min(limit, w.config.ForceAfter)
+	}
+	for sleep(ctx, max(limit/5, 50*time.Millisecond)) {
+		d.checkPool()
+		for under, stuck := range d.scan(ctx, limit) {
+			if err := d.resolve(ctx, under, stuck); err != nil && ctx.Err() == nil {
+				w.warn("report stuck handlers", err)
+			}
+		}
+	}
+	d.scan(context.WithoutCancel(ctx), 0) // handlers that the shutdown leaves behind
+}
+
+// checkPool warns once if the client's pool is smaller than Concurrency and stays exhausted.
+func (d *watchdog) checkPool() {
+	const checks = 2
+	if d.poolFull == checks {
+		return
+	}
+	pool := d.w.client.pool.Stat()
+	if int(pool.MaxConns()) >= d.w.config.Concurrency || pool.AcquiredConns() < pool.MaxConns() {
+		d.poolFull = 0
+	} else if d.poolFull++; d.poolFull == checks {
+		d.w.log.Warn("the client's pool is exhausted, so handlers that use it wait for each other: raise pool_max_conns in the connection string, "+
+			"or lower Concurrency", "pool_max_conns", pool.MaxConns(), "concurrency", d.w.config.Concurrency)
+	}
+}
+
+// overdue returns the runs whose handler is running with an ended context.
+func (l *leases) overdue() (runs []*run) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for r := range l.runs {
+		if r.phase.Load() == phaseRunning && r.handlerCtx.Err() != nil {
+			runs = append(runs, r)
+		}
+	}
+	return runs
+}
+
+// scan returns the handlers that have been overdue for limit, and logs each once.
+func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*run {
+	known, stuck := d.overdue, make(map[*lease][]*run)
+	d.overdue = make(map[*run]*overdue)
+	var dump stacks
+	var count int64
+	for _, r := range d.w.leases.overdue() {
+		o := known[r]
+		if o == nil {
+			o = &overdue{since: time.Now()}
+		}
+		if d.overdue[r] = o; time.Since(o.since) < limit {
+			continue
+		}
+		stuck[r.lease] = append(stuck[r.lease], r)
+		count++
+		if o.logged {
+			continue
+		}
+		if dump == nil {
+			dump = handlerStacks()
+		}
+		o.logged, o.stack = true, dump.of(r)
+		cause := context.Cause(r.handlerCtx)
+		d.w.log.Error("handler is stuck: it has not returned since its context ended", "task", r.ID, "name", r.Name, "cause", cause, "stack", o.stack)
+		for _, m := range d.w.client.middleware {
+			if m.Stuck != nil {
+				d.w.callback("Stuck", func() { m.Stuck(ctx, r.ID, r.Name, r.Queue, cause) })
+			}
+		}
+	}
+	d.w.vitals.stuck.Store(count)
+	return stuck
+}
+
+// resolve reports the stuck handlers of a lease, and detaches those that an operator or ForceAfter has ended.
+func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) error {
+	w := d.w
+	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	defer cancel()
+	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.own.namespace}
+	// If a task is stuck twice, the answer is about its older run: the newer one was claimed after that had ended.
+	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
+	p.TaskIDs, p.LeaseNumbers = named(stuck)
+	forced, err := call(ctx, w.own, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
+	if err != nil {
+		return err
+	}
+	for _, r := range stuck {
+		switch i := slices.Index(forced, r.ID); {
+		case i >= 0:
+			forced = slices.Delete(forced, i, i+1)
+			w.detach(r)
+		case w.config.ForceAfter == 0 || time.Since(d.overdue[r].since) < w.config.ForceAfter || r.phase.Load() != phaseRunning:
+		case interrupted(context.Cause(r.ctx)): // not the task's fault
+			w.detach(r)
+		default:
+			if err := d.force(ctx, r); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// force fails the attempt of a stuck handler. It bypasses the outcome writer, which must not wait behind the handler's guarded transaction.
+func (d *watchdog) force(ctx context.Context, r *run) error {
+	const lockNotAvailable = "55P03"
+	w, o := d.w, d.overdue[r]
+	// The handler can still write to r.
+	ended := &run{ClaimedTask: r.ClaimedTask, err: fmt.Errorf("%w: the handler did not return within %s", context.Cause(r.handlerCtx), w.config.ForceAfter)}
+	failure, err := call(ctx, w.own, func(db gen.DB) (gen.Failure, error) {
+		return gen.Fail(ctx, db, gen.FailParams{
+			TaskID: r.ID, LeaseNumber: r.LeaseNumber, Error: ended.err.Error(), ErrorType: new("pgqueue.StuckHandler"), ErrorTrace: new(cleanText(o.stack)),
+			Wait: new(false), Namespace: &w.own.namespace,
+		})
+	})
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == lockNotAvailable {
+		if !o.deferred {
+			w.log.Warn("cannot end the stuck attempt while an open transaction locks its task", "task", r.ID, "name", r.Name)
+		}
+		o.deferred = true
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if failure.Result == gen.WriteResultOK {
+		w.outcomes.report(ended, failure)
+	}
+	w.detach(r)
+	return nil
+}
+
+// detach gives a stuck handler's slot to other tasks. Its goroutine keeps running, and what it returns is ignored.
+func (w *Worker) detach(r *run) {
+	if !r.phase.CompareAndSwap(phaseRunning, phaseDetached) {
+		return
+	}
+	w.vitals.stuck.Add(-1)
+	w.vitals.detached.Add(1)
+	w.log.Warn("stuck handler detached: its slot is free, and its goroutine keeps running", "task", r.ID, "name", r.Name)
+	w.leases.forget(r)
+	w.slots.detach()
+	w.look.ring()
+}
