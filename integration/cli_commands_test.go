@@ -21,7 +21,7 @@ func cliCommands(t *testing.T, bin string) {
 	s.run(t, "", "work", "--exec", "echo broken >&2; exit 1", "--drain")
 	newer := s.created(t, "t", "--active-key", "k", "--delay", "1h")
 
-	if out := s.run(t, "", "retry", held); out != "RETRIED "+held+": beside "+newer+", a newer task that holds its key\n" {
+	if out := s.run(t, "", "retry", held); out != "RETRIED "+held+": in addition to "+newer+", a newer task that holds its key\n" {
 		t.Errorf("retry prints %q", out)
 	}
 	const unknown = "0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e"
@@ -100,37 +100,37 @@ func cliErrors(t *testing.T, bin string) {
 	}{
 		{s, 2, `unknown command "enque" for "pgqueue"`, "enque t"},
 		{s, 2, "unknown flag: --uniq\nRun 'pgqueue enqueue --help'", "enqueue t --uniq"},
-		{s, 2, "give a TASK, or --ndjson", "enqueue"},
+		{s, 2, "expected a TASK, or --ndjson", "enqueue"},
 		{s, 2, "--payload: it is not valid JSON", "enqueue t --payload {"},
 		{s, 2, "it must be a whole number", "enqueue t --priority high"},
 		{s, 2, "--active-key: it is empty", "enqueue t --active-key="},
-		{s, 2, "is not a time span", "enqueue t --delay tomorrow"},
-		{s, 2, "is not a task's id", "task 7"},
+		{s, 2, "is not a duration", "enqueue t --delay tomorrow"},
+		{s, 2, "is not a task ID", "task 7"},
 		{s, 1, "there is no task whose id ends with beef", "discard beef"},
-		{s, 2, "give the id of at least one task", "retry"},
+		{s, 2, "expected at least one task ID", "retry"},
 		{s, 2, "--exec is required", "work"},
 		{s, 2, "--env NOWHERE", "work --exec true --env NOWHERE"},
 		{s, 2, "--log-level", "stats --log-level loud"},
 		{s, 2, "--from: there is no schema version 0", "sql --from 0"},
-		{s, 2, "--files: it is empty", "sql --files="},
-		{s, 2, `there is no state "done", only READY,`, "tasks --status done"},
+		{s, 2, "--files: expected a directory", "sql --files="},
+		{s, 2, `unknown state "done", expected one of READY,`, "tasks --status done"},
 		{s, 2, "it must be an age such as 30m, 2h or 7d, or a time", "tasks --since yesterday"},
 		{s, 2, "it must be an age", "tasks --before 0s"},
-		{s, 2, `takes flags only: what is "mail"?`, "tasks mail"},
+		{s, 2, `takes flags only, got argument "mail"`, "tasks mail"},
 		{s, 2, "--limit must not be negative", "tasks --limit -1"},
 		{s, 2, "--limit is 0, it must be from 1 to 10000", "windows --limit 0"},
-		{s, 2, "give the name of a task type and a key", "key mail"},
-		{s, 2, "--forget goes with --window", "key mail k --forget"},
-		{s, 2, "which resource key?", "scopes --capacity 3"},
-		{s, 2, "give one resource key", "scopes a b"},
+		{s, 2, "expected a task type and a key", "key mail"},
+		{s, 2, "--forget requires --window", "key mail k --forget"},
+		{s, 2, "expected a resource key", "scopes --capacity 3"},
+		{s, 2, "expected at most one resource key", "scopes a b"},
 		{s, 2, "--close must be positive", "scopes a --close 0"},
-		{s, 2, "--rate and --per go together", "scopes a --rate 3"},
+		{s, 2, "--rate and --per must be used together", "scopes a --rate 3"},
 		{s, 2, "one change at a time", "scopes a --close 1h --open"},
 		{s, 1, "it must be from 0 to 1000", "scopes a --capacity -1"},
-		{s, 2, "give the name of at least one queue", "pause"},
-		{s, 2, "give the name of one task type", "adopt"},
+		{s, 2, "expected at least one queue name", "pause"},
+		{s, 2, "expected one task type", "adopt"},
 		{s, 1, "has no declared active_key_selector", "adopt mail"},
-		{s, 2, `there is no completion for "tcsh"`, "completion tcsh"},
+		{s, 2, `unsupported shell "tcsh"`, "completion tcsh"},
 		{s, 1, "invalid_key: active_key", "enqueue t --active-key \x01"},
 		{s, 1, "Hint:  A key is 1 to 512 bytes", "enqueue t --active-key " + strings.Repeat("k", 513)},
 		{s, 1, "unknown task: there is no task " + unknown, "task " + unknown},
@@ -140,7 +140,7 @@ func cliErrors(t *testing.T, bin string) {
 		{bare, 1, "run: pgqueue migrate", "work --exec true --drain"},
 		{nowhere, 1, `cannot connect to database "none" at 127.0.0.1:1 as user "me": connection refused`, "stats"},
 		{nowhere, 1, "cannot connect", "migrate"},
-		{onURL(bin, "postgres://me:secret@host:port/none"), 1, "the database URL is wrong", "stats"},
+		{onURL(bin, "postgres://me:secret@host:port/none"), 1, "invalid database URL", "stats"},
 	} {
 		c.site.fails(t, c.code, "", c.message, strings.Split(c.args, " ")...)
 	}

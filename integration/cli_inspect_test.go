@@ -208,7 +208,7 @@ func cliQueues(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	task := e.create(t, request{TaskName: "t", Queue: ptr("mail"), Namespace: &e.ns})
 	p := s.start(t, "", "pause", "mail", "mial")
-	if code := p.wait(t); code != 0 || p.stdout.String() != "PAUSED mail\nPAUSED mial\n" || !strings.Contains(p.stderr.String(), `no task in queue "mial"; is the name right?`) ||
+	if code := p.wait(t); code != 0 || p.stdout.String() != "PAUSED mail\nPAUSED mial\n" || !strings.Contains(p.stderr.String(), `queue "mial" has no tasks; check the name`) ||
 		strings.Contains(p.stderr.String(), `"mail"`) {
 		t.Errorf("pause: exit code %d, output %q, %q", code, &p.stdout, &p.stderr)
 	}

@@ -27,23 +27,23 @@ func cliSweep(t *testing.T, bin string) {
 	untouched := count()
 
 	for _, c := range []struct{ message, args string }{
-		{"give the id of at least one task, or a filter such as --status FAILED, or --all", "retry"},
+		{"expected at least one task ID, a filter such as --status FAILED, or --all", "retry"},
 		{"or --all", "discard --yes"},
 		{"or --all", "discard --yes --limit 5"},
 		{"it is empty", "discard --yes --name="},
 		{"it is empty", "discard --yes --queue="},
 		{"it is empty", "cancel --yes --active-key="},
-		{`there is no state ""`, "discard --yes --status="},
-		{"give ids or a filter, not both", "discard --yes --all " + other.String()},
-		{"retry is for FAILED, LOST or DISCARDED tasks, not for READY ones", "retry --yes --status READY,FAILED"},
-		{"exclude each other", "retry --yes --dry-run --all"},
-		{"add --yes to do it", "retry --all --json"},
-		{"nothing was done, since nobody can be asked here: add --yes", "retry --all"},
+		{`unknown state ""`, "discard --yes --status="},
+		{"pass IDs or a filter, not both", "discard --yes --all " + other.String()},
+		{"retry applies to FAILED, LOST or DISCARDED tasks, not READY", "retry --yes --status READY,FAILED"},
+		{"are mutually exclusive", "retry --yes --dry-run --all"},
+		{"add --yes to confirm", "retry --all --json"},
+		{"nothing was done: cannot prompt without a terminal, add --yes", "retry --all"},
 	} {
 		s.fails(t, 2, "y\n", c.message, strings.Fields(c.args)...)
 	}
 	shown := s.run(t, "", "retry", "--name", "mail", "--dry-run")
-	for _, want := range []string{"6 tasks to retry:", "TASK  FAILED  LOST\nmail       3     3\n", "The first of them:"} {
+	for _, want := range []string{"6 tasks to retry:", "TASK  FAILED  LOST\nmail       3     3\n", "First matches:"} {
 		if !strings.Contains(shown, want) {
 			t.Errorf("the dry run does not show %q:\n%s", want, shown)
 		}
@@ -65,7 +65,7 @@ func cliSweep(t *testing.T, bin string) {
 		t.Errorf("discard --limit 2 prints %q", out)
 	}
 	e.claim(t, e.pool, e.lease(t, time.Minute), other, "elsewhere")
-	if out := s.run(t, "", "cancel", "--all", "--yes"); out != "4 DISCARDED\n1 STOPPING: it runs; its worker will be told\n" {
+	if out := s.run(t, "", "cancel", "--all", "--yes"); out != "4 DISCARDED\n1 STOPPING: still running; its worker will be notified\n" {
 		t.Errorf("cancel prints %q", out)
 	}
 	if out := s.run(t, "", "cancel", "--name", "nothing", "--yes"); out != "" {
@@ -91,7 +91,7 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	}
 	const want = `1 REFUSED: invalid state: cannot retry task …, it is SUCCESSFUL; it must be FAILED, LOST or DISCARDED
 1 RETRIED
-1 RETRIED: beside …, a newer task that holds its key
+1 RETRIED: in addition to …, a newer task that holds its key
 `
 	if code := sweep.wait(t); code != 1 || sweep.stdout.String() != want || sweep.stderr.String() != "Error: 1 of 3 tasks failed\n" {
 		t.Errorf("exit code %d, output %q, %q, want 1 and %q", code, &sweep.stdout, &sweep.stderr, want)

@@ -14,9 +14,9 @@ func cliPrune(t *testing.T, bin string) {
 	e.old(t, 4, gen.TaskStatusSuccessful, time.Hour)
 	e.old(t, 2, gen.TaskStatusFailed, time.Hour)
 	for _, c := range []struct{ message, args string }{
-		{"nothing was done, since nobody can be asked here: add --yes", "--retention 0s"},
-		{"exclude each other", "--retention 0s --yes --dry-run"},
-		{"--json does not ask: add --yes to do it", "--retention 0s --json"},
+		{"nothing was done: cannot prompt without a terminal, add --yes", "--retention 0s"},
+		{"are mutually exclusive", "--retention 0s --yes --dry-run"},
+		{"--json cannot prompt: add --yes to confirm", "--retention 0s --json"},
 		{"must not be negative", "--retention -1s --yes"},
 	} {
 		s.fails(t, 2, "y\n", c.message, append([]string{"prune"}, strings.Fields(c.args)...)...)
@@ -45,8 +45,8 @@ func cliPrune(t *testing.T, bin string) {
 
 	exec(t, e.pool, "select pgqueue.set_retention('0', task_name => 'mail'), pgqueue.set_retention(failed_retention => '100 years', queue => 'red')")
 	const kept = `
-kept after their end: SUCCESSFUL tasks 7d, others 30d
-  in queue red: others for good
+kept after finishing: SUCCESSFUL tasks 7d, others 30d
+  in queue red: others forever
   of type mail: SUCCESSFUL tasks not at all
 `
 	if out := s.run(t, "", "stats"); !strings.HasSuffix(out, kept) {

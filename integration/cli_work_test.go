@@ -165,7 +165,7 @@ func cliInterrupts(t *testing.T, bin string) {
 		w.signal(t, os.Interrupt)
 		w.stderr.await(t, "draining", 1)
 		w.signal(t, os.Interrupt)
-		if code := w.wait(t); code != 1 || !strings.Contains(w.stderr.String(), "1 command broken off") {
+		if code := w.wait(t); code != 1 || !strings.Contains(w.stderr.String(), "1 command interrupted") {
 			t.Errorf("a worker that breaks off has exit code %d\n%s", code, &w.stderr)
 		}
 		for _, pid := range lines(w.stdout.String())[0][1:] {

@@ -216,5 +216,5 @@ func cliSQLExtension(t *testing.T, bin string) {
 	if printed != wantPrinted {
 		t.Errorf("output:\n%swant:\n%s", printed, wantPrinted)
 	}
-	s.fails(t, 2, "", "--extension: it is empty", "sql", "--extension", "")
+	s.fails(t, 2, "", "--extension: expected a directory", "sql", "--extension", "")
 }

@@ -93,7 +93,7 @@ func TestHammerFindsFaults(t *testing.T) {
 			$$ select case when p_active_key is not null then gen_random_uuid() end $$`, "of the same key was claimed"},
 		"a task without its key": {byKey, `create function public.fault() returns trigger language plpgsql as $$
 			begin delete from pgqueue.unique_lock where task_id = new.id; return new; end $$;
-			create trigger fault after insert on pgqueue.task for each row execute function public.fault()`, "of the same key was claimed|ran all the time|a pending task holds its active key"},
+			create trigger fault after insert on pgqueue.task for each row execute function public.fault()`, "of the same key was claimed|was running throughout|a pending task holds its active key"},
 		"an error": {byKey, `create function public.fault() returns trigger language plpgsql as $$
 			begin raise 'fault'; end $$;
 			create trigger fault before insert on pgqueue.task for each row execute function public.fault()`, "error: ERROR: fault"},
@@ -104,7 +104,7 @@ func TestHammerFindsFaults(t *testing.T) {
 		"no rate": {limits, `create or replace function pgqueue._starts(p_namespace text, p_key text, p_per interval, p_now timestamptz, out tasks integer, out since timestamptz)
 			language sql stable as $$ select 0, null::timestamptz $$`, "tasks with key rate started within"},
 		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null) returns setof text
-			language sql as $$ select null::text where false $$`, "have had room for|never start"},
+			language sql as $$ select null::text where false $$`, "have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

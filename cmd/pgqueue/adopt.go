@@ -11,15 +11,15 @@ import (
 func newAdoptCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "adopt TASK",
-		Short: "Take active keys for tasks that are older than their type's declaration",
-		Long: `Takes the active keys of pending tasks of a declared type that have none, because
-they were enqueued before the type was declared, oldest first. Where more than one
-pending task has the same key, the oldest gets it and the others are listed: they
-run too, unless you discard them. It can be run again.`,
+		Short: "Assign active keys to tasks that predate their type's declaration",
+		Long: `Assigns active keys, oldest task first, to pending tasks that were enqueued
+before their type was declared. If several tasks have the same key, the oldest
+gets it and the others are listed. They still run unless you discard them.
+The command is safe to repeat.`,
 		Example: `  pgqueue adopt send_invoice`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return usagef("give the name of one task type")
+				return usagef("expected one task type")
 			}
 			return nil
 		},

@@ -16,14 +16,14 @@ func addCompletion(root *cobra.Command, group string) {
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
 		if c.Name() == "completion" {
-			c.Short = "Print the script that lets a shell complete pgqueue's commands"
+			c.Short = "Print a shell completion script"
 			c.Example = `  pgqueue completion bash > /etc/bash_completion.d/pgqueue
   pgqueue completion zsh > "${fpath[1]}/_pgqueue"
   pgqueue completion fish > ~/.config/fish/completions/pgqueue.fish`
 			c.Args = cobra.ArbitraryArgs
 			c.RunE = func(c *cobra.Command, args []string) error {
 				if len(args) > 0 {
-					return usagef("there is no completion for %q, only for bash, zsh, fish and powershell", args[0])
+					return usagef("unsupported shell %q: use bash, zsh, fish or powershell", args[0])
 				}
 				return c.Help()
 			}

@@ -10,7 +10,7 @@ import (
 // confirm asks a person, and returns an error unless the answer is yes.
 func (a *app) confirm(ctx context.Context, question string) error {
 	if a.json || !isTerminal(a.in) || !isTerminal(a.errOut) {
-		return usagef("nothing was done, since nobody can be asked here: add --yes to do it")
+		return usagef("nothing was done: cannot prompt without a terminal, add --yes to confirm")
 	}
 	fmt.Fprint(a.errOut, question+" [y/N] ")
 	answered := make(chan string, 1)

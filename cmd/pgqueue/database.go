@@ -35,7 +35,7 @@ func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string
 		return f(url)
 	}
 	if os.Getenv(withheldEnv) != "" {
-		return usagef("the commands of pgqueue work do not get its database: start the worker with --env %s, or give --database-url here", databaseEnv)
+		return usagef("commands run by pgqueue work do not inherit its database: start the worker with --env %s, or pass --database-url", databaseEnv)
 	}
 	server, err := devserver.Open(ctx, devserver.Options{})
 	if err != nil {

@@ -14,30 +14,28 @@ func newDemoCommand() *cobra.Command {
 	o := demo.Options{Out: os.Stdout, Log: os.Stderr}
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Show the queue at work on a real file",
-		Long: `Show the queue at work on a real file.
+		Short: "Run a demo workload and verify the results",
+		Long: `Starts a temporary PostgreSQL server and enqueues the lines of a file from
+concurrent producers, with active and window keys. Some lines are delivered more
+than once. Several worker processes run the tasks, and one is killed midway. The
+demo exits 0 only if the enqueue receipts match the database.
 
-The demo starts a throwaway PostgreSQL, which goes with it, and delivers the lines
-of a file through active and window keys, with several producers at once and some
-lines more than once. Several worker processes do the work; one of them is killed on
-the way. In the end it compares the receipts with the database, and exits 0 only if
-everything adds up.
+The default input is the system's package log (dpkg, pacman or dnf), or bundled
+webhook deliveries if there is none. --file reads one JSON object per line
+instead, with one field as the active key and another as the window key. Use
+dots for nested fields ("data.object.id"). A line with neither field is
+deduplicated by its content.
 
-The file is the machine's package log (dpkg, pacman or dnf) where there is one, else
-a file of webhook deliveries that comes with the program. --file names another one,
-with one JSON object per line: one member of the object makes the active key and
-another one the window key; dots lead into inner objects ("data.object.id"). A line
-that has neither is unique by its whole content.
-
-With --database-url, or DATABASE_URL in the environment, the demo uses that database,
-which must be migrated, in a namespace of its own. With --json the summary goes to
-standard output as JSON, and all else to standard error.`,
+With --database-url or DATABASE_URL, the demo creates its own namespace in that
+database, which must be migrated. With --json, the summary goes to stdout and
+everything else to stderr.`,
 		Example: `  pgqueue demo
-  pgqueue demo --file events.ndjson --active-key-field order.id --window-key-field event_id`,
+  pgqueue demo --file events.ndjson --active-key-field order.id \
+    --window-key-field event_id`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("namespace") {
-				return usagef("the demo takes a namespace of its own")
+				return usagef("the demo creates its own namespace")
 			}
 			var err error
 			if o.DatabaseURL, err = cmd.Flags().GetString("database-url"); err != nil {
@@ -56,14 +54,14 @@ standard output as JSON, and all else to standard error.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.File, "file", "", "deliver the JSON objects of this file, one per line")
-	f.StringVar(&o.ActiveKeyField, "active-key-field", demo.DefaultActiveKeyField, "member of a line of --file that is its active key")
-	f.StringVar(&o.WindowKeyField, "window-key-field", demo.DefaultWindowKeyField, "member of a line of --file that is its window key")
-	f.IntVar(&o.Limit, "limit", 5000, "read at most this many lines, of a package log the last ones; 0 for all")
-	f.IntVar(&o.Producers, "producers", 4, "how many producers deliver at once")
-	f.IntVar(&o.Workers, "workers", 3, "how many worker processes there are; one of them is killed")
-	f.IntVar(&o.Redeliver, "redeliver", -1, "percent of the lines that the demo delivers again; -1: 10 of a package log, none of NDJSON")
-	f.DurationVar(&o.Spread, "spread", 0, "spread the deliveries over this time; 0: 4 to 10 s, by their number")
+	f.StringVar(&o.File, "file", "", "read JSON objects from this file, one per line")
+	f.StringVar(&o.ActiveKeyField, "active-key-field", demo.DefaultActiveKeyField, "field of --file to use as the active key")
+	f.StringVar(&o.WindowKeyField, "window-key-field", demo.DefaultWindowKeyField, "field of --file to use as the window key")
+	f.IntVar(&o.Limit, "limit", 5000, "maximum lines to read (from the end of a package log); 0 for all")
+	f.IntVar(&o.Producers, "producers", 4, "number of concurrent producers")
+	f.IntVar(&o.Workers, "workers", 3, "number of worker processes, one of which is killed")
+	f.IntVar(&o.Redeliver, "redeliver", -1, "percentage of lines to redeliver; -1 means 10 for a package log and 0 for NDJSON")
+	f.DurationVar(&o.Spread, "spread", 0, "spread deliveries over this duration; 0 picks 4s to 10s by input size")
 	cmd.AddCommand(newDemoWorkerCommand())
 	return cmd
 }

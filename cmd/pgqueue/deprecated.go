@@ -52,7 +52,7 @@ func withExtensionFlag(a *app, cmd *cobra.Command) *cobra.Command {
 
 func (a *app) writeExtension(folder string) error {
 	if folder == "" {
-		return usagef("--extension: it is empty, give a folder")
+		return usagef("--extension: expected a directory")
 	}
 	files, err := sql.Extension() //nolint:staticcheck // deprecated together with the flag
 	if err != nil {

@@ -17,24 +17,25 @@ import (
 func newDevCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "dev",
-		Short: "Keep the embedded development server up",
-		Long: `Starts the embedded development server, installs the schema, and prints how to
-reach it. The server stays up until Ctrl-C, or until the last command that uses
-it ends. Its data stays.
+		Short: "Run the embedded development server",
+		Long: `Starts the embedded development server, installs the schema and prints the
+connection URL. The server runs until Ctrl-C, or until the last command using it
+exits. Data persists between runs.
 
-It runs the PostgreSQL programs of this machine, on a private socket, as an
-unprivileged user when you are root. Where there are none it fetches them, once,
-into your cache folder.
+It runs the local PostgreSQL binaries on a private socket, as an unprivileged
+user if you are root. If none are installed, it downloads them once into your
+cache directory.
 
-PGBIN names the folder of the programs where they are not found,
-PGQUEUE_POSTGRES_MIRROR the URL of a mirror to fetch them from, which has them as
-VERSION/ARCHIVE, and PGQUEUE_DEV_DIR the folder of the data.`,
+Environment:
+  PGBIN                    directory of the PostgreSQL binaries
+  PGQUEUE_POSTGRES_MIRROR  download mirror URL, laid out as VERSION/ARCHIVE
+  PGQUEUE_DEV_DIR          data directory`,
 		Example: `  pgqueue dev
   PGQUEUE_DEV_DIR=./scratch pgqueue dev`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.databaseURL != "" {
-				return usagef("--database-url has no meaning here: dev is about the embedded server")
+				return usagef("--database-url cannot be used with dev, which runs the embedded server")
 			}
 			return a.dev(cmd.Context())
 		},
@@ -75,7 +76,7 @@ func (a *app) dev(ctx context.Context) (err error) {
 			return nil
 		case <-tick.C:
 			if server.PID() == 0 {
-				return fmt.Errorf("the server has ended; its log is %s", server.LogFile)
+				return fmt.Errorf("the server exited; see the log at %s", server.LogFile)
 			}
 		}
 	}

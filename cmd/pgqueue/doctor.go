@@ -21,13 +21,12 @@ func newDoctorCommand(a *app) *cobra.Command {
 	var options pgqueue.DiagnoseOptions
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Look for what makes the queue stand still or slow",
-		Long: `Checks the queue, its database, its server and the connection, and says what to
-do about each thing it finds. It changes nothing, and takes well under a second
-unless --thorough is given.
+		Short: "Diagnose a stalled or slow queue",
+		Long: `Checks the queue, database, server and connection, and suggests a fix for each
+problem. It is read-only and takes under a second without --thorough.
 
-It looks at all namespaces; with --namespace, at the tasks of that one only. The
-exit code is 1 when a check ends with WARNING or CRITICAL.`,
+It checks tasks in all namespaces unless --namespace is set. The exit code is 1
+if any check reports WARNING or CRITICAL.`,
 		Example: `  pgqueue doctor
   pgqueue doctor --thorough
   pgqueue doctor --json | jq 'select(.severity != "OK")'`,
@@ -40,7 +39,7 @@ exit code is 1 when a check ends with WARNING or CRITICAL.`,
 			return a.withURL(cmd.Context(), true, func(url string) error { return a.doctor(cmd.Context(), url, options) })
 		},
 	}
-	cmd.Flags().BoolVar(&thorough, "thorough", false, "also look for rows that must not exist, which reads every task")
+	cmd.Flags().BoolVar(&thorough, "thorough", false, "also check data invariants (scans every task)")
 	addRetentionFlag(cmd, &options)
 	return cmd
 }
@@ -132,7 +131,7 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 		}
 	}
 	if !thorough {
-		a.printf("Not looked for: rows that must not exist (--thorough, reads every task).\n")
+		a.printf("Not checked: data invariants (use --thorough, which scans every task).\n")
 	}
 	a.printf("%s\n", summary(counts))
 }

@@ -49,11 +49,11 @@ func checkVersion(ctx context.Context, conn *pgx.Conn) (pgqueue.Finding, error) 
 	case version < own:
 		remedy := "`pgqueue migrate`"
 		f.Severity, f.Remedy = pgqueue.SeverityWarning, &remedy
-		f.Description = fmt.Sprintf("The schema has version %d, this program was made for %d.", version, own)
+		f.Description = fmt.Sprintf("The schema is at version %d, but this binary requires version %d.", version, own)
 	case version > own:
-		f.Description = fmt.Sprintf("The schema has version %d, newer than this program's (%d).", version, own)
+		f.Description = fmt.Sprintf("The schema is at version %d, newer than this binary's (%d).", version, own)
 	default:
-		f.Description = fmt.Sprintf("Made for schema version %d, as the database has.", version)
+		f.Description = fmt.Sprintf("This binary and the database both use schema version %d.", version)
 	}
 	return f, nil
 }
@@ -81,11 +81,11 @@ func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue
 func clockDifference(s session) string {
 	switch difference := s.ahead.Abs(); {
 	case difference <= max(s.took, 10*time.Millisecond):
-		return "This machine and the server agree on the time."
+		return "The local and server clocks agree."
 	case s.ahead < 0:
-		return fmt.Sprintf("The server's clock is %s behind this machine's. Only the server's counts.", short(difference))
+		return fmt.Sprintf("The server's clock is %s behind this machine's. The queue uses only the server's.", short(difference))
 	default:
-		return fmt.Sprintf("The server's clock is %s ahead of this machine's. Only the server's counts.", short(difference))
+		return fmt.Sprintf("The server's clock is %s ahead of this machine's. The queue uses only the server's.", short(difference))
 	}
 }
 
@@ -96,7 +96,7 @@ func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error
 	if err != nil || first.process == conn.PgConn().PID() {
 		return "Direct", err
 	}
-	between := "Through a pooler that keeps a server connection for each client"
+	between := "Through a session pooler"
 	err = withConn(ctx, url, func(other *pgx.Conn) error {
 		second, err := lookAtSession(ctx, other)
 		if err == nil && second.process == first.process {

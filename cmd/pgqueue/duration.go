@@ -13,7 +13,7 @@ var durationPart = regexp.MustCompile(`^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(w|d|h|ms|
 
 // parseDuration reads what time.ParseDuration reads, and days and weeks: 90s, 1h30m, 7d, 2w.
 func parseDuration(text string) (time.Duration, error) {
-	bad := fmt.Errorf("%q is not a time span such as 500ms, 30s, 10m, 1h30m, 7d or 2w", text)
+	bad := fmt.Errorf("%q is not a duration such as 500ms, 30s, 10m, 1h30m, 7d or 2w", text)
 	rest, negative := strings.CutPrefix(text, "-")
 	if rest == "0" {
 		return 0, nil

@@ -23,31 +23,37 @@ func newEnqueueCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "enqueue [TASK]",
 		Short: "Enqueue a task, or one for each line of a file",
-		Long: `Enqueues a task and prints CREATED and its id, or REUSED, the id of the task that
-exists already, by which key (ACTIVE, WINDOW or BOTH), and that task's state.
-With --latest it may also be REPLACED: the task that waits has the new payload.
+		Long: `Enqueues a task and prints CREATED with its ID. For a duplicate it prints
+REUSED, the existing task's ID, the key that matched (ACTIVE, WINDOW or BOTH)
+and its state. With --latest, REPLACED means a waiting task got the new payload.
 
---active-key and --unique hold while a task waits or runs; --window-key with
---window holds for a time, also after its task has ended, and stands for one
-request: the same key with another request is a conflict.
+--active-key and --unique deduplicate while a task is waiting or running.
+--window-key is an idempotency key that lasts for --window, even after the task
+finishes. Reusing it for a different request is a conflict.
 
-With --ndjson, each line of the file (- is stdin) is a JSON object:
+With --ndjson, each line of the file (- for stdin) is a JSON object:
 
   {"task":"mail","payload":{"to":"a@b.c"},"active_key":"a@b.c","delay":"10m"}
 
-Its members are named as the flags, with _ for -, and also lease and
-resource_keys. TASK and the flags are defaults for all lines. Lines are enqueued
-in their order, each in a transaction of its own, and each has one line of
-output: CREATED ID, REUSED or REPLACED ID MATCH STATUS, CONFLICT ID line N:
-MESSAGE, or ERROR line N: MESSAGE. Empty lines count but are passed over. All
-lines are tried; the exit code is 1 if one failed.`,
+The fields are the flag names with _ instead of -, plus lease and resource_keys.
+TASK and the flags set defaults. Lines are enqueued in order, each in its own
+transaction, and each prints one of:
+
+  CREATED ID
+  REUSED ID MATCH STATUS
+  REPLACED ID MATCH STATUS
+  CONFLICT ID line N: MESSAGE
+  ERROR line N: MESSAGE
+
+Empty lines are numbered but skipped. An error does not stop the import unless
+--fail-fast is set. The exit code is 1 if any line failed.`,
 		Example: `  pgqueue enqueue send_invoice --payload '{"order":42}' --active-key order:42
   pgqueue enqueue report --unique --delay 10m --priority 5
-  pgqueue enqueue charge --payload - --window-key "$REQUEST_ID" --window 24h < body.json
+  pgqueue enqueue charge --payload - --window-key "$ID" --window 24h < body.json
   pgqueue enqueue --ndjson tasks.ndjson --unique --queue import`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usagef("give one TASK; %q is one too many", args[1])
+				return usagef("expected one TASK, got extra argument %q", args[1])
 			}
 			return nil
 		},
@@ -84,10 +90,10 @@ lines are tried; the exit code is 1 if one failed.`,
 				return a.enqueueLines(cmd.Context(), file, given, failFast)
 			}
 			if given["task"] == nil {
-				return usagef("give a TASK, or --ndjson with a file of tasks")
+				return usagef("expected a TASK, or --ndjson with a file of tasks")
 			}
 			if failFast {
-				return usagef("--fail-fast goes with --ndjson")
+				return usagef("--fail-fast requires --ndjson")
 			}
 			r, err := given.build()
 			if err != nil {

@@ -88,13 +88,13 @@ var hints = []struct {
 	kind error
 	text string
 }{
-	{pgqueue.ErrConflict, "A window key stands for one request until its window ends: use another key for another request."},
-	{pgqueue.ErrCompositionConflict, "The two keys belong to two tasks: wait until the holder of the active key is settled, or use one of the keys alone."},
-	{pgqueue.ErrKeyMismatch, "The key of this task type is declared: leave it out, or give the declared one."},
-	{pgqueue.ErrKeyRequired, "This task type is declared unique: give its key."},
+	{pgqueue.ErrConflict, "A window key identifies one request until it expires. Use a new key for a different request."},
+	{pgqueue.ErrCompositionConflict, "The keys belong to different tasks. Wait for the active key's task to finish, or use only one key."},
+	{pgqueue.ErrKeyMismatch, "This task type derives its key from its declaration. Omit the key, or pass the derived one."},
+	{pgqueue.ErrKeyRequired, "This task type is declared unique and requires a key."},
 	{pgqueue.ErrInvalidKey, "A key is 1 to 512 bytes of UTF-8 without control characters."},
-	{pgqueue.ErrInvalidWindow, "A window key comes with its window; that is positive, at most 3650 days, in whole milliseconds."},
-	{pgqueue.ErrRace, "Another transaction holds the key and has not ended: try again."},
+	{pgqueue.ErrInvalidWindow, "A window key requires a window: positive, in whole milliseconds and at most 3650 days."},
+	{pgqueue.ErrRace, "An open transaction holds the key: try again."},
 }
 
 // explain finds plain words for an error.
@@ -125,14 +125,14 @@ func explain(err error) problem {
 	case errors.Is(err, context.Canceled):
 		return problem{Message: "interrupted"}
 	case isServer && (server.Code == "3F000" || server.Code == "42883" || server.Code == "42P01" || server.Code == "42703"):
-		return problem{Code: server.Code, Message: "this database has no pgqueue schema, or only a part of it, or an older version (" + server.Message + ")", Hint: migrateHint}
+		return problem{Code: server.Code, Message: "this database has no pgqueue schema, or it is incomplete or outdated (" + server.Message + ")", Hint: migrateHint}
 	case isServer && server.Code == "42501":
-		hint := "The role of this connection lacks rights on the queue; its owner, or a superuser, can grant them."
+		hint := "This role lacks privileges on the queue. The schema owner or a superuser can grant them."
 		return problem{Code: server.Code, Message: server.Message, Hint: cmp.Or(server.Hint, hint)}
 	case isServer && server.Code == "P0001": // the words of our own scripts
 		return problem{Message: server.Message, Hint: server.Hint}
 	case isServer:
-		return problem{Code: server.Code, Message: "the server says: " + server.Message, Hint: server.Hint}
+		return problem{Code: server.Code, Message: "server error: " + server.Message, Hint: server.Hint}
 	case errors.Is(err, pgqueue.ErrSchema):
 		return problem{Message: strings.TrimSuffix(strings.TrimPrefix(err.Error(), "pgqueue: "), ": run pgqueue migrate"), Hint: migrateHint}
 	}
@@ -140,7 +140,7 @@ func explain(err error) problem {
 }
 
 func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
-	p := problem{Hint: "Is it the right --database-url or DATABASE_URL, and is the server up?"}
+	p := problem{Hint: "Check --database-url or DATABASE_URL, and that the server is running."}
 	reason := err.Unwrap().Error()
 	var network *net.OpError
 	var name *net.DNSError
@@ -151,7 +151,7 @@ func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
 			p.Hint = "Create the database first, for example with createdb."
 		}
 	case errors.As(err, &name):
-		reason = "there is no host " + name.Name
+		reason = "unknown host " + name.Name
 	case errors.As(err, &network):
 		reason = strings.TrimPrefix(network.Err.Error(), "connect: ")
 	}
@@ -169,5 +169,5 @@ func address(config *pgconn.Config) string {
 
 // badURL keeps to what pgx tells, which hides the password.
 func badURL(err error) error {
-	return fmt.Errorf("the database URL is wrong, it should be like postgres://user@host:5432/database: %w", err)
+	return fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err)
 }

@@ -16,11 +16,10 @@ func newErrorsCommand(a *app) *cobra.Command {
 	var since moment
 	cmd := &cobra.Command{
 		Use:   "errors",
-		Short: "Say why tasks failed, a line for each cause",
-		Long: `Groups the FAILED and LOST tasks by their last error, the most frequent first. In an
-error # stands for numbers and ids, which differ from task to task. Give one to
-pgqueue retry --error, and just its tasks run again. It looks at the newest 10,000
-tasks that have had a failure.`,
+		Short: "Group failed tasks by error",
+		Long: `Groups FAILED and LOST tasks by their last error, most frequent first. Numbers
+and IDs in an error are replaced by #. Pass an error to pgqueue retry --error to
+retry only its tasks. Covers the newest 10,000 tasks that have had a failure.`,
 		Example: `  pgqueue errors --since 24h
   pgqueue retry --error 'dial tcp #.#.#.#:#: connect: connection refused'`,
 		Args: flagsOnly,
@@ -39,7 +38,7 @@ tasks that have had a failure.`,
 	flags.SortFlags = false
 	flags.Var(&name, "name", "only tasks of this type")
 	flags.Var(&queue, "queue", "only tasks in this queue")
-	flags.Var(&since, "since", "ended at most this long ago (2h, 7d), or from this time on (2030-01-31T09:00:00Z)")
+	flags.Var(&since, "since", "only tasks that finished since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
 	complete(cmd, "queue", a.queueNames)
 	return cmd
 }

@@ -26,15 +26,15 @@ type filterFlags struct {
 func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.Var(&f.statuses, "status", "only tasks in this state, or in one of these (FAILED,LOST)")
+	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST")
 	flags.Var(&f.name, "name", "only tasks of this type")
 	flags.Var(&f.queue, "queue", "only tasks in this queue")
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
-	flags.Var(&f.lastError, "error", "only tasks whose last attempt failed like this, as pgqueue errors prints it")
-	flags.Var(&f.payload, "payload", "only tasks that have this `text` in their payload")
-	flags.Var(&f.since, "since", "created at most this long ago (2h, 7d), or from this time on (2030-01-31T09:00:00Z)")
-	flags.Var(&f.before, "before", "created at least this long ago, or before this time")
-	flags.IntVar(&f.limit, "limit", f.limit, "the newest `number` of them; 0 for all")
+	flags.Var(&f.lastError, "error", "only tasks with this last error, as printed by pgqueue errors")
+	flags.Var(&f.payload, "payload", "only tasks whose payload contains this `text`")
+	flags.Var(&f.since, "since", "only tasks created since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
+	flags.Var(&f.before, "before", "only tasks created before this age or time")
+	flags.IntVar(&f.limit, "limit", f.limit, "maximum `number` of tasks, newest first; 0 for all")
 	complete(cmd, "status", func(*cobra.Command) []string { return texts(allStatuses) })
 	complete(cmd, "queue", a.queueNames)
 }
@@ -42,7 +42,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 // flagsOnly is for commands that take a filter, so that a name or an id beside it is no riddle.
 func flagsOnly(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef("%s takes flags only: what is %q?", cmd.CommandPath(), args[0])
+		return usagef("%s takes flags only, got argument %q", cmd.CommandPath(), args[0])
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (s *statuses) Set(text string) error {
 	for name := range strings.SplitSeq(text, ",") {
 		status := pgqueue.TaskStatus(strings.ToUpper(strings.TrimSpace(name)))
 		if !slices.Contains(allStatuses, status) {
-			return fmt.Errorf("there is no state %q, only %s", name, strings.Join(texts(allStatuses), ", "))
+			return fmt.Errorf("unknown state %q, expected one of %s", name, strings.Join(texts(allStatuses), ", "))
 		}
 		*s = append(*s, status)
 	}

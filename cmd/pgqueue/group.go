@@ -18,9 +18,9 @@ func newGroupCommand(a *app) *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "group ID",
-		Short: "Show the tasks that a task waits for, and how far they are",
-		Long: `Shows the group of a task that waits for others: how many have ended, which failed, and
-which it still waits for. ID is the id of the task that waits, or the end of it.`,
+		Short: "Show a task's dependencies and their progress",
+		Long: `Shows the members of a group: how many have finished, which failed and which are
+pending. ID is the ID of the waiting task, or a suffix of it.`,
 		Example: `  pgqueue group 1b2c3d4e
   pgqueue group 1b2c3d4e --follow`,
 		Args: oneID,
@@ -41,7 +41,7 @@ which it still waits for. ID is the id of the task that waits, or the end of it.
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show a progress bar until the task waits no longer")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show a progress bar until the task stops waiting")
 	return cmd
 }
 

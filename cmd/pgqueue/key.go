@@ -14,25 +14,25 @@ func newKeyCommand(a *app) *cobra.Command {
 	var window, forget, yes bool
 	cmd := &cobra.Command{
 		Use:   "key TASK KEY",
-		Short: "Tell who holds a key, and what would free it",
-		Long: `Tells which task holds the active key KEY of the task type TASK, since when, in
-what state, and what would free it; with --window, which request a window key
-stands for, and until when.
+		Short: "Show which task holds a key and what would release it",
+		Long: `Shows which task of type TASK holds the active key KEY, since when, its state
+and what would release the key. With --window, shows which request a window key
+identifies and when it expires.
 
---forget ends a window early: the next enqueue with the key is then a new
-request. Its task is not touched.`,
+--forget expires a window early, so the next enqueue with that key is a new
+request. The existing task is not changed.`,
 		Example: `  pgqueue key send_invoice order:42
   pgqueue key charge request-7f3a --window
   pgqueue key charge request-7f3a --window --forget`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 || args[0] == "" || args[1] == "" {
-				return usagef("give the name of a task type and a key")
+				return usagef("expected a task type and a key")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if forget && !window {
-				return usagef("--forget goes with --window; an active key comes free with its task, see pgqueue discard")
+				return usagef("--forget requires --window; to release an active key, see pgqueue discard")
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
 				if !forget {
@@ -44,8 +44,8 @@ request. Its task is not touched.`,
 		},
 	}
 	cmd.Flags().BoolVar(&window, "window", false, "KEY is a window key")
-	cmd.Flags().BoolVar(&forget, "forget", false, "end the window now")
-	cmd.Flags().BoolVar(&yes, "yes", false, "with --forget, do not ask")
+	cmd.Flags().BoolVar(&forget, "forget", false, "expire the window immediately")
+	cmd.Flags().BoolVar(&yes, "yes", false, "with --forget, skip the confirmation prompt")
 	return cmd
 }
 
@@ -116,7 +116,7 @@ func newWindowsCommand(a *app) *cobra.Command {
 	limit := 100
 	cmd := &cobra.Command{
 		Use:   "windows",
-		Short: "List open window keys, those that end soonest first",
+		Short: "List open window keys in order of expiry",
 		Example: `  pgqueue windows --name charge
   pgqueue windows --limit 10 --json`,
 		Args: flagsOnly,
@@ -133,8 +133,8 @@ func newWindowsCommand(a *app) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().Var(&name, "name", "of this task type")
-	cmd.Flags().IntVar(&limit, "limit", limit, "at most this `number`, up to 10000")
+	cmd.Flags().Var(&name, "name", "only keys of this task type")
+	cmd.Flags().IntVar(&limit, "limit", limit, "maximum `number` of keys, up to 10000")
 	return cmd
 }
 
@@ -170,7 +170,7 @@ func (a *app) printWindows(windows []pgqueue.OpenWindow, limit int) error {
 	default:
 		listing(a.out, []string{"ID", "STATUS", "ENDS IN", "TASK", "WINDOW KEY"}, rows)
 		if len(windows) == limit {
-			a.note("these are the next " + plural(int64(limit), "window") + " to end; --limit shows more, if there are")
+			a.note("showing the next " + plural(int64(limit), "window") + " to expire; raise --limit for more")
 		}
 	}
 	return nil

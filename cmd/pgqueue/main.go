@@ -1,4 +1,4 @@
-// Command pgqueue sets up, feeds, works and repairs a task queue that lives inside PostgreSQL.
+// Command pgqueue installs, runs and manages a task queue inside PostgreSQL. See docs/cli.md.
 package main
 
 import (

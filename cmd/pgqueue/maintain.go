@@ -15,15 +15,14 @@ func newPruneCommand(a *app) *cobra.Command {
 	var p pruning
 	cmd := &cobra.Command{
 		Use:   "prune",
-		Short: "Delete settled tasks past their retention",
-		Long: `Deletes settled tasks of the namespace that are past their retention, with their
-attempts, and expired windows and stale locks. It counts the tasks first, and asks.
-Pending tasks are never deleted, and an open window outlives its task.
+		Short: "Delete finished tasks past their retention",
+		Long: `Deletes the namespace's finished tasks that are past their retention, with their
+attempts, and removes expired windows and stale locks. It shows a count and asks
+for confirmation. Pending tasks and open windows are never deleted.
 
-Workers do this by themselves, and pgqueue stats says how long tasks are kept. To
-change that, call pgqueue.set_retention() in the database. The flags hold for this
-once: --retention for SUCCESSFUL tasks, --failed-retention for FAILED, LOST and
-DISCARDED ones.`,
+Workers prune automatically. pgqueue stats shows the retention periods, and the
+SQL function pgqueue.set_retention() changes them. --retention and
+--failed-retention override them for this run only.`,
 		Example: `  pgqueue prune --dry-run
   pgqueue prune --retention 12h --failed-retention 30d
   pgqueue prune --yes`,
@@ -41,15 +40,15 @@ DISCARDED ones.`,
 			case p.yes && p.dryRun:
 				return errYesAndDryRun
 			case a.json && !p.yes && !p.dryRun:
-				return usagef("--json does not ask: add --yes to do it, or --dry-run to count the tasks")
+				return usagef("--json cannot prompt: add --yes to confirm, or --dry-run to count the tasks")
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.prune(cmd.Context(), c, p) })
 		},
 	}
-	cmd.Flags().Var(&p.retention, "retention", "delete SUCCESSFUL tasks that ended this long ago")
-	cmd.Flags().Var(&p.failedRetention, "failed-retention", "delete FAILED, LOST and DISCARDED tasks that ended this long ago")
+	cmd.Flags().Var(&p.retention, "retention", "delete SUCCESSFUL tasks that finished at least this long ago")
+	cmd.Flags().Var(&p.failedRetention, "failed-retention", "delete FAILED, LOST and DISCARDED tasks that finished at least this long ago")
 	cmd.Flags().BoolVar(&p.dryRun, "dry-run", false, "only count the tasks")
-	cmd.Flags().BoolVar(&p.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&p.yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
@@ -164,12 +163,12 @@ func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
 			case *k.long == 0:
 				kept = append(kept, k.which+" not at all")
 			case *k.long > forGood:
-				kept = append(kept, k.which+" for good")
+				kept = append(kept, k.which+" forever")
 			default:
 				kept = append(kept, k.which+" "+age(*k.long))
 			}
 		}
-		where := "kept after their end"
+		where := "kept after finishing"
 		switch {
 		case r.TaskName != nil:
 			where = "  of type " + printable(*r.TaskName)
@@ -184,10 +183,10 @@ func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
 func newReapCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "reap",
-		Short: "Take back the tasks of workers that fell silent",
-		Long: `Takes back the tasks of workers whose lease has expired: READY again while attempts
-are left, LOST on the last. Every worker does it by itself; this is for a time
-when none runs.`,
+		Short: "Reclaim tasks from workers whose lease expired",
+		Long: `Reclaims tasks from workers whose lease has expired. A task becomes READY if it
+has attempts left, and LOST otherwise. Workers do this automatically, so the
+command is only needed when none is running.`,
 		Example: `  pgqueue reap`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

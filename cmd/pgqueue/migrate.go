@@ -18,18 +18,16 @@ import (
 func newMigrateCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "migrate",
-		Short: "Install the schema, or bring it up to date",
-		Long: `Installs schema pgqueue with its tables and functions, or brings it to the
-version of this program. It is safe to run again, and from many machines at once.
-A database that is newer than this program is left alone. One that has pgqueue as an
-extension is refused: there "alter extension pgqueue update" does it.
+		Short: "Install or upgrade the schema",
+		Long: `Installs the pgqueue schema or upgrades it to this binary's version. It is safe
+to repeat, to rerun after an interruption and to run from several machines
+concurrently. A newer schema, or one that matches no release, is left unchanged.
+If pgqueue is installed as an extension, use "alter extension pgqueue update".
 
-The queue may be in use meanwhile. When a transaction that stays open keeps a table
-from being changed, it says which session that is, and tries again until Ctrl-C.
-If it is interrupted, run it again. A schema that matches no release is left unchanged.
+The queue can stay in use. If an open transaction blocks the migration, the
+command reports that session and retries until Ctrl-C.
 
-It needs a direct connection, not one through a transaction pooler, and
-PostgreSQL 14 or newer.`,
+Requires PostgreSQL 14 or newer and a direct connection (no transaction pooler).`,
 		Example: `  pgqueue migrate --database-url postgres://owner@localhost/mydb`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,7 +58,7 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 	case a.json:
 		return a.printJSON(map[string]int{"before": before, "after": after, "program": own})
 	case after > own:
-		a.printf("schema version %d, newer than this program's (%d): left alone\n", after, own)
+		a.printf("schema version %d, newer than this binary's (%d): left unchanged\n", after, own)
 	case before == after:
 		a.printf("schema version %d: up to date\n", after)
 	case before == 0:
@@ -87,7 +85,7 @@ func schemaVersion(ctx context.Context, conn *pgx.Conn) (int, error) {
 func newVersionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "Print the version of this program",
+		Short:   "Print the version",
 		Example: `  pgqueue version --json`,
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return a.printVersion() },

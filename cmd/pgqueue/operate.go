@@ -66,9 +66,9 @@ func (s *sweep) prepare(ctx context.Context, ids []pgqueue.TaskID) ([][]pgqueue.
 
 func newDiscardCommand(a *app) *cobra.Command {
 	takes := []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
-	return a.operation("Close READY, FAILED or LOST tasks for good",
-		`Makes each task DISCARDED. A READY one frees its active key by that. To stop a
-RUNNING one, use pgqueue cancel.`,
+	return a.operation("Discard READY, FAILED or LOST tasks",
+		`Marks each task DISCARDED. Discarding a READY task releases its active key. To
+stop a RUNNING task, use pgqueue cancel.`,
 		operation{name: "discard", takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 			return operated{ID: id, Done: "DISCARDED", Status: pgqueue.Discarded}, c.Discard(ctx, id)
 		}})
@@ -78,12 +78,12 @@ func newCancelCommand(a *app) *cobra.Command {
 	takes := []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Running}
 	var force bool
 	cmd := a.operation("Stop RUNNING tasks, discard READY ones",
-		`Asks each RUNNING task to stop: its worker learns it when it renews its lease next,
-and the task is then DISCARDED, or SUCCESSFUL if it was faster. A READY task is
-DISCARDED at once.
+		`Requests cancellation of each RUNNING task. Its worker sees the request at the
+next heartbeat, and the task becomes DISCARDED, or SUCCESSFUL if it completes
+first. A READY task is discarded immediately.
 
---force also discards a RUNNING task at once, for a handler that is stuck. Its
-active key and resource keys are freed although the handler may still be running.
+For a stuck handler, --force discards a RUNNING task immediately too. Its active
+key and resource keys are released although the handler may still be running.
 Use pgqueue retry to run the task again.`,
 		operation{name: "cancel", takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 			if force {
@@ -107,10 +107,11 @@ func (a *app) operation(short, long string, op operation) *cobra.Command {
 		Short: short,
 		Long: long + `
 
-Give ids, or the ends of ids, and each has a line of output. Or say with the flags
-which tasks: then it counts them, shows what they are, and asks. It acts on exactly
-the tasks that it counted, several at once (pool_max_conns=16 in the URL), and sums
-up. All are tried; the exit code is 1 if one failed.`,
+Pass IDs or ID suffixes to get one line of output per task. With filter flags
+instead, the command previews the matching tasks, asks for confirmation, acts on
+exactly those tasks and prints a summary. It processes them concurrently (tune
+with pool_max_conns=16 in the URL) and continues after errors. The exit code is
+1 if the operation failed for any task.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(checkIDs(args), s.check(len(args) > 0)); err != nil {
 				return err
@@ -132,32 +133,32 @@ up. All are tried; the exit code is 1 if one failed.`,
   pgqueue %[1]s --status %[2]s --name send_invoice --since 24h
   pgqueue %[1]s --queue billing --yes`, op.name, op.takes[0])
 	a.addFilter(cmd, &s.filter)
-	cmd.Flags().BoolVar(&s.all, "all", false, "all tasks that this command is for, without a filter")
-	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "only count the tasks, and show what they are")
-	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&s.all, "all", false, "select all eligible tasks")
+	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "preview the tasks without changing them")
+	cmd.Flags().BoolVar(&s.yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
-var errYesAndDryRun = usagef("--yes and --dry-run exclude each other")
+var errYesAndDryRun = usagef("--yes and --dry-run are mutually exclusive")
 
 // check refuses what could be meant in two ways.
 func (s *sweep) check(byID bool) error {
 	filtered := s.filter.given() || s.all || s.filter.limit != 0
 	switch {
 	case byID && filtered:
-		return usagef("give ids or a filter, not both")
+		return usagef("pass IDs or a filter, not both")
 	case !byID && !s.filter.given() && !s.all:
-		return usagef("give the id of at least one task, or a filter such as --status %s, or --all", s.takes[0])
+		return usagef("expected at least one task ID, a filter such as --status %s, or --all", s.takes[0])
 	case s.filter.limit < 0:
 		return errNegativeLimit
 	case s.yes && s.dryRun:
 		return errYesAndDryRun
 	case !byID && s.app.json && !s.yes && !s.dryRun:
-		return usagef("--json does not ask: add --yes to do it, or --dry-run to list the tasks")
+		return usagef("--json cannot prompt: add --yes to confirm, or --dry-run to list the tasks")
 	}
 	for _, status := range s.filter.statuses {
 		if !slices.Contains(s.takes, status) {
-			return usagef("--status: %s is for %s tasks, not for %s ones", s.name, either(s.takes), status)
+			return usagef("--status: %s applies to %s tasks, not %s", s.name, either(s.takes), status)
 		}
 	}
 	return nil
@@ -192,11 +193,11 @@ func (o operated) remark() string {
 	}
 	switch {
 	case o.KeyHolderID != nil:
-		remarks = append(remarks, fmt.Sprintf("beside %s, a newer task that holds its key", o.KeyHolderID))
+		remarks = append(remarks, fmt.Sprintf("in addition to %s, a newer task that holds its key", o.KeyHolderID))
 	case o.WaitingTasks > 0:
 		remarks = append(remarks, "awaited by "+plural(o.WaitingTasks, "task"))
 	case o.Done == "STOPPING":
-		remarks = append(remarks, "it runs; its worker will be told")
+		remarks = append(remarks, "still running; its worker will be notified")
 	}
 	if remarks == nil {
 		return ""

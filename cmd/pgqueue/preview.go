@@ -42,7 +42,7 @@ func (s *sweep) preview(ctx context.Context, ids []pgqueue.TaskID) error {
 	s.app.printCounts(counts)
 	const shown = 5
 	if found > shown {
-		s.app.printf("\nThe first of them:\n\n")
+		s.app.printf("\nFirst matches:\n\n")
 	} else {
 		s.app.printf("\n")
 	}

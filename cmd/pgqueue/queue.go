@@ -13,14 +13,14 @@ import (
 )
 
 func newPauseCommand(a *app) *cobra.Command {
-	return a.queueCommand("pause", "Stop workers from taking tasks of a queue",
-		`Workers take no more tasks of these queues until pgqueue resume. Tasks that run go
-on, and enqueues are accepted.`, "PAUSED", (*pgqueue.Client).PauseQueue)
+	return a.queueCommand("pause", "Pause queues",
+		`Stops workers from claiming tasks in these queues until pgqueue resume. Running
+tasks continue, and new tasks can still be enqueued.`, "PAUSED", (*pgqueue.Client).PauseQueue)
 }
 
 func newResumeCommand(a *app) *cobra.Command {
-	return a.queueCommand("resume", "Let workers take tasks of a paused queue again",
-		`Ends the pause of these queues, and wakes the workers that wait for them.`, "RESUMED", (*pgqueue.Client).ResumeQueue)
+	return a.queueCommand("resume", "Resume paused queues",
+		`Resumes these queues and wakes their workers.`, "RESUMED", (*pgqueue.Client).ResumeQueue)
 }
 
 func (a *app) queueCommand(name, short, long, done string, do func(*pgqueue.Client, context.Context, string) error) *cobra.Command {
@@ -31,7 +31,7 @@ func (a *app) queueCommand(name, short, long, done string, do func(*pgqueue.Clie
 		Example: "  pgqueue " + name + " billing",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || slices.Contains(args, "") {
-				return usagef("give the name of at least one queue")
+				return usagef("expected at least one queue name")
 			}
 			return nil
 		},
@@ -73,7 +73,7 @@ func (a *app) noteEmptyQueues(ctx context.Context, c *pgqueue.Client, queues []s
 		if !slices.ContainsFunc(stats, func(s pgqueue.QueueStat) bool {
 			return s.Queue == queue && s.Ready+s.Scheduled+s.Running+s.Successful+s.Failed+s.Lost+s.Discarded > 0
 		}) {
-			a.note(fmt.Sprintf("there is no task in queue %q; is the name right?", queue))
+			a.note(fmt.Sprintf("queue %q has no tasks; check the name", queue))
 		}
 	}
 	return nil

@@ -39,21 +39,21 @@ const (
 var members = []member{
 	{"task", kindText, func(r *pgqueue.Request) any { return &r.TaskName }, "", ""},
 	{"payload", kindJSON, func(r *pgqueue.Request) any { return &r.Payload }, "", "any JSON value, or - to read it from stdin (default null)"},
-	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "without a key, be the same task as one that waits or runs with the same name, queue and payload"},
-	{"active_key", kindText, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "be the same task as one that waits or runs with this key"},
-	{"window_key", kindText, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "be the same request as an earlier one with this key, for --window"},
-	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key stands for this request"},
-	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "let a waiting task of the key take over this payload, and one follow a running task"},
+	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "deduplicate against pending tasks with the same name, queue and payload"},
+	{"active_key", kindText, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "deduplicate against pending tasks with this key"},
+	{"window_key", kindText, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "idempotency key: deduplicate requests for the duration of --window"},
+	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
+	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
 	{"priority", kindInt, func(r *pgqueue.Request) any { return &r.Priority }, "", "-100 to 100, higher first (default 0)"},
-	{"delay", kindSpan, func(r *pgqueue.Request) any { return &r.Delay }, "", "start this long from now at the earliest"},
-	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, put off a waiting task no longer than this after it was created"},
-	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "start at this time at the earliest, as 2030-01-31T09:00:00Z"},
-	{"scheduled_at", kindTime, func(r *pgqueue.Request) any { return &r.ScheduledAt }, "", "the time that the task is for (default the start)"},
+	{"delay", kindSpan, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
+	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
+	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},
+	{"scheduled_at", kindTime, func(r *pgqueue.Request) any { return &r.ScheduledAt }, "", "logical time of the task (default: its start time)"},
 	{"max_attempts", kindInt, func(r *pgqueue.Request) any { return &r.MaxAttempts }, "it is 0, it must be from 1 to 10000", "1 to 10000 (default 10)"},
-	{"backoff", kindSpan, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before the second attempt, doubled with each further one (default 5s)"},
-	{"max_backoff", kindSpan, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "the longest delay between attempts (default 1h)"},
-	{"timeout", kindSpan, func(r *pgqueue.Request) any { return &r.Timeout }, "it must be positive", "the longest an attempt may take (default none)"},
+	{"backoff", kindSpan, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before the first retry, doubled for each later one (default 5s)"},
+	{"max_backoff", kindSpan, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h)"},
+	{"timeout", kindSpan, func(r *pgqueue.Request) any { return &r.Timeout }, "it must be positive", "time limit per attempt (default none)"},
 	{"lease", kindSpan, func(r *pgqueue.Request) any { return &r.Lease }, "it must be positive", ""},
 	{"metadata", kindJSON, func(r *pgqueue.Request) any { return &r.Metadata }, "", "a JSON value to store with the task"},
 	{"resource_keys", "", func(r *pgqueue.Request) any { return &r.ResourceKeys }, "", ""},
@@ -73,7 +73,7 @@ func (m member) set(r *pgqueue.Request, value json.RawMessage) (err error) {
 			return errors.New("it must be a string")
 		}
 		if hasLoneSurrogate(value, *field) {
-			return errors.New(`it has a \u escape that is only half of a character`)
+			return errors.New(`it has a \u escape that is an unpaired surrogate`)
 		}
 	case *[]string:
 		if json.Unmarshal(value, field) != nil || hasLoneSurrogate(value, *field...) {
@@ -135,7 +135,7 @@ func parseLine(line []byte) (request, error) {
 			return nil, err
 		}
 		if seen[name] {
-			return nil, fmt.Errorf("member %q is there twice", name)
+			return nil, fmt.Errorf("duplicate field %q", name)
 		}
 		seen[name] = true
 		i := slices.IndexFunc(members, func(m member) bool { return m.name == name })
@@ -154,7 +154,7 @@ func unknownMember(name string) error {
 	for i, m := range members {
 		known[i] = m.name
 	}
-	return fmt.Errorf("unknown member %q; there are %s", name, strings.Join(known, ", "))
+	return fmt.Errorf("unknown field %q; valid fields are %s", name, strings.Join(known, ", "))
 }
 
 func syntaxError(text []byte) error {

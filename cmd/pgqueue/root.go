@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
@@ -41,16 +42,16 @@ func newRootCommand(a *app) *cobra.Command {
 	var version bool
 	root := &cobra.Command{
 		Use:   "pgqueue",
-		Short: "A task queue that lives inside PostgreSQL",
-		Long: `pgqueue is a task queue that lives inside PostgreSQL. The database itself decides
-at enqueue time whether a task already exists.
+		Short: "A task queue inside PostgreSQL",
+		Long: `pgqueue is a task queue inside PostgreSQL. The database deduplicates tasks when
+they are enqueued.
 
-The commands work on the database of --database-url, else of the environment
-variable DATABASE_URL. Without either they use an embedded development server,
-with data in your cache folder. It is started on demand and stops with its last
-user; 'pgqueue dev --help' tells more.
+Commands connect to --database-url or, if that is not set, to DATABASE_URL.
+Without either, they use an embedded development server that starts on demand,
+stores data in your cache directory and stops when the last command using it
+exits. See 'pgqueue dev --help'.
 
-Exit codes: 0 fine, 1 something failed, 2 wrong usage.`,
+Exit codes: 0 success, 1 failure, 2 usage error.`,
 		Example: `  # Try it, without a database:
   pgqueue enqueue hello --payload '{"name":"you"}'
   pgqueue work --exec 'cat; echo' --drain
@@ -70,20 +71,24 @@ Exit codes: 0 fine, 1 something failed, 2 wrong usage.`,
 			return cmd.Help()
 		},
 	}
-	root.Flags().BoolVar(&version, "version", false, "print the version of this program")
+	root.Flags().BoolVar(&version, "version", false, "print the version")
+	root.SetUsageTemplate(strings.NewReplacer(
+		".FlagUsages ", ".FlagUsagesWrapped 80 ",
+		" for more information about a command.", " for details.",
+	).Replace(root.UsageTemplate()))
 	root.SetOut(a.out)
 	root.SetErr(a.errOut)
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.databaseURL, "database-url", "", "the `URL` of the database (default: $DATABASE_URL, else the development server)")
-	flags.StringVar(&a.namespace, "namespace", "default", "the `namespace` to work in")
-	flags.BoolVar(&a.json, "json", false, "write JSON for programs, one value per line, errors too")
-	flags.StringVar(&a.logLevel, "log-level", "info", "what to log on stderr, this `level` and above: debug, info, warn or error")
+	flags.StringVar(&a.databaseURL, "database-url", "", "database `URL` (default: $DATABASE_URL, or the development server)")
+	flags.StringVar(&a.namespace, "namespace", "default", "`namespace` to use")
+	flags.BoolVar(&a.json, "json", false, "print results and errors as JSON, one value per line")
+	flags.StringVar(&a.logLevel, "log-level", "info", "minimum `level` to log to stderr: debug, info, warn or error")
 
 	root.AddGroup(
-		&cobra.Group{ID: groupTasks, Title: "Produce and work:"},
-		&cobra.Group{ID: groupLook, Title: "Look:"},
-		&cobra.Group{ID: groupRepair, Title: "Step in:"},
-		&cobra.Group{ID: groupSetup, Title: "Set up and try:"},
+		&cobra.Group{ID: groupTasks, Title: "Enqueue and run:"},
+		&cobra.Group{ID: groupLook, Title: "Inspect:"},
+		&cobra.Group{ID: groupRepair, Title: "Manage:"},
+		&cobra.Group{ID: groupSetup, Title: "Set up:"},
 		&cobra.Group{ID: groupCare, Title: "Maintain:"},
 	)
 	add := func(group string, commands ...*cobra.Command) {

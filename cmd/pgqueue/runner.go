@@ -131,7 +131,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		return nil, fmt.Errorf("start the command: %w", err)
 	}
 	if err := r.guard.add(cmd.Process.Pid); err != nil {
-		r.app.log.Warn("the command would outlive a worker that is killed", "task", t.ID, "error", err)
+		r.app.log.Warn("the command may keep running if this worker is killed", "task", t.ID, "error", err)
 	}
 	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: it was stopped before it began
 		r.app.log.Warn("the command's gate", "error", err)
@@ -148,7 +148,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	default:
 	}
 	if killErr := signalGroup(cmd.Process, syscall.SIGKILL); killErr != nil && !errors.Is(killErr, os.ErrProcessDone) {
-		r.app.log.Warn("what the command left running does not end", "task", t.ID, "error", killErr)
+		r.app.log.Warn("the command's child processes did not exit", "task", t.ID, "error", killErr)
 	}
 	if err := r.guard.remove(cmd.Process.Pid); err != nil {
 		r.app.log.Warn("guard", "error", err)

@@ -19,13 +19,13 @@ func newSchedulesCommand(a *app) *cobra.Command {
 	var pause, resume, run, end bool
 	cmd := &cobra.Command{
 		Use:   "schedules [NAME]",
-		Short: "Tell what is enqueued on a schedule, and when next",
-		Long: `Lists the schedules of the namespace. With a NAME it tells all of one: what came of
-its last time, and why a time that has passed got no task.
+		Short: "List and manage schedules",
+		Long: `Lists the namespace's schedules. With NAME, shows that schedule's details,
+including the result of its last run and why a due run was not enqueued.
 
-A flag changes the schedule first. A paused one enqueues nothing, and does not make up
-for what passed in the pause. Programs declare their schedules in Go or in SQL: see
-pgqueue.declare_schedule.`,
+Flags change the schedule before it is shown. A paused schedule enqueues nothing
+and does not catch up when resumed. Applications declare schedules in Go, or in
+SQL with pgqueue.declare_schedule.`,
 		Example: `  pgqueue schedules
   pgqueue schedules 'daily report'
   pgqueue schedules 'daily report' --run`,
@@ -34,7 +34,7 @@ pgqueue.declare_schedule.`,
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
 				if len(args) == 0 {
 					if pause || resume || run || end {
-						return usagef("which schedule? Name it")
+						return usagef("expected a schedule name")
 					}
 					return a.listSchedules(cmd.Context(), c)
 				}
@@ -63,10 +63,10 @@ pgqueue.declare_schedule.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.BoolVar(&run, "run", false, "enqueue its task now; the next time stays")
-	flags.BoolVar(&pause, "pause", false, "enqueue nothing until --resume")
-	flags.BoolVar(&resume, "resume", false, "go on with the next time")
-	flags.BoolVar(&end, "end", false, "end the schedule; tasks that it has enqueued stay")
+	flags.BoolVar(&run, "run", false, "enqueue the task now, without changing the next run")
+	flags.BoolVar(&pause, "pause", false, "pause the schedule until --resume")
+	flags.BoolVar(&resume, "resume", false, "resume from the next scheduled run")
+	flags.BoolVar(&end, "end", false, "end the schedule, keeping tasks already enqueued")
 	cmd.MarkFlagsMutuallyExclusive("run", "pause", "resume", "end")
 	return cmd
 }
@@ -152,7 +152,7 @@ func (a *app) printSchedule(ctx context.Context, c *pgqueue.Client, name string)
 	}
 	a.fact("times", "%s", schedule.State{ScheduleState: s}.Times())
 	if s.CatchUp != nil {
-		a.fact("catch up", "what is no older than %s", s.CatchUp)
+		a.fact("catch up", "runs missed within %s", s.CatchUp)
 	}
 	a.fact("task", "%s", s.Task)
 	if s.Paused {

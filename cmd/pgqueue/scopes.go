@@ -25,16 +25,16 @@ func newScopesCommand(a *app) *cobra.Command {
 	f := scopeFlags{limit: 100}
 	cmd := &cobra.Command{
 		Use:   "scopes [KEY]",
-		Short: "Tell which resource keys keep tasks back, and set their limits",
-		Long: `Lists the resource keys for which tasks wait, those with most of them first, and
-those that have limits of their own. With a KEY it tells what keeps its tasks back.
+		Short: "Show and set concurrency and rate limits",
+		Long: `Lists resource keys that block tasks, most blocked tasks first, and keys with
+their own limits. With KEY, explains why its tasks are blocked.
 
-Flags change the limits of KEY, for all workers at once. KEY may be a class such as
-'tenant:*': its limits count for each key that begins with tenant: and has none of its
-own. A key without any limits lets one task run at a time.
+Flags change the limits of KEY for all workers. KEY can be a class such as
+'tenant:*', whose limits apply to each key with that prefix that has none of its
+own. A key without any limits runs one task at a time.
 
---capacity, --rate and --per replace together what was declared before. Tasks that run
-already go on, whatever changes.`,
+--capacity, --rate and --per together replace the previous declaration. Running
+tasks are not affected.`,
 		Example: `  pgqueue scopes
   pgqueue scopes tenant:42
   pgqueue scopes 'tenant:*' --capacity 10
@@ -42,7 +42,7 @@ already go on, whatever changes.`,
   pgqueue scopes api:acme --close 15m`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 || len(args) == 1 && args[0] == "" {
-				return usagef("give one resource key, or none for a list")
+				return usagef("expected at most one resource key")
 			}
 			return nil
 		},
@@ -52,7 +52,7 @@ already go on, whatever changes.`,
 			case err != nil:
 				return err
 			case len(args) == 0 && change != nil:
-				return usagef("which resource key? Name it, such as tenant:42 or 'tenant:*'")
+				return usagef("expected a resource key, such as tenant:42 or 'tenant:*'")
 			case f.limit < 1 || f.limit > 1000:
 				return usagef("--limit is %d, it must be from 1 to 1000", f.limit)
 			}
@@ -71,13 +71,13 @@ already go on, whatever changes.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.IntVar(&f.capacity, "capacity", 0, "let this `number` of tasks run at once, 0 to 1000")
-	flags.IntVar(&f.rate, "rate", 0, "let this `number` of tasks start within --per")
-	flags.Var(&f.per, "per", "the time that --rate is for")
-	flags.BoolVar(&f.forget, "forget", false, "take back the capacity and the rate")
-	flags.Var(&f.close, "close", "let no task start for so long")
-	flags.BoolVar(&f.open, "open", false, "end what --close began")
-	flags.IntVar(&f.limit, "limit", f.limit, "list at most this `number`, up to 1000")
+	flags.IntVar(&f.capacity, "capacity", 0, "maximum `number` of concurrent tasks, 0 to 1000")
+	flags.IntVar(&f.rate, "rate", 0, "maximum `number` of task starts in each --per period")
+	flags.Var(&f.per, "per", "period for --rate")
+	flags.BoolVar(&f.forget, "forget", false, "remove the concurrency and rate limits")
+	flags.Var(&f.close, "close", "block tasks from starting for this duration")
+	flags.BoolVar(&f.open, "open", false, "undo --close")
+	flags.IntVar(&f.limit, "limit", f.limit, "maximum `number` of keys to list, up to 1000")
 	return cmd
 }
 
@@ -99,7 +99,7 @@ func (f *scopeFlags) change(given func(flag string) bool) (func(context.Context,
 	}
 	switch {
 	case given("rate") != given("per"):
-		return nil, usagef("--rate and --per go together, as in --rate 100 --per 1m")
+		return nil, usagef("--rate and --per must be used together, as in --rate 100 --per 1m")
 	case changes > 1:
 		return nil, usagef("one change at a time: --capacity and --rate, --forget, --close, or --open")
 	case given("close") && f.close <= 0:
@@ -164,11 +164,11 @@ func (a *app) listScopes(ctx context.Context, c *pgqueue.Client, limit int) erro
 	switch {
 	case a.json:
 	case len(scopes) == 0:
-		a.note("no task waits for a resource key, and none has limits of its own")
+		a.note("no resource key blocks a task or has its own limits")
 	default:
 		table(a.out, []string{"KEY", "WAITING", "RUNNING", "CAPACITY", "RATE", "OPENS IN"}, rows)
 		if len(scopes) == limit {
-			a.note("these are the first " + plural(int64(limit), "key") + "; --limit shows more, if there are")
+			a.note("showing the first " + plural(int64(limit), "key") + "; raise --limit for more")
 		}
 	}
 	return nil

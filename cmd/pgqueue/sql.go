@@ -18,16 +18,16 @@ func newSQLCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql",
 		Short: "Print the SQL that installs or upgrades the schema",
-		Long: `Prints the SQL that pgqueue migrate would run, for DBAs who install with psql or
-another client. It needs no database.
+		Long: `Prints the SQL equivalent of pgqueue migrate, for use with psql or another
+client. It does not connect to a database.
 
-It is one statement: all of it happens or nothing. It stops with an error, and says
-what to do, where it does not fit: on a database that has the schema already, or only
-half of it, or a newer one. With --from, on one that has any other version.
+The script is one atomic statement. It fails, with instructions, if the database
+already has a complete, partial or newer schema. With --from, it fails unless
+the schema is at that version.
 
-With --files it writes all that a release publishes into a folder instead: scripts for
-psql that install, uninstall, prepare a running queue for an upgrade, and upgrade from
-each release, and the files of a PostgreSQL extension.`,
+--files writes all SQL files to a directory instead: the PostgreSQL extension,
+and psql scripts to install, uninstall, prepare a running queue for an upgrade
+and upgrade from each release.`,
 		Example: `  pgqueue sql | psql -X -v ON_ERROR_STOP=1 mydb
   pgqueue sql --from 4 | psql -X -v ON_ERROR_STOP=1 mydb
   pgqueue sql --files ./release`,
@@ -40,7 +40,7 @@ each release, and the files of a PostgreSQL extension.`,
 		},
 	}
 	cmd.Flags().IntVar(&from, "from", 0, "print the upgrade from this schema `version` (select pgqueue.schema_version())")
-	cmd.Flags().StringVar(&folder, "files", "", "write all files of a release into this `folder`")
+	cmd.Flags().StringVar(&folder, "files", "", "write all scripts and extension files to this `directory`")
 	cmd.MarkFlagsMutuallyExclusive("from", "files")
 	return cmd
 }
@@ -70,14 +70,14 @@ func (a *app) printSQL(upgrade bool, from int) error {
 
 func (a *app) writeFiles(folder string) error {
 	if folder == "" {
-		return usagef("--files: it is empty, give a folder")
+		return usagef("--files: expected a directory")
 	}
 	files, err := sql.Files()
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(folder, 0o755); err != nil {
-		return fmt.Errorf("make the folder: %w", err)
+		return fmt.Errorf("create the directory: %w", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		path := filepath.Join(folder, name)

@@ -16,9 +16,9 @@ func newStatsCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stats",
 		Short: "Count tasks by queue and state",
-		Long: `Counts the tasks of the namespace by queue and state. OLDEST is how long the
-longest waiting due task has been due. It reads every task that has not been
-pruned. Below stands how long tasks are kept after their end.`,
+		Long: `Counts the namespace's tasks by queue and state, and shows retention periods.
+OLDEST is how long the oldest claimable task has been due. The command scans
+every task that has not been pruned.`,
 		Example: `  pgqueue stats
   pgqueue stats --watch 2s
   pgqueue stats --json | jq 'select(.failed > 0)'`,
@@ -30,7 +30,7 @@ pruned. Below stands how long tasks are kept after their end.`,
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.stats(cmd.Context(), c, time.Duration(watch)) })
 		},
 	}
-	cmd.Flags().Var(&watch, "watch", "count again after this long, until Ctrl-C")
+	cmd.Flags().Var(&watch, "watch", "refresh at this interval until Ctrl-C")
 	return cmd
 }
 

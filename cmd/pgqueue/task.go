@@ -17,9 +17,10 @@ import (
 func newTaskCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "task ID",
-		Short: "Show all of a task: payload, keys, worker, failed attempts",
-		Long: `Shows all of a task: payload, keys, worker, failed attempts, and what it waits for. ID is
-the task's id, or the end of it: the eight digits that pgqueue tasks shows on a terminal.`,
+		Short: "Show a task's payload, keys, worker and failed attempts",
+		Long: `Shows a task's payload, keys, worker, failed attempts and what blocks it. ID is
+the full ID or a suffix, such as the eight digits that pgqueue tasks shows in a
+terminal.`,
 		Example: `  pgqueue task 1b2c3d4e
   pgqueue task --json 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e | jq .attempts`,
 		Args: oneID,
@@ -40,7 +41,7 @@ the task's id, or the end of it: the eight digits that pgqueue tasks shows on a 
 
 func oneID(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return usagef("give the id of one task")
+		return usagef("expected one task ID")
 	}
 	return nil
 }
@@ -51,7 +52,7 @@ var endOfID = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
 func checkIDs(args []string) error {
 	for _, arg := range args {
 		if !endOfID.MatchString(arg) {
-			return usagef("%q is not a task's id, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e, nor the end of one, such as 1b2c3d4e", arg)
+			return usagef("%q is not a task ID (0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e) or ID suffix (1b2c3d4e)", arg)
 		}
 	}
 	return nil

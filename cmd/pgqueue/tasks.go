@@ -18,14 +18,15 @@ func newTasksCommand(a *app) *cobra.Command {
 	filter := filterFlags{limit: 50}
 	cmd := &cobra.Command{
 		Use:   "tasks",
-		Short: "List tasks, the newest first",
-		Long: `Lists the newest tasks of the namespace, or those that the flags ask for, in a
-line each. A search for rare tasks among many may take a while; --since bounds it.
+		Short: "List tasks, newest first",
+		Long: `Lists the newest tasks that match the filters. Searching a large table for rare
+tasks can be slow; use --since to limit the scan.
 
-DETAILS is when a READY task is due or what it waits for, the worker of a RUNNING one, and the last
-error of one that has failed, else the start of the payload. pgqueue task tells
-all of one. A terminal gets the ends of ids, which all commands take, and more
-lines for long details; a pipe gets all in one line.`,
+DETAILS shows when a READY task is due or what blocks it, a RUNNING task's
+worker, a failed task's last error, or else the start of the payload. Use
+pgqueue task for the rest. In a terminal, details are wrapped and IDs are
+shortened to suffixes, which all commands accept. Piped output has full IDs and
+one line per task.`,
 		Example: `  pgqueue tasks --status FAILED,LOST --since 24h
   pgqueue tasks --name send_invoice --queue billing --before 2h --limit 10
   pgqueue tasks --status READY --limit 0 --json | jq -r .id`,
@@ -114,7 +115,7 @@ func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.T
 	case 0:
 		a.note("no task matches")
 	case limit:
-		a.note(fmt.Sprintf("these are the newest %d; --limit shows more, if there are", limit))
+		a.note(fmt.Sprintf("showing the newest %d; raise --limit for more", limit))
 	}
 	return nil
 }

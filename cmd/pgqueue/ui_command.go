@@ -28,16 +28,15 @@ func newUICommand(a *app) *cobra.Command {
 	var allowWrite bool
 	cmd := &cobra.Command{
 		Use:   "ui",
-		Short: "Show queues, tasks, keys and workers in a browser",
-		Long: `Serves a page for the browser until Ctrl-C: queues with their rates, tasks and
-what happened to them, who holds a key, and workers.
+		Short: "Serve the web UI",
+		Long: `Serves the web UI over plain HTTP until Ctrl-C. It shows queues and their
+throughput, tasks and their history, keys and workers.
 
-It only reads. With --allow-write tasks can be retried, discarded and cancelled.
+The UI is read-only unless --allow-write is set.
 
-It answers only to this machine. On another address, see --address, a browser must
-sign in with a token: that of the environment variable ` + tokenEnv + `,
-else one that is made up and printed. With the variable set it asks for the token
-on this machine too. The page speaks plain HTTP.`,
+By default it accepts only local connections. On any other --address, users must
+sign in with a token. The token is read from ` + tokenEnv + `,
+or generated and printed. If the variable is set, local users must sign in too.`,
 		Example: `  pgqueue ui
   pgqueue ui --allow-write
   pgqueue ui --address 0.0.0.0:7432`,
@@ -53,7 +52,7 @@ on this machine too. The page speaks plain HTTP.`,
 		},
 	}
 	cmd.Flags().StringVar(&address, "address", "127.0.0.1:7432", "the `address` to listen on")
-	cmd.Flags().BoolVar(&allowWrite, "allow-write", false, "let the page retry, discard and cancel tasks")
+	cmd.Flags().BoolVar(&allowWrite, "allow-write", false, "allow retrying, discarding and cancelling tasks")
 	return cmd
 }
 

@@ -15,12 +15,12 @@ func newUninstallCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Remove the schema with all its tasks",
-		Long: `Removes schema pgqueue with all tasks, functions and grants, whether it was installed
-by this program, with psql or as an extension. It counts the tasks that go, and asks.
+		Long: `Removes the pgqueue schema with all tasks, functions and grants, whether it was
+installed by the CLI, with psql or as an extension. It shows a task count and
+asks for confirmation. Roles are not removed.
 
-It refuses while something else in the database is built on the schema, such as a view
-of yours. While the queue is in use it says by whom, and tries again until Ctrl-C.
-Roles are left alone.`,
+It fails if other objects, such as your own views, depend on the schema. If the
+queue is in use, it reports the blocking sessions and retries until Ctrl-C.`,
 		Example: `  pgqueue uninstall
   pgqueue uninstall --yes`,
 		Args: cobra.NoArgs,
@@ -31,7 +31,7 @@ Roles are left alone.`,
 		},
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only count the tasks")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "yes")
 	return cmd
 }
@@ -48,7 +48,7 @@ func (a *app) uninstall(ctx context.Context, conn *pgx.Conn, dryRun, yes bool) e
 		if !a.json {
 			a.printf("schema pgqueue in database %s has %s\n", database, contents)
 		}
-		if err := a.confirm(ctx, "Remove it with all of them?"); err != nil {
+		if err := a.confirm(ctx, "Remove the schema and all its tasks?"); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (a *app) uninstall(ctx context.Context, conn *pgx.Conn, dryRun, yes bool) e
 		a.printf("removed schema pgqueue from database %s, with %s\n", database, contents)
 	}
 	for _, l := range left {
-		a.note(l + " is left: it belongs to another role")
+		a.note(l + " was not removed: it belongs to another role")
 	}
 	return nil
 }

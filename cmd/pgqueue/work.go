@@ -30,34 +30,35 @@ func newWorkCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "work --exec COMMAND",
 		Short: "Run a shell command for each task",
-		Long: `Claims tasks and runs sh -c COMMAND for each, with the payload on stdin and these
-variables in the environment:
+		Long: `Claims tasks and runs sh -c COMMAND for each, with the payload on stdin and
+these environment variables:
 
   PGQUEUE_TASK_ID  PGQUEUE_TASK_NAME  PGQUEUE_QUEUE  PGQUEUE_METADATA
   PGQUEUE_ATTEMPT  PGQUEUE_MAX_ATTEMPTS  PGQUEUE_LEASE_NUMBER
 
-The rest of its environment is the worker's, without ` + databaseEnv + `, ` + tokenEnv + `
-and the variables of PostgreSQL's clients (PGHOST, PGPASSWORD and the like). A command
-that needs one, to enqueue more tasks for instance, gets it with --env.
+The command inherits the worker's environment, except for
+the variables ` + databaseEnv + `, ` + tokenEnv + `
+and PostgreSQL's client variables (PGHOST, PGPASSWORD and so on). Use --env to
+pass one through, for example to enqueue more tasks.
 
-The command's exit code decides:
+The exit code determines the outcome:
 
-  0      the task is done; with --result, stdout is stored with it if it is JSON
-  100    the task is discarded, whatever attempts are left
-  other  the attempt failed, with the end of stderr as its error: the task is tried
-         again after its backoff while attempts are left (75, EX_TEMPFAIL, likewise)
+  0      success; with --result, stdout is stored if it is JSON
+  100    the task is discarded, even if it has attempts left
+  other  failure (including 75, EX_TEMPFAIL); the end of stderr is stored as the
+         error, and the task is retried with backoff if it has attempts left
 
-The first Ctrl-C or SIGTERM drains: nothing more is claimed, what runs may end
-within --drain-timeout. The second breaks it off, and the tasks go back to the
-queue. A command that is to stop (also on a timeout or a cancel) gets SIGTERM
-with its whole process group, and SIGKILL 4 s later. What a command leaves running
-in its group when it ends is killed too.
+The first Ctrl-C or SIGTERM starts a graceful shutdown: the worker stops
+claiming, and running commands have --drain-timeout to finish. A second signal
+stops them and returns their tasks to the queue. To stop a command, including on
+timeout or cancellation, the worker sends SIGTERM to its process group and
+SIGKILL 4 s later. Processes left in the group after it exits are also killed.
 
-A worker that is killed takes its commands with it; its tasks are given to others
-when its lease has expired.
+If the worker is killed, so are its commands. Other workers reclaim its tasks
+when its lease expires.
 
-A task may so run twice: commands must bear that. PGQUEUE_LEASE_NUMBER grows with
-every run of a task.`,
+Delivery is at least once, so commands must be idempotent. PGQUEUE_LEASE_NUMBER
+increases with every run of a task.`,
 		Example: `  pgqueue work --exec 'jq .'
   pgqueue work --queue mail --queue bulk --concurrency 4 --exec './send-mail'
   pgqueue work --env DATABASE_URL --exec './import && pgqueue enqueue report'
@@ -77,17 +78,17 @@ every run of a task.`,
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&o.command, "exec", "", "the shell `command` to run for each task (required)")
-	flags.StringArrayVar(&o.queues, "queue", []string{"default"}, "a `queue` to work on, * for all; repeat it for more, the first goes first")
-	flags.StringArrayVar(&o.env, "env", nil, "a `variable` that commands get although it leads to a database or the page; repeat it for more")
-	flags.IntVar(&o.concurrency, "concurrency", 1, "how many commands run at once")
-	flags.BoolVar(&o.drain, "drain", false, "end when no task is due and none runs; what is scheduled for later stays")
+	flags.StringArrayVar(&o.queues, "queue", []string{"default"}, "`queue` to process, or * for all; repeatable, in priority order")
+	flags.StringArrayVar(&o.env, "env", nil, "database or web UI environment `variable` to pass to commands; repeatable")
+	flags.IntVar(&o.concurrency, "concurrency", 1, "maximum number of concurrent commands")
+	flags.BoolVar(&o.drain, "drain", false, "exit when no task is due or running")
 	flags.BoolVar(&o.result, "result", false, "store the command's stdout with the task, if it is JSON")
-	flags.Var(&o.lease, "lease", "how long a silent worker keeps its tasks")
+	flags.Var(&o.lease, "lease", "how long the worker keeps its tasks without a heartbeat")
 	flags.BoolVar(&o.noPrefetch, "no-prefetch", false, "claim only tasks that can start immediately")
-	flags.Var(&o.poll, "poll", "how often to look for tasks that no notification told of")
-	flags.Var(&o.reap, "reap", "how often to take back tasks of workers that fell silent")
+	flags.Var(&o.poll, "poll", "how often to poll for tasks, in addition to notifications")
+	flags.Var(&o.reap, "reap", "how often to reclaim tasks from expired leases")
 	complete(cmd, "queue", a.queueNames)
-	flags.Var(&o.drainInterval, "drain-timeout", "how long what runs may go on after the first signal")
+	flags.Var(&o.drainInterval, "drain-timeout", "how long running commands have to finish after the first signal")
 	return cmd
 }
 
@@ -105,7 +106,7 @@ func (o workOptions) check() error {
 	}
 	for _, name := range o.env {
 		if _, found := os.LookupEnv(name); !found {
-			return usagef("--env %s: there is no such variable in the environment", name)
+			return usagef("--env %s: no such variable in the environment", name)
 		}
 	}
 	for _, d := range []struct {
@@ -142,7 +143,7 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions) error 
 		err = errors.Join(err, a.printJSON(map[string]any{"summary": s}))
 	}
 	if err == nil && ctx.Err() != nil && s.BrokenOff > 0 {
-		err = fmt.Errorf("%s broken off", plural(s.BrokenOff, "command"))
+		err = fmt.Errorf("%s interrupted", plural(s.BrokenOff, "command"))
 	}
 	return err
 }
@@ -159,12 +160,12 @@ func (a *app) obey(done <-chan struct{}, w *pgqueue.Worker) {
 		case s := <-signals:
 			switch count {
 			case 1:
-				a.log.Info("draining: waiting for what runs; signal again to break it off", "signal", s.String())
+				a.log.Info("draining: waiting for running tasks; signal again to interrupt them", "signal", s.String())
 			case 2:
-				a.log.Warn("breaking off what runs; its tasks go back to the queue", "signal", s.String())
+				a.log.Warn("interrupting running tasks and returning them to the queue", "signal", s.String())
 				w.Abandon()
 			default:
-				a.log.Error("ending at once", "signal", s.String())
+				a.log.Error("exiting immediately", "signal", s.String())
 				os.Exit(exitError)
 			}
 		}

@@ -15,11 +15,11 @@ import (
 func newWorkersCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "workers",
-		Short: "List workers, and how many tasks each runs",
-		Long: `Lists the sessions of workers. LEASE is how long each may stay silent from now on;
-the tasks of one whose lease is EXPIRED are taken back by the other workers, or by
-pgqueue reap. Then it is LOST, and stays listed for a day. It reads every task that
-has not been pruned.`,
+		Short: "List workers and their running task counts",
+		Long: `Lists worker sessions. LEASE is the time left without another heartbeat. Once a
+lease is EXPIRED, other workers or pgqueue reap reclaim its tasks, and the
+worker is listed as LOST for a day. The command scans every task that has not
+been pruned.`,
 		Example: `  pgqueue workers
   pgqueue workers --json | jq 'select(.expired)'`,
 		Args: flagsOnly,
@@ -71,7 +71,7 @@ func (a *app) listWorkers(ctx context.Context, c *pgqueue.Client) error {
 	switch {
 	case a.json:
 	case len(workers) == 0:
-		a.note("no worker runs")
+		a.note("no workers are running")
 	default:
 		listing(a.out, []string{"WORKER", "RUNNING", "LEASE", "AGE", "QUEUES"}, rows)
 	}

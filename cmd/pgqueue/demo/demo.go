@@ -73,7 +73,7 @@ func (o Options) check() error {
 	case o.Limit < 0:
 		return fmt.Errorf("the limit is %d, it must not be negative", o.Limit)
 	case o.Redeliver > 100:
-		return fmt.Errorf("the share to deliver again is %d percent, it must be at most 100", o.Redeliver)
+		return fmt.Errorf("the redelivery rate is %d percent, it must be at most 100", o.Redeliver)
 	case o.Spread < 0 || o.Spread > feedTime:
 		return fmt.Errorf("the time to spread the deliveries over is %s, it must be at most %s", o.Spread, feedTime)
 	}
@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.worker == nil {
 		self, err := os.Executable()
 		if err != nil {
-			return fmt.Errorf("find this program, to start it as a worker: %w", err)
+			return fmt.Errorf("find this executable to start a worker: %w", err)
 		}
 		o.worker = append([]string{self}, WorkerArgs...)
 	}
@@ -194,7 +194,7 @@ func describe(out io.Writer, o Options, in input, p plan) {
 	}
 	fmt.Fprintf(out, "input      %s: %d lines", in.name, len(in.events))
 	if in.skipped > 0 {
-		fmt.Fprintf(out, " (and %d that are no events)", in.skipped)
+		fmt.Fprintf(out, " (and %d that are not events)", in.skipped)
 	}
 	fmt.Fprintf(out, "\ndeliveries %d", len(p.deliveries))
 	if p.again > 0 {
@@ -207,7 +207,7 @@ func describe(out io.Writer, o Options, in input, p plan) {
 
 func serverText(o Options, namespace string) string {
 	if o.DatabaseURL == "" {
-		return "a throwaway PostgreSQL, which goes with the demo"
+		return "a temporary PostgreSQL server, removed on exit"
 	}
-	return fmt.Sprintf("the database that was given, in namespace %s; the tasks stay there", namespace)
+	return fmt.Sprintf("your database, in namespace %s; the tasks are kept", namespace)
 }

@@ -123,7 +123,7 @@ func (s snapshot) block() []string {
 		fmt.Sprintf("  pending    %7d   ready %d, in backoff %d, running %d", t.pending(), t.Ready, t.Scheduled, t.Running),
 		fmt.Sprintf("  settled    %7d   %s %5s   %5.0f/s", t.Settled, bar(t.Settled, c.Created, 24), "", s.settledRate),
 		fmt.Sprintf("  retried    %7d   after a failed attempt", t.Retried),
-		fmt.Sprintf("  reaped     %7d   from a worker that fell silent", t.Reaped),
+		fmt.Sprintf("  reaped     %7d   from a worker whose lease expired", t.Reaped),
 		fmt.Sprintf("  doubled    %7d   active keys with two pending tasks", t.Doubled),
 		"  " + strings.Join(workers, ", "),
 		"",

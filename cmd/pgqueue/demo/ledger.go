@@ -89,7 +89,7 @@ func (l *ledger) record(d delivery, r pgqueue.Receipt, err error) {
 		return
 	}
 	if before, ok := l.windows[d.windowKey]; ok && before != r.TaskID {
-		l.problem("window key %q answered task %s, and then task %s", d.windowKey, before, r.TaskID)
+		l.problem("window key %q returned task %s, and then task %s", d.windowKey, before, r.TaskID)
 	}
 	l.windows[d.windowKey] = r.TaskID
 }
@@ -142,7 +142,7 @@ func (l *ledger) audit() []string {
 		}
 	}
 	if unknown > 0 {
-		add("%d tasks were answered that no receipt says were created", unknown)
+		add("%d tasks were returned without a CREATED receipt", unknown)
 	}
 	return problems
 }

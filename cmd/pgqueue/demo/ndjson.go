@@ -29,7 +29,7 @@ func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 	}
 	in := input{
 		task: "event",
-		keys: fmt.Sprintf("active key: member %q; window key: member %q", fields.active, fields.window),
+		keys: fmt.Sprintf("active key: field %q; window key: field %q", fields.active, fields.window),
 	}
 	first := true
 	err := lines(r, func(line []byte) bool {

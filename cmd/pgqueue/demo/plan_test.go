@@ -78,7 +78,7 @@ func TestLedger(t *testing.T) {
 			l.record(key("a"), created(one), nil)
 			l.record(key("a"), pgqueue.Receipt{}, errors.New("no"))
 		}, ""},
-		{"an id nobody created", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("b"), reused(two), nil) }, "1 tasks were answered"},
+		{"an id nobody created", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("b"), reused(two), nil) }, "1 tasks were returned"},
 		{"two tasks of a window key", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("a"), created(two), nil) }, "window key"},
 		{"created twice", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("b"), created(one), nil) }, "created twice"},
 		{"an outcome too few", func(l *ledger) { l.record(key("a"), created(one), nil) }, "offered 2"},

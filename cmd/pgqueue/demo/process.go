@@ -44,7 +44,7 @@ func startWorker(command []string, name, url, namespace string, lost func(error)
 		p.err = p.cmd.Wait()
 		close(p.ended)
 		if !p.isExpected() {
-			lost(fmt.Errorf("%s ended unasked: %w", name, p.reason()))
+			lost(fmt.Errorf("%s exited unexpectedly: %w", name, p.reason()))
 		}
 	}()
 	return p, nil
@@ -114,7 +114,7 @@ func (p *process) stop(ctx context.Context, patience time.Duration) error {
 	select {
 	case <-p.ended:
 		if p.err != nil {
-			return fmt.Errorf("%s did not end well: %w", p.name, p.reason())
+			return fmt.Errorf("%s did not exit cleanly: %w", p.name, p.reason())
 		}
 		return nil
 	case <-timer.C:

@@ -103,7 +103,7 @@ func (r *run) awaitWorkers(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("look for the workers: %w", err)
+			return fmt.Errorf("list workers: %w", err)
 		}
 		for _, w := range working {
 			names[w.Worker] = true
@@ -136,7 +136,7 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 			return nil // interrupted
 		}
 		if err != nil {
-			return fmt.Errorf("look at the tasks: %w", err)
+			return fmt.Errorf("count tasks: %w", err)
 		}
 		r.pending.Store(int64(tasks.pending()))
 		r.mu.Lock()
@@ -191,7 +191,7 @@ func (r *run) killOne(ctx context.Context) error {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("look what %s holds: %w", p.name, err)
+			return fmt.Errorf("list the tasks of %s: %w", p.name, err)
 		}
 		if held == 0 || held < concurrency-looks/5 {
 			continue
@@ -216,7 +216,7 @@ func (r *run) summarize(ctx context.Context) (summary, error) {
 	defer r.mu.Unlock()
 	c := r.ledger.read()
 	if r.seen > 0 {
-		problems = append(problems, fmt.Sprintf("on the way, %d active keys had more than one pending task", r.seen))
+		problems = append(problems, fmt.Sprintf("during the run, %d active keys had more than one pending task", r.seen))
 	}
 	return summary{
 		Source: r.input.name, Lines: len(r.input.events), Skipped: r.input.skipped, Planned: len(r.plan.deliveries),

@@ -74,7 +74,7 @@ func choose(o Options, logs []packageLog) (input, error) {
 	}
 	in, err := readNDJSON(bytes.NewReader(webhooks), keyFields{}, o.Limit)
 	if err != nil {
-		return input{}, fmt.Errorf("the webhook deliveries of the program: %w", err)
+		return input{}, fmt.Errorf("read the bundled webhook deliveries: %w", err)
 	}
 	in.name, in.task, in.notes = "webhook deliveries that come with pgqueue", "webhook", notes
 	return in, nil

@@ -38,7 +38,7 @@ func (s summary) line() string {
 
 func (s summary) write(out io.Writer) {
 	if s.Offered < s.Planned {
-		fmt.Fprintf(out, "the time was up: %d of %d deliveries were made\n", s.Offered, s.Planned)
+		fmt.Fprintf(out, "time limit reached: %d of %d deliveries were made\n", s.Offered, s.Planned)
 	}
 	fmt.Fprintf(out, "checked in the database: %d tasks: %d successful, %d failed, %d lost, %d discarded, %d pending\n",
 		s.Stored.Tasks, s.Stored.Successful, s.Stored.Failed, s.Stored.Lost, s.Stored.Discarded, s.Stored.Pending)
@@ -46,9 +46,9 @@ func (s summary) write(out io.Writer) {
 	if s.Killed != "" {
 		fmt.Fprintf(out, "%s was killed while it held %d tasks\n", s.Killed, s.Held)
 	} else {
-		fmt.Fprintln(out, "no worker was killed: the one that should be never held a task when the demo looked")
+		fmt.Fprintln(out, "no worker was killed: the chosen worker was never seen holding a task")
 	}
-	fmt.Fprintf(out, "looked %d times for active keys with two pending tasks\n", s.Looks)
+	fmt.Fprintf(out, "checked %d times for active keys with two pending tasks\n", s.Looks)
 	for _, text := range s.Texts {
 		fmt.Fprintf(out, "error: %s\n", text)
 	}

@@ -31,14 +31,14 @@ const (
 	concurrency  = 4
 )
 
-var errAlone = errors.New("the demo ended without a word; so does its worker")
+var errAlone = errors.New("the demo exited unexpectedly; stopping its worker")
 
 // RunWorker is a worker process of the demo. At the order "hold" its handlers hang, and at "stop" it drains. The end of orders
 // without "stop" means that the demo is gone, and then the worker goes at once.
 func RunWorker(ctx context.Context, orders io.Reader) error {
 	url, namespace, name := os.Getenv(workerURL), os.Getenv(workerNamespace), os.Getenv(workerName)
 	if url == "" || namespace == "" || name == "" {
-		return errors.New("this command is for the demo itself, which starts its workers with it")
+		return errors.New("this command is internal: the demo uses it to start workers")
 	}
 	signal.Ignore(os.Interrupt) // Ctrl-C reaches all processes of the terminal; the demo tells its workers
 
@@ -111,7 +111,7 @@ func (h *hands) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage])
 	default:
 	}
 	if task.Attempt <= failures(task.Payload) {
-		return fmt.Errorf("the demo lets attempt %d of this task fail", task.Attempt)
+		return fmt.Errorf("simulated failure of attempt %d", task.Attempt)
 	}
 	return task.SetResult(map[string]any{"bytes": len(task.Payload), "milliseconds": took.Milliseconds()})
 }

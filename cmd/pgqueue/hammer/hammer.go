@@ -45,7 +45,7 @@ type Options struct {
 }
 
 // ErrNotOK is the error of a run in which the queue broke a promise.
-var ErrNotOK = errors.New("the queue broke a promise")
+var ErrNotOK = errors.New("a guarantee was violated")
 
 const (
 	stopTimeout = time.Minute
@@ -64,7 +64,7 @@ func (o Options) check() error {
 	case o.Workers < 0 || o.Workers > 1000:
 		return fmt.Errorf("the number of workers is %d, it must be from 0 to 1000", o.Workers)
 	case o.Limits && (o.Batches || o.Backlog < 1 || o.Backlog > 1000000):
-		return fmt.Errorf("the backlog is %d, it must be from 1 to 1000000, and limits are not for batches", o.Backlog)
+		return fmt.Errorf("the backlog is %d, it must be from 1 to 1000000, and limits cannot be combined with batches", o.Backlog)
 	case o.Batches && o.Rounds < 1:
 		return fmt.Errorf("the number of rounds is %d, it must be positive", o.Rounds)
 	case !o.Batches && o.Duration <= 0:

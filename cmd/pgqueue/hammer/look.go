@@ -216,7 +216,7 @@ func (l *limits) waited(t pendingTask) wait {
 	if waited > mostWait && sweeps-w.sweeps >= mostSweeps && !w.reported {
 		w.reported = true
 		l.count(func(s *limitsSummary) { s.WaitedTooLong++ })
-		l.violation("task %s waits for %s, and all its keys %q have had room for %s", t.ID, t.WaitsFor, t.Keys, waited)
+		l.violation("task %s waits for %s, but all its keys %q have had free capacity for %s", t.ID, t.WaitsFor, t.Keys, waited)
 	}
 	return w
 }

@@ -193,9 +193,9 @@ func (r *run) add(l *ledger) {
 func (r *run) reconcile(ctx context.Context) error {
 	for id, key := range r.reused {
 		if made, known := r.created[id]; !known {
-			r.violation("task %s was answered for key %s, and nobody created it", id, key)
+			r.violation("task %s was returned for key %s, but no call created it", id, key)
 		} else if made != key {
-			r.violation("task %s was created with key %s and answered for key %s", id, made, key)
+			r.violation("task %s was created with key %s and returned for key %s", id, made, key)
 		}
 	}
 	stats, err := r.client.Stats(ctx)
@@ -207,10 +207,10 @@ func (r *run) reconcile(ctx context.Context) error {
 		stored += s.Ready + s.Scheduled + s.Running
 	}
 	if n := len(r.created); n != r.summary.Created || stored != int64(n) {
-		r.violation("%d answers tell of %d created tasks, the database has had %d", r.summary.Created, n, stored)
+		r.violation("%d results report %d created tasks, but the database has had %d", r.summary.Created, n, stored)
 	}
 	if told := r.summary.Created + r.summary.Reused + r.summary.Refused; told+r.summary.Errors+r.summary.Deadlocks < r.summary.Calls && !r.options.Batches {
-		r.violation("%d calls have %d answers", r.summary.Calls, told)
+		r.violation("%d calls returned %d results", r.summary.Calls, told)
 	}
 	return nil
 }
@@ -231,11 +231,11 @@ func (r *run) produce(ctx context.Context, conn *pgxpool.Conn, l *ledger) {
 		case err != nil:
 			r.fail(err)
 		case got.TaskID == nil:
-			r.violation("key %s: the answer has no id: %+v", key, got)
+			r.violation("key %s: the result has no id: %+v", key, got)
 		default:
 			l.note(*got.TaskID, key, got.Disposition == pgqueue.Created)
 			if held && still && before == after && *got.TaskID != before {
-				r.violation("key %s: task %s ran all the time, and the answer was %s", key, before, *got.TaskID)
+				r.violation("key %s: task %s was running throughout, but the call returned %s", key, before, *got.TaskID)
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func Guard(next http.Handler, token string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !ownAddress(r.Host) {
 				// A site that lets its own name point to this machine (DNS rebinding) could read what we answer.
-				http.Error(w, "Without a token this page answers only to localhost and addresses such as 127.0.0.1.", http.StatusMisdirectedRequest)
+				http.Error(w, "Without a token, the web UI is served only on localhost and addresses such as 127.0.0.1.", http.StatusMisdirectedRequest)
 				return
 			}
 			next.ServeHTTP(w, r)
