@@ -85,8 +85,8 @@ func addressOf(s *devserver.Server) string {
 	return u.Host
 }
 
-// makeStandby copies the primary under load, starts the copy, and makes commits wait for it.
-func (c *cluster) makeStandby(ctx context.Context) error {
+// startStandby copies the primary and starts the copy as an asynchronous standby.
+func (c *cluster) startStandby(ctx context.Context) error {
 	standby, err := c.server(ctx)
 	if err != nil {
 		return err
@@ -107,7 +107,12 @@ func (c *cluster) makeStandby(ctx context.Context) error {
 	if err := standby.Start(ctx); err != nil {
 		return err
 	}
-	if err := c.await(ctx, "the standby to stream", streamingSQL); err != nil {
+	return c.await(ctx, "the standby to stream", streamingSQL)
+}
+
+// makeStandby starts a standby under load, and makes commits wait for it.
+func (c *cluster) makeStandby(ctx context.Context) error {
+	if err := c.startStandby(ctx); err != nil {
 		return err
 	}
 	for _, statement := range []string{synchronousSQL, reloadSQL} {

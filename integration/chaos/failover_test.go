@@ -1,0 +1,204 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/sql/devserver"
+)
+
+var outage = flag.Duration("outage", 0, "time without a primary in TestL21_Failover; up to 10s keeps the lease")
+
+var heldTask = pgqueue.Define("held", pgqueue.TaskOptions[string]{})
+
+// heldRun is a handler that returns only when the test closes finish.
+type heldRun struct {
+	*pgqueue.Task[string]
+
+	ctx     context.Context
+	started time.Time
+	finish  chan struct{}
+}
+
+// startHolding runs a worker with default settings, and returns its runs by payload.
+func startHolding(t *testing.T, client *pgqueue.Client, payloads ...string) map[string]chan heldRun {
+	t.Helper()
+	runs := map[string]chan heldRun{}
+	for _, payload := range payloads {
+		runs[payload] = make(chan heldRun, 10)
+	}
+	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
+	pgqueue.Handle(worker, heldTask, func(ctx context.Context, task *pgqueue.Task[string]) error {
+		run := heldRun{Task: task, ctx: ctx, started: time.Now(), finish: make(chan struct{})}
+		runs[task.Args] <- run
+		select {
+		case <-run.finish:
+		case <-t.Context().Done():
+		}
+		return nil
+	})
+	ended := make(chan error, 1)
+	go func() { ended <- worker.Run(t.Context()) }()
+	t.Cleanup(func() { noError(t, receive(t, ended, "the worker to stop")) })
+	return runs
+}
+
+func (p *pair) client(pool *pgxpool.Pool) *pgqueue.Client {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
+	defer cancel()
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(p.t.Output(), nil))})
+	noError(p.t, err)
+	return client
+}
+
+func (p *pair) refuse() {
+	p.relay.stop()
+	noError(p.t, p.primary.Halt(p.t.Context(), devserver.Immediate))
+}
+
+func (p *pair) silence() { p.relay.silent.Store(true) }
+
+func (p *pair) demote() { p.set(p.old, "default_transaction_read_only", "on") }
+
+// L20, L21: with -v, this also prints how long after the promotion tasks started.
+func TestL21_Failover(t *testing.T) {
+	for name, c := range map[string]failoverCase{
+		"refused":           {fail: (*pair).refuse, poolFollows: true},
+		"read-only":         {fail: (*pair).demote, poolFollows: true},
+		"silent":            {fail: (*pair).silence},
+		"silent-configured": {fail: (*pair).silence, poolFollows: true, pool: []func(*pgxpool.Config){pgqueue.ConfigureFailover}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c.run(t)
+		})
+	}
+}
+
+type failoverCase struct {
+	fail        func(*pair)
+	pool        []func(*pgxpool.Config)
+	poolFollows bool // the application's own queries reach the new primary too
+}
+
+func (c failoverCase) run(t *testing.T) {
+	const succeeded = "select status = 'SUCCESSFUL' from pgqueue.task where id = $1"
+	ctx, p := t.Context(), startPair(t)
+	handlerPool, txPool := p.appPool(c.pool...), p.appPool(c.pool...)
+	producer, hurried, txProducer := p.client(p.appPool(c.pool...)), p.client(p.appPool(c.pool...)), p.client(txPool)
+	runs := startHolding(t, p.client(handlerPool), "survivor", "lost outcome", "lost claim", "lost task", "new")
+	p.awaitListener(p.primary)
+	enqueue := func(payload string, options ...pgqueue.EnqueueOption) {
+		retry(t, func(ctx context.Context) error {
+			_, err := heldTask.Enqueue(ctx, producer, payload, options...)
+			return err
+		})
+	}
+	next := func(payload string) heldRun { return receive(t, runs[payload], payload) }
+
+	// The standby sees two claims, and a task that waits for a resource key of capacity 1.
+	enqueue("survivor")
+	enqueue("lost outcome", pgqueue.WithResourceKeys("account"))
+	survivor, lostOutcome := next("survivor"), next("lost outcome")
+	enqueue("lost claim", pgqueue.WithResourceKeys("account"))
+	p.cutReplication()
+
+	// It misses an outcome, a claim and an enqueue.
+	close(lostOutcome.finish)
+	enqueue("lost task")
+	lostClaim, lostTask := next("lost claim"), next("lost task")
+	guarded, err := handlerPool.Begin(ctx)
+	noError(t, err)
+	t.Cleanup(func() { _ = guarded.Rollback(ctx) }) // releases the connection if the test fails early
+	noError(t, lostClaim.Guard(ctx, guarded))
+
+	c.fail(p)
+	sleep(ctx, *outage)
+	p.until(p.future, promoteSQL)
+	promoted := time.Now()
+
+	enqueue("new")
+	fresh := next("new")
+	close(fresh.finish)
+	t.Logf("a new task started %s after the promotion", fresh.started.Sub(promoted))
+	for _, lost := range []heldRun{lostClaim, lostTask} {
+		receive(t, lost.ctx.Done(), "the cancellation of "+lost.Args)
+		if cause := context.Cause(lost.ctx); !errors.Is(cause, pgqueue.ErrLeaseLost) {
+			t.Errorf("%s was cancelled with %v", lost.Args, cause)
+		}
+	}
+	committing, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := guarded.Commit(committing); err == nil || committing.Err() != nil {
+		t.Errorf("the guarded transaction on the old primary was still open: commit returned %v", err)
+	}
+
+	// Both tasks with the key run again, in either order.
+	db := p.future
+	if c.poolFollows {
+		db = handlerPool
+	}
+	for range 2 {
+		var again heldRun
+		select {
+		case again = <-runs["lost outcome"]:
+		case again = <-runs["lost claim"]:
+			wantFenced(t, db, lostClaim)
+		case <-time.After(patience):
+			t.Fatal("a task whose outcome or claim was lost did not run again")
+		}
+		t.Logf("%q restarted %s after the promotion", again.Args, again.started.Sub(promoted))
+		noError(t, pgx.BeginFunc(committing, db, func(tx pgx.Tx) error { return again.Guard(ctx, tx) }))
+		close(again.finish)
+		p.until(p.future, succeeded, again.ID)
+	}
+
+	noError(t, context.Cause(survivor.ctx))
+	close(survivor.finish)
+	p.until(p.future, succeeded+" and lease_number = $2", survivor.ID, survivor.LeaseNumber)
+	p.awaitListener(p.standby)
+
+	// Other producers follow too: one with short deadlines, one that only uses its own transactions, and one that starts now.
+	later := pgqueue.Request{TaskName: "unhandled", Queue: "other"}
+	retry(t, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, 700*time.Millisecond)
+		defer cancel()
+		_, err := hurried.Enqueue(ctx, later)
+		return err
+	})
+	if c.poolFollows {
+		retry(t, func(ctx context.Context) error {
+			return pgx.BeginFunc(ctx, txPool, func(tx pgx.Tx) error {
+				_, err := txProducer.EnqueueTx(ctx, tx, later)
+				return err
+			})
+		})
+	}
+	_, err = p.client(p.appPool(c.pool...)).Enqueue(ctx, later)
+	noError(t, err)
+	p.until(p.future, "select count(*) = 0 from pgqueue.check_invariants()")
+}
+
+// wantFenced checks that a run whose claim was lost cannot act for the task's current run.
+func wantFenced(t *testing.T, db *pgxpool.Pool, lost heldRun) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := lost.Guard(ctx, db); !errors.Is(err, pgqueue.ErrLeaseLost) {
+		t.Errorf("guard of the lost claim: %v", err)
+	}
+	written, err := gen.Complete(ctx, db, gen.CompleteParams{TaskID: lost.ID, LeaseNumber: lost.LeaseNumber})
+	if err != nil || written != gen.WriteResultLeaseLost {
+		t.Fatalf("outcome of the lost claim: %s, %v", written, err)
+	}
+}

@@ -1,0 +1,50 @@
+package integration_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// L21: the listener runs the pool's hooks, with and without ListenConfig.
+func TestL21_ListenerRunsPoolHooks(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"default", "ListenConfig"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			pool := h.db.DirectPool(t, pgtest.Configure(func(c *pgxpool.Config) {
+				c.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+					config.RuntimeParams["application_name"] = "before"
+					return nil
+				}
+				c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+					_, err := conn.Exec(ctx, "select set_config('application_name', current_setting('application_name') || ' after', false)")
+					return err
+				}
+			}))
+			client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			config := pgqueue.WorkerConfig{PollInterval: time.Hour}
+			if name == "ListenConfig" {
+				config.ListenConfig = pool.Config().ConnConfig
+			}
+			w := pgqueue.NewWorker(client, config)
+			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+			start(t, w)
+			var got string
+			h.awaitRow(t, "select application_name from pg_stat_activity where datname = current_database() and query like 'listen %'", &got)
+			if got != "before after" {
+				t.Errorf("the listener's application_name is %q", got)
+			}
+		})
+	}
+}
