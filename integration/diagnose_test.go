@@ -146,7 +146,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	e, clock := newClockEnv(t)
 	for _, k := range roleKinds {
 		name := e.role(t, "granted")
-		if k.kind == "" { // as docs/loopback.md says
+		if k.kind == "" { // as docs/isolation.md says
 			exec(t, e.pool, "grant usage on schema pgqueue to "+quoted(name))
 			exec(t, e.pool, "grant execute on function pgqueue.pending_holder(text, text, text) to "+quoted(name))
 			continue

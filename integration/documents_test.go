@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -12,7 +13,7 @@ import (
 	"testing"
 )
 
-var updateDocuments = flag.Bool("update", false, "write docs/isolation.md anew, and the links of docs/guarantees.md and docs/cases.md")
+var updateDocuments = flag.Bool("update", false, "regenerate the tables of docs/isolation.md and docs/roles.md, and the links of docs/guarantees.md and docs/cases.md")
 
 // Every line of docs/guarantees.md and docs/cases.md ends with the test files that name its number, and every number that a test
 // names has a line there. go test ./integration -run Documents -update writes the links.
@@ -82,9 +83,9 @@ func TestDocumentsIsolation(t *testing.T) {
 		answers[[2]string{c.state, c.level}] = answer
 	}
 	var b strings.Builder
-	b.WriteString(isolationPreface)
+	b.WriteString("| State of the key | READ COMMITTED | REPEATABLE READ | SERIALIZABLE |\n| --- | --- | --- | --- |\n")
 	for _, s := range isolationStates {
-		fmt.Fprintf(&b, "| **%s**: %s |", s.state, s.meaning)
+		fmt.Fprintf(&b, "| %s |", s.meaning)
 		for _, level := range levels {
 			answer := answers[[2]string{s.state, level}]
 			if answer == "" {
@@ -94,51 +95,43 @@ func TestDocumentsIsolation(t *testing.T) {
 		}
 		b.WriteString("\n")
 	}
-	compareOrUpdate(t, "../docs/isolation.md", b.String())
+	compareOrUpdateTable(t, "../docs/isolation.md", b.String())
 }
 
 // docs/roles.md prints the matrix that TestR1_FunctionsByRole runs.
 func TestDocumentsRoles(t *testing.T) {
 	t.Parallel()
-	const page, begin, end = "../docs/roles.md", "<!-- written by go test ./integration -run Documents -update -->\n", "<!-- end -->"
-	var b strings.Builder
-	b.WriteString("| function | producer | worker | reader | admin |\n| --- | --- | --- | --- | --- |\n")
+	functions := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(rolesMatrix)) {
-		fmt.Fprintf(&b, "| `%s` |", name)
-		for _, letter := range "PWRA" {
-			mark := " "
-			if strings.ContainsRune(rolesMatrix[name], letter) {
-				mark = " yes "
+		var roles []string
+		for _, role := range []string{"Producer", "Worker", "Reader", "Admin"} {
+			if strings.Contains(rolesMatrix[name], role[:1]) {
+				roles = append(roles, role)
 			}
-			b.WriteString(mark + "|")
 		}
-		b.WriteString("\n")
+		callers := cmp.Or(strings.Join(roles, ", "), "Owner only")
+		functions[callers] = append(functions[callers], "`"+name+"`")
 	}
+	var b strings.Builder
+	b.WriteString("| Roles | Functions |\n| --- | --- |\n")
+	for _, callers := range slices.Sorted(maps.Keys(functions)) {
+		fmt.Fprintf(&b, "| %s | %s |\n", callers, strings.Join(functions[callers], ", "))
+	}
+	compareOrUpdateTable(t, "../docs/roles.md", b.String())
+}
+
+// compareOrUpdateTable is compareOrUpdate for the generated part of a page.
+func compareOrUpdateTable(t *testing.T, page, table string) {
+	t.Helper()
+	const begin, end = "<!-- written by go test ./integration -run Documents -update -->\n", "<!-- end -->"
 	text := readFile(t, page)
 	before, rest, found := strings.Cut(text, begin)
 	_, after, closed := strings.Cut(rest, end)
 	if !found || !closed {
-		t.Fatalf("%s has no place for the matrix", page)
+		t.Fatalf("%s has no markers for its table", page)
 	}
-	compareOrUpdate(t, page, before+begin+b.String()+end+after)
+	compareOrUpdate(t, page, before+begin+table+end+after)
 }
-
-const isolationPreface = `<!-- Written by go test ./integration -run Documents -update from the table that TestIsolation runs. -->
-# Isolation levels
-
-What an enqueue with an active key answers. It depends on the isolation level of its transaction, and on what happens to the key's *holder*, the task that
-the key points to. "After" means after the transaction's snapshot; READ COMMITTED takes a new snapshot for each statement.
-
-*race* is SQLSTATE 40001 with constraint ` + "`unique_enqueue_race`" + ` and its cause (see [errors.md](errors.md)): nothing was written, and the transaction
-should be run again. The ` + "`try_`" + ` functions and the Go client report it as a value and leave the transaction usable. Where the cause is
-` + "`holder_changed`" + ` and the holder was pending in the snapshot, the queue looks once more from another connection: the Go client always, SQL when
-it is set up as [loopback.md](loopback.md) tells. A holder that is still pending is then REUSED, as at READ COMMITTED.
-
-At no level are there ever two pending tasks with one key.
-
-| state of the key | READ COMMITTED | REPEATABLE READ | SERIALIZABLE |
-| --- | --- | --- | --- |
-`
 
 func compareOrUpdate(t *testing.T, path, want string) {
 	t.Helper()

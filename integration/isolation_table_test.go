@@ -11,19 +11,19 @@ type isolationCell struct {
 // isolationStates explains the states. "After" is after the snapshot of the transaction that enqueues; READ COMMITTED has a new
 // snapshot in each statement. Pending is READY or RUNNING, settled any other status.
 var isolationStates = []struct{ state, meaning string }{
-	{"none", "nobody ever held the key"},
-	{"uncommitted", "another transaction has enqueued the key, and commits while the call waits for it"},
-	{"rolled back", "another transaction has enqueued the key, and rolls back while the call waits for it"},
-	{"pending unchanged", "the holder is pending, and nothing has happened since the snapshot"},
-	{"pending being written", "the holder is pending, and another transaction has written its row without committing"},
-	{"pending changed", "the holder is pending, and was claimed after the snapshot"},
-	{"settled before", "the holder settled before the snapshot"},
-	{"settled after", "the holder was pending in the snapshot and settled after it"},
-	{"retried after", "the holder was settled in the snapshot and an operator retried it after it"},
-	{"pruned before", "the holder was pruned before the snapshot"},
-	{"pruned after", "the holder was settled in the snapshot and pruned after it"},
-	{"key taken after", "nobody held the key in the snapshot, and another transaction enqueued it after it"},
-	{"moved on", "the holder was settled in the snapshot, and another transaction took the key over after it"},
+	{"none", "Never held"},
+	{"uncommitted", "Concurrent enqueue commits"},
+	{"rolled back", "Concurrent enqueue rolls back"},
+	{"pending unchanged", "Holder pending and unchanged"},
+	{"pending being written", "Holder pending, with an uncommitted update"},
+	{"pending changed", "Holder claimed after the snapshot"},
+	{"settled before", "Holder settled before the snapshot"},
+	{"settled after", "Holder settled after the snapshot"},
+	{"retried after", "Settled holder retried after the snapshot"},
+	{"pruned before", "Holder pruned before the snapshot"},
+	{"pruned after", "Settled holder pruned after the snapshot"},
+	{"key taken after", "First taken after the snapshot"},
+	{"moved on", "Taken from a settled holder after the snapshot"},
 }
 
 var isolationTable = []isolationCell{

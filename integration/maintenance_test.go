@@ -200,7 +200,7 @@ func TestFreshReadOverDblink(t *testing.T) {
 	}
 }
 
-// loopback sets the foreign server up, as docs/loopback.md says. The server connects to itself, so the address is the server's own
+// loopback sets the foreign server up, as docs/isolation.md says. The server connects to itself, so the address is the server's own
 // view of this connection.
 func (e *env) loopback(t testing.TB) {
 	t.Helper()

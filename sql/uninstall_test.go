@@ -69,7 +69,7 @@ func TestUninstallRefuses(t *testing.T) {
 	}
 }
 
-// The foreign server of docs/loopback.md goes too, if the role may drop it.
+// The foreign server of docs/isolation.md goes too, if the role may drop it.
 func TestUninstallLoopback(t *testing.T) {
 	t.Parallel()
 	s := newDatabase(t)

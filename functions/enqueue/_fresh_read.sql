@@ -1,6 +1,6 @@
 -- Looks at an active key from another connection. A transaction at REPEATABLE READ or SERIALIZABLE can't see what was committed after its snapshot;
 -- a new connection can. It is made with dblink, for one read-only transaction, if a DBA has created the foreign server pgqueue_loopback
--- (docs/loopback.md).
+-- (docs/isolation.md).
 -- Returns the holder as a receipt. Null: the key is not held any more, there is no such server, or something went wrong. The caller then reports the
 -- race.
 create or replace function pgqueue._fresh_read(p_namespace text, p_task_name text, p_active_key text)
