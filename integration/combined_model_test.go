@@ -24,6 +24,22 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 	}
 }
 
+// F7, G12: a retried task whose group is opened again reports the missing seal, not a member that has succeeded since.
+func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	ids := e.flow(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
+	e.discard(t, e.pool, ids[0])
+	e.wake(t)
+	exec(t, e.pool, "select pgqueue.retry($1, $2)", ids[1], e.ns)
+	exec(t, e.pool, `select pgqueue.open_group('{`+latestItem+`}', $1)`, e.ns)
+	exec(t, e.pool, "select pgqueue.retry($1, $2)", ids[0], e.ns)
+	e.complete(t, e.pool, e.wantDue(t, ids[0])[0])
+	if got, want := show(e.task(t, ids[1]).WaitsFor), show("group "+ids[1].String()+" open"); got != want {
+		t.Errorf("the task waits for %s, want %s", got, want)
+	}
+}
+
 // G5: a follower replaces a superseded member even if it finishes and is deleted before maintenance runs.
 func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 	t.Parallel()

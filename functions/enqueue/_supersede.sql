@@ -52,6 +52,8 @@ begin
 			null::text, null::text, null::jsonb, null::uuid, null::uuid
 		into v_receipt;
 		if r.awaits is not null or pgqueue._is_wait(v_waits[1], 'key') then
+			-- The group changes, so a retried task no longer waits for one failed member: the group is decided again.
+			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, p_holder_id, v_waits || pgqueue._group_wait(p_holder_id, r.awaits));
 		end if;
 	else

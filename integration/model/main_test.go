@@ -22,7 +22,7 @@ import (
 
 var (
 	schemaFile = flag.String("model.schema", "", "SQL script to install instead of the current schema")
-	survey     = flag.Bool("model.survey", false, "continue after a difference, and report one short history for each broken rule")
+	survey     = flag.Bool("model.survey", false, "continue after a difference, and report up to three short histories for each broken rule")
 )
 
 func TestMain(m *testing.M) {
@@ -66,7 +66,7 @@ func explore(t *testing.T, db *database, start func(*history) variant) {
 		} else if d != nil {
 			differences++
 			name := "DIFFERENCE: " + d.rule
-			if reached.add(name); reached[name] == 1 {
+			if reached.add(name); reached[name] <= 3 {
 				t.Logf("%s: %s", name, shorten(db, p, d, start).detail)
 			}
 		}

@@ -42,6 +42,7 @@ func (t *task) groupReason() string {
 // await adds a request's dependencies to those that the task has (F7).
 func (t *task) await(open, needsSuccess bool) {
 	t.unreleased, t.open, t.needsSuccess = true, t.open || open, t.needsSuccess || needsSuccess
+	t.blames = nil
 }
 
 // successor returns the task that joins a group in place of this one (G5).
