@@ -75,9 +75,9 @@ func (m *model) room(t *task) (may, must bool) {
 }
 
 // runnable reports whether nothing but resource keys can keep the task from starting.
-func (m *model) runnable(t *task) bool {
-	return t.is(ready) && !t.blocked() && !t.due.After(m.now) && !m.paused[t.queue]
-}
+func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] }
+
+func (m *model) isDue(t *task) bool { return t.is(ready) && !t.blocked() && !t.due.After(m.now) }
 
 func claimOrder(a, b *task) int {
 	return cmp.Or(cmp.Compare(b.priority, a.priority), a.due.Compare(b.due), cmp.Compare(a.id, b.id))
@@ -131,7 +131,7 @@ func (m *model) checkIdle() {
 		_, must := m.room(t)
 		yields := slices.ContainsFunc(m.tasks, func(u *task) bool {
 			_, free := m.room(u)
-			return m.runnable(u) && len(u.resources) > 1 && (!free || m.mayBeIsolated(u)) && claimOrder(u, t) < 0
+			return m.isDue(u) && len(u.resources) > 1 && (!free || m.paused[u.queue] || m.mayBeIsolated(u)) && claimOrder(u, t) < 0
 		})
 		if must && !yields && !m.mayBeIsolated(t) {
 			differ("S5 S11 a task that may run does not start", "%s", t.id)

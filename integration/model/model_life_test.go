@@ -48,7 +48,7 @@ func (m *model) report(c *call, a answer) {
 			m.reached.add("stale outcome")
 		case c.outcome() == "complete":
 			m.end(t, successful)
-			t.result = arg[int](item, "result")
+			t.result, t.succeededLate = arg[int](item, "result"), late
 			if late {
 				m.scheduleRevivals(t, m.strict)
 			}
@@ -172,13 +172,13 @@ func (m *model) retry(t *task, ignoreMembers bool) {
 		t.unreleased, t.needsSuccess = false, false
 		m.reached.add("retry ignores members")
 	}
-	if _, culprit := t.verdict(); culprit == nil {
+	if _, culprit := m.verdict(t); culprit == nil {
 		m.advanceGroup(t) // in a cycle, the task may be released before its own members are revived
 	}
 	m.reviveDependents(t)
 	// A member's end that awaits maintenance may count as later than the retry.
 	if m.seen[t.id].reason("member") != "" || !m.awaitsAnnouncement(t) {
-		_, t.blames = t.verdict()
+		_, t.blames = m.verdict(t)
 	}
 	m.reached.when(t.blames != nil, "retried task waits for a failed member")
 }

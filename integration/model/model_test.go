@@ -20,6 +20,7 @@ type task struct {
 	lease                      string
 	cancelled, deleted, joined bool
 	suspect                    bool // it was reaped and has reported no outcome since (L18)
+	succeededLate              bool
 	follows, supersededBy      *task
 	group
 }

@@ -79,6 +79,16 @@ func (t *task) verdict() (decided bool, culprit *task) {
 	return true, culprit
 }
 
+// verdict also accepts that a member still counts as LOST while its late success awaits maintenance.
+func (m *model) verdict(t *task) (decided bool, culprit *task) {
+	decided, culprit = t.verdict()
+	named := m.byID[m.seen[t.id].reason("member")]
+	if decided && t.needsSuccess && !m.maintained && m.unannounced[named] && named.succeededLate && t.hasMember(named) {
+		culprit = named
+	}
+	return decided, culprit
+}
+
 // propagate applies the consequences of a call until none is left. One that the guarantees allow to be left to maintenance
 // is applied only if task_view shows it.
 func (m *model) propagate() {
@@ -130,7 +140,7 @@ func (m *model) advanceGroup(t *task) bool {
 	if !t.is(ready) || !t.unreleased {
 		return false
 	}
-	decided, culprit := t.verdict()
+	decided, culprit := m.verdict(t)
 	if t.blames != nil {
 		// The wait of G12 moves to another member or ends.
 		if culprit == t.blames || !m.maintained && m.seen[t.id].reason("member") == t.blames.id {
@@ -154,6 +164,9 @@ func (m *model) advanceGroup(t *task) bool {
 	}
 	m.end(t, discarded)
 	t.blames = culprit
+	if culprit.succeededLate {
+		t.revival = &revival{deferred: true}
+	}
 	m.reached.add("discarded because of a member")
 	m.reached.when(culprit.blames != nil, "cascading discard")
 	return true
