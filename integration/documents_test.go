@@ -51,7 +51,7 @@ func TestDocumentsNumbers(t *testing.T) {
 func testsByNumber(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
-	for _, folder := range []string{"gen", "integration", "pgqueue", "sql"} {
+	for _, folder := range []string{"gen", "integration", "integration/chaos", "pgqueue", "sql"} {
 		paths, err := filepath.Glob("../" + folder + "/*_test.go")
 		if err != nil {
 			t.Fatal(err)

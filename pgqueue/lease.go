@@ -15,6 +15,8 @@ import (
 
 type lease struct {
 	id uuid.UUID
+	// asked is when open_lease was called. The first expiry counts from then.
+	asked time.Time
 	// expiry ends the contexts of its tasks before the database gives them to others, whether or not it can be reached.
 	expiry *time.Timer
 	lost   bool
@@ -54,7 +56,7 @@ func (l *leases) open(ctx context.Context) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	one := &lease{id: id}
+	one := &lease{id: id, asked: asked}
 	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry = time.AfterFunc(l.left(asked), func() { l.lose(one, errNotRenewed) })
 	l.current, l.all = one, append(l.all, one)
@@ -98,7 +100,7 @@ func (l *leases) keep(ctx context.Context) {
 	defer reconciler.Wait()
 	reconciler.Go(func() { l.reconcile(ctx) })
 	usual, soon := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
-	for next := time.Now().Add(usual); ; {
+	for next := l.firstRenewal(usual); ; {
 		if l.missing.wait(ctx, time.Until(next)); ctx.Err() != nil {
 			return
 		}
@@ -113,6 +115,14 @@ func (l *leases) keep(ctx context.Context) {
 			next = begun.Add(soon)
 		}
 	}
+}
+
+// firstRenewal counts from the same moment as the expiry, so that a slow start does not cost the lease.
+func (l *leases) firstRenewal(interval time.Duration) time.Time {
+	if one := l.forClaims(); one != nil {
+		return one.asked.Add(interval)
+	}
+	return time.Now()
 }
 
 // reopen is bounded as a renewal is: the leases under which tasks run must be renewed meanwhile.
