@@ -109,7 +109,7 @@ func cliScopes(t *testing.T, bin string) {
 	e.keepBack(t, 2, "tenant:42")
 	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
 	waiting := value[string](t, e.pool, "select max(id::text) from pgqueue.task where status = 'READY'")
-	taken := "Its place is taken: task " + running + " has run for "
+	taken := "Its only slot is in use: task " + running + " has run for "
 	shows("task "+waiting, "\nwaits for     resource key tenant:42. "+taken)
 	shows("tasks --status READY", "  waits for key tenant:42\n")
 	shows("scopes tenant:42", "capacity      1\n", taken, "waiting       2 tasks\n")
@@ -121,7 +121,7 @@ func cliScopes(t *testing.T, bin string) {
 	}
 	shows("scopes tenant:42 --open", taken)
 	shows("scopes tenant:* --forget --json", `{"key":"tenant:*","capacity":1,"rate":null,"per_seconds":null,"running":null,"waiting":2,"opens_at":null,"holders":[]}`)
-	shows("scopes tenant:42 --capacity 3", "It has room.")
+	shows("scopes tenant:42 --capacity 3", "It has free capacity.")
 	shows("scopes tenant:42 --capacity 0", "the capacity is 0")
 }
 

@@ -18,7 +18,7 @@ func TestUI_ReadsOnly(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	id := e.create(t, e.active("k"))
 	for _, path := range []string{"/tasks", "/tasks/" + id.String()} {
-		if body := site.get(t, path, http.StatusOK, "This page only reads."); strings.Contains(body, "/operate") {
+		if body := site.get(t, path, http.StatusOK, "Read-only mode."); strings.Contains(body, "/operate") {
 			t.Errorf("%s offers to change tasks", path)
 		}
 	}
@@ -44,7 +44,7 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 		"hidden origin":        {"Origin", "null"},
 	} {
 		got := site.order(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) })
-		if got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "came from another site") {
+		if got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "Cross-site request rejected") {
 			t.Errorf("%s: %s\n%s", name, got.Status, got.body)
 		}
 	}
@@ -99,7 +99,7 @@ func TestUI_Token(t *testing.T) {
 		return site.ask(t, http.MethodPost, path, url.Values{"token": {token}}, nil)
 	}
 	for _, wrong := range []string{"", "correct", token + "x", strings.ToUpper(token)} {
-		if got := signIn("/", wrong); got.StatusCode != http.StatusUnauthorized || len(got.Cookies()) > 0 || !strings.Contains(got.body, "This is not the token.") {
+		if got := signIn("/", wrong); got.StatusCode != http.StatusUnauthorized || len(got.Cookies()) > 0 || !strings.Contains(got.body, "Incorrect token.") {
 			t.Errorf("token %q: %s\n%s", wrong, got.Status, got.body)
 		}
 	}
@@ -221,7 +221,7 @@ func TestUI_Reader(t *testing.T) {
 		site.get(t, path, http.StatusOK, id.String())
 	}
 	eventually(t, 10*time.Second, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
-	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "0 done, 1 refused") || !strings.Contains(got.body, "permission denied") {
+	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "0 done, 1 rejected") || !strings.Contains(got.body, "permission denied") {
 		t.Errorf("%s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)

@@ -90,11 +90,11 @@ func TestUI_Story(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	id := e.create(t, e.active("order:42"))
 	path := "/tasks/" + id.String()
-	site.get(t, path, http.StatusOK, "Created", "Waits for a worker, attempt 1 of 10", "order:42", "held: an enqueue with it gets this task", `hx-trigger="every 3s"`)
+	site.get(t, path, http.StatusOK, "Created", "Waits for a worker, attempt 1 of 10", "order:42", "held: duplicate enqueues return this task", `hx-trigger="every 3s"`)
 	task := e.claim(t, e.pool, e.lease(t, time.Minute), id)
-	site.get(t, path, http.StatusOK, "Attempt 1 of 10 runs", " on w", "runs out <time", "number 1")
+	site.get(t, path, http.StatusOK, "Attempt 1 of 10 running", " on w", "expires <time", "number 1")
 	e.expireLeases(t)
-	site.get(t, path, http.StatusOK, "has fallen silent")
+	site.get(t, path, http.StatusOK, "missed its heartbeats: the lease expired")
 	e.fail(t, e.pool, task, gen.TaskStatusReady)
 	site.get(t, path, http.StatusOK, "Attempt 1 failed", "BombError: boom", "Due for attempt 2 of 10")
 	exec(t, e.pool, "update pgqueue.task set run_after = now() where namespace = $1::text", e.ns)
@@ -105,8 +105,8 @@ func TestUI_Story(t *testing.T) {
 	}
 	newer := e.create(t, e.active("order:42"))
 	site.get(t, path, http.StatusOK, "held by a newer task", newer.String())
-	site.get(t, "/keys?name=send&active=order:42", http.StatusOK, "is held", newer.String(), "The key comes free when", "Who was turned away is not stored")
-	site.get(t, "/keys?active=order:42", http.StatusBadRequest, "A key belongs to a task name")
+	site.get(t, "/keys?name=send&active=order:42", http.StatusOK, "is held", newer.String(), "The key is released when", "Duplicate requests are not recorded")
+	site.get(t, "/keys?active=order:42", http.StatusBadRequest, "Enter both a task name and a key")
 	site.get(t, "/tasks?id="+id.String()+"x", http.StatusBadRequest, "is not a task")
 	site.get(t, "/tasks/"+uuid.Max.String(), http.StatusNotFound, "there is no task")
 	site.get(t, "/nowhere", http.StatusNotFound, "There is no such page")
@@ -117,7 +117,7 @@ func TestUI_Schedules(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.get(t, "/schedules", http.StatusOK, "There are none.")
+	site.get(t, "/schedules", http.StatusOK, "No schedules.")
 	e.schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: ptr("0 9 * * *"), Zone: ptr("Europe/Berlin"), Owner: ptr("reports")})
 	site.get(t, "/schedules", http.StatusOK, "daily", "of reports", "0 9 * * * Europe/Berlin", "–")
 	change := func(do string) answered {
@@ -152,7 +152,7 @@ func TestUI_Groups(t *testing.T) {
 	running := e.due(t)
 	e.fail(t, e.pool, running[ids[1]], gen.TaskStatusFailed)
 	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK,
-		"waits until all members of its group have succeeded", "1 of 2 have ended", `<a href="tasks/`+ids[1].String()+`">bad</a>`)
+		"waits until all members of its group have succeeded", "1 of 2 finished", `<a href="tasks/`+ids[1].String()+`">bad</a>`)
 	e.complete(t, e.pool, running[ids[0]])
 	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK, "because "+ids[1].String()+" did not succeed")
 }
@@ -162,18 +162,18 @@ func TestUI_ResourceKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
-	site.get(t, "/keys", http.StatusOK, "No task waits for one, and none has limits of its own.")
+	site.get(t, "/keys", http.StatusOK, "No resource key blocks a task or has its own limits.")
 	e.keepBack(t, 1, "tenant:42")
 	exec(t, e.pool, "select pgqueue.declare_scope('mail:*', rate => 100, per => '1 minute', namespace => $1)", e.ns)
 	exec(t, e.pool, "select pgqueue.close_scope('api:acme', delay => '1 hour', namespace => $1)", e.ns)
 	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
 	waiting := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'READY'")
 	site.get(t, "/tasks/"+waiting, http.StatusOK, "Waits for resource key tenant:42, attempt 1 of 10", `href="keys?resource=tenant%3a42"`,
-		"Its place is taken: task "+running)
-	site.get(t, "/keys?resource=tenant:42", http.StatusOK, "Its place is taken", `<a href="tasks/`+running+`">work</a> at w, started`,
+		"Its only slot is in use: task "+running)
+	site.get(t, "/keys?resource=tenant:42", http.StatusOK, "Its only slot is in use", `<a href="tasks/`+running+`">work</a> on w, started`,
 		`href="keys?resource=mail%3a%2a"`, "100 in 1m", "in 59m")
 	site.get(t, "/keys?resource=api:acme", http.StatusOK, "No task may start for another 59m")
-	site.get(t, "/keys?resource=a*b", http.StatusBadRequest, "can only stand after the first colon")
+	site.get(t, "/keys?resource=a*b", http.StatusBadRequest, "is only allowed at the end, directly after the first colon")
 }
 
 var furtherLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
@@ -207,8 +207,8 @@ func TestUI_Search(t *testing.T) {
 	if len(want) > 0 || pages != 2 {
 		t.Errorf("%d tasks were not found on %d pages, want all on 2", len(want), pages)
 	}
-	site.get(t, "/tasks?created=over-1d", http.StatusOK, "No task fits.")
-	site.get(t, "/tasks?created=yesterday", http.StatusBadRequest, "There is no choice")
+	site.get(t, "/tasks?created=over-1d", http.StatusOK, "No matching tasks.")
+	site.get(t, "/tasks?created=yesterday", http.StatusBadRequest, "Invalid value")
 }
 
 // Counting reads every task, so no page waits for it. A lock that only the counts need stands for a long one.
@@ -258,23 +258,23 @@ func TestUI_Operate(t *testing.T) {
 	done("retry", gen.TaskStatusReady, "The task was retried.")
 	e.claim(t, e.pool, e.lease(t, time.Minute), id)
 	done("cancel", gen.TaskStatusRunning, "The worker was asked to stop the task.")
-	site.get(t, path, http.StatusOK, "Asked to stop")
+	site.get(t, path, http.StatusOK, "Cancellation requested")
 
 	e.expireLeases(t)
 	e.reap(t, e.pool)
 	newer := e.create(t, e.active("k"))
-	site.get(t, "/operate?do=retry&id="+id.String(), http.StatusOK, "This one would run beside it", newer.String())
-	done("retry", gen.TaskStatusReady, "It runs beside")
+	site.get(t, "/operate?do=retry&id="+id.String(), http.StatusOK, "Both would run", newer.String())
+	done("retry", gen.TaskStatusReady, "It runs in addition to")
 
 	// Several at once: each has its answer.
 	e.discard(t, e.pool, id)
 	both := url.Values{"do": {"retry"}, "id": {id.String(), newer.String()}}
-	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task in a state that does not allow it")
-	if got := site.ask(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 refused") {
+	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
+	if got := site.ask(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 rejected") {
 		t.Errorf("two tasks: %s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)
-	for form, words := range map[string]string{"do=retry": "No task was chosen", "do=drop&id=" + id.String(): "There is no action", "do=retry&id=1": "is not a task"} {
+	for form, words := range map[string]string{"do=retry": "No task was selected", "do=drop&id=" + id.String(): "There is no action", "do=retry&id=1": "is not a task"} {
 		site.get(t, "/operate?"+form, http.StatusBadRequest, words)
 	}
 }
@@ -357,18 +357,18 @@ func TestUI_Errors(t *testing.T) {
 	}
 
 	// The same for any search.
-	body = site.get(t, "/tasks?payload=%22order%22%3A+7", http.StatusOK, "All that fit:")
+	body = site.get(t, "/tasks?payload=%22order%22%3A+7", http.StatusOK, "All matching tasks:")
 	discard := regexp.MustCompile(`href="(sweeps\?do=discard[^"]*)"`).FindStringSubmatch(body)
 	if n := strings.Count(body, `class="what"`); n != 1 || len(discard) == 0 {
 		t.Fatalf("%d tasks have the payload:\n%s", n, body)
 	}
 	path = site.ask(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).leadsTo(t)
 	ask("Discard 1 task</button>")
-	site.get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel is for tasks that are RUNNING.")
+	site.get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel applies only to tasks that are RUNNING.")
 	site.get(t, "/sweeps?do=sing", http.StatusBadRequest, "There is no action")
 	site.get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")
 	reading := e.ui(t, pgqueueui.Options{})
-	reading.get(t, "/sweeps?do=retry", http.StatusForbidden, "This page only reads")
+	reading.get(t, "/sweeps?do=retry", http.StatusForbidden, "The web UI is read-only")
 	eventually(t, 10*time.Second, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card declined") }, func() string { return "no errors" })
 	if body := reading.get(t, "/errors", http.StatusOK); strings.Contains(body, "sweeps") {
 		t.Error("a page that only reads offers a retry")

@@ -105,7 +105,7 @@ func TestBrowser_Live(t *testing.T) {
 	}
 	counted(3)
 	s.await("the charts are drawn", "document.querySelectorAll('.plot canvas[role=img]').length === 3")
-	s.tabTo("The charts as a table")
+	s.tabTo("Chart data")
 	s.press(kb.Enter)
 	s.tabTo("default")
 	s.enqueue("more", 2)
@@ -136,7 +136,7 @@ func TestBrowser_SearchGoesOn(t *testing.T) {
 		select clock_timestamp() + nextval('public.tick') * interval '15 milliseconds' $$`)
 	s.open("/tasks?name=rare")
 	s.await("the task is found", fmt.Sprintf("document.querySelector('#found a[href=\"tasks/%s\"]')", rare))
-	s.shows("These are all.")
+	s.shows("End of results.")
 	s.open("/tasks")
 	s.await("a page is full", "document.querySelectorAll('#found .what').length === 50")
 	s.click("#further a")

@@ -29,7 +29,7 @@ func (s *Handler) keys(r *http.Request) (view, error) {
 	var err error
 	switch asked := d.Active != "" || d.Window != ""; {
 	case asked && d.Name == "":
-		return view{}, failure{http.StatusBadRequest, "A key belongs to a task name: give both."}
+		return view{}, failure{http.StatusBadRequest, "Enter both a task name and a key."}
 	case asked:
 		if d.Answers, err = s.client.ExplainKey(r.Context(), d.Name, d.Active, d.Window); err != nil {
 			return view{}, err

@@ -27,17 +27,17 @@ type action struct {
 
 var actions = map[string]action{
 	"retry": {
-		"retry", "Retry", "Becomes READY again, with its stored payload and at least one more attempt.", "The task was retried.",
+		"retry", "Retry", "Each task becomes READY, with its stored payload and at least one more attempt.", "The task was retried.",
 		[]pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
 		nil,
 	},
 	"discard": {
-		"discard", "Discard", "Is closed for good: it will not run, and its active key is free.", "The task was discarded.",
+		"discard", "Discard", "Each task becomes DISCARDED: it will not run, and its active key is released.", "The task was discarded.",
 		[]pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost},
 		(*pgqueue.Client).Discard,
 	},
 	"cancel": {
-		"cancel", "Cancel", "Its worker is asked to stop when it renews its lease next. The task is then DISCARDED, or SUCCESSFUL if it was faster.",
+		"cancel", "Cancel", "The worker is notified at its next heartbeat. The task becomes DISCARDED, or SUCCESSFUL if it completes first.",
 		"The worker was asked to stop the task.", []pgqueue.TaskStatus{pgqueue.Running},
 		func(c *pgqueue.Client, ctx context.Context, id pgqueue.TaskID) error {
 			_, err := c.Cancel(ctx, id)
@@ -110,7 +110,7 @@ func (s *Handler) order(form url.Values) (o order, err error) {
 		o.ids = append(o.ids, id)
 	}
 	if len(o.ids) == 0 {
-		return o, failure{http.StatusBadRequest, "No task was chosen."}
+		return o, failure{http.StatusBadRequest, "No task was selected."}
 	}
 	return o, nil
 }
@@ -194,7 +194,7 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 		}
 		return view{location: "tasks/" + o.ids[0].String() + "?" + query.Encode()}, nil
 	}
-	return view{template: "operated", title: fmt.Sprintf("%s: %d done, %d refused", o.Label, len(o.ids)-failed, failed), data: results}, nil
+	return view{template: "operated", title: fmt.Sprintf("%s: %d done, %d rejected", o.Label, len(o.ids)-failed, failed), data: results}, nil
 }
 
 func tasksText(n int) string {

@@ -152,7 +152,7 @@ func (s *Handler) writable(what string) error {
 	if s.options.AllowWrite {
 		return nil
 	}
-	return failure{http.StatusForbidden, "This page only reads. To change " + what + ", it must be started with leave to write (pgqueue ui --allow-write)."}
+	return failure{http.StatusForbidden, "The web UI is read-only. To change " + what + ", start it with write access (pgqueue ui --allow-write)."}
 }
 
 func (s *Handler) workers(r *http.Request) (view, error) {

@@ -121,7 +121,7 @@ func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v v
 	var text bytes.Buffer
 	if err := templates()[v.template].ExecuteTemplate(&text, "layout.html", f); err != nil {
 		s.options.Logger.Error("a template failed", "path", r.URL.Path, "error", err)
-		http.Error(w, "This page has a mistake; the log of the server tells which.", http.StatusInternalServerError)
+		http.Error(w, "The page could not be rendered. See the server log.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -36,7 +36,7 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt) []event {
 		switch e.Status {
 		case pgqueue.Lost:
 			e.Title = fmt.Sprintf("Attempt %d lost", a.Attempt)
-			e.Note = "The worker fell silent and its lease ran out."
+			e.Note = "The worker missed its heartbeats and its lease expired."
 		case pgqueue.Discarded:
 			e.Title = fmt.Sprintf("Attempt %d discarded", a.Attempt)
 		default:
@@ -48,7 +48,7 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt) []event {
 		events = append(events, e)
 	}
 	if t.CancelRequestedAt != nil && t.Status == pgqueue.Running {
-		events = append(events, event{At: *t.CancelRequestedAt, Title: "Asked to stop", Status: pgqueue.Discarded, Note: "Its worker learns it when it renews its lease next."})
+		events = append(events, event{At: *t.CancelRequestedAt, Title: "Cancellation requested", Status: pgqueue.Discarded, Note: "The worker is notified at its next heartbeat."})
 	}
 	events = append(events, outcome(t))
 	slices.SortStableFunc(events, func(a, b event) int { return a.At.Compare(b.At) })
@@ -70,9 +70,9 @@ func outcome(t *pgqueue.TaskInfo) event {
 		}
 		return e
 	case pgqueue.Running:
-		e := event{At: instant(t.StartedAt), Status: t.Status, Title: fmt.Sprintf("Attempt %d of %d runs", t.Attempt, t.MaxAttempts), Worker: text(t.Worker)}
+		e := event{At: instant(t.StartedAt), Status: t.Status, Title: fmt.Sprintf("Attempt %d of %d running", t.Attempt, t.MaxAttempts), Worker: text(t.Worker)}
 		if t.LeaseExpiresAt != nil && time.Until(*t.LeaseExpiresAt) < 0 {
-			e.Note = "Its worker has fallen silent: the lease ran out " + ago(*t.LeaseExpiresAt) + ", and the task will be taken back."
+			e.Note = "The worker missed its heartbeats: the lease expired " + ago(*t.LeaseExpiresAt) + ", and the task will be reclaimed."
 		}
 		return e
 	case pgqueue.Successful:
@@ -82,7 +82,7 @@ func outcome(t *pgqueue.TaskInfo) event {
 		}
 		return e
 	}
-	title := map[pgqueue.TaskStatus]string{pgqueue.Failed: "Failed for good", pgqueue.Lost: "Lost for good", pgqueue.Discarded: "Discarded"}[t.Status]
+	title := map[pgqueue.TaskStatus]string{pgqueue.Failed: "Failed permanently", pgqueue.Lost: "Lost permanently", pgqueue.Discarded: "Discarded"}[t.Status]
 	return event{At: instant(t.FinishedAt), Status: t.Status, Title: title, Note: waits.Parse(t.WaitsFor).Describe(t.Status)}
 }
 

@@ -83,7 +83,7 @@ func (s *Handler) beginSweep(r *http.Request) (view, error) {
 	}
 	filter.Statuses = slices.DeleteFunc(slices.Clone(filter.Statuses), func(status pgqueue.TaskStatus) bool { return !slices.Contains(what.From, status) })
 	if len(filter.Statuses) == 0 {
-		return view{}, failure{http.StatusBadRequest, fmt.Sprintf("%s is for tasks that are %s.", what.Label, either(what.From))}
+		return view{}, failure{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, either(what.From))}
 	}
 	query.Del("do")
 	one := &sweep{action: what, filter: filter, began: time.Now(), sweepState: sweepState{Back: "tasks?" + query.Encode()}}
@@ -119,7 +119,7 @@ func (s *Handler) sweepOf(r *http.Request) (*sweep, error) {
 	if one := s.sweeps[r.PathValue("id")]; one != nil {
 		return one, nil
 	}
-	return nil, failure{http.StatusNotFound, "This page has forgotten what it was about. Search again."}
+	return nil, failure{http.StatusNotFound, "This bulk action has expired. Search again."}
 }
 
 func (s *Handler) sweep(r *http.Request) (view, error) {

@@ -133,7 +133,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	if text := query.Get("created"); text != "" {
 		i := slices.IndexFunc(ages, func(a creation) bool { return a.Value == text })
 		if i < 0 {
-			return f, failure{http.StatusBadRequest, "There is no choice " + strconv.Quote(text) + " of when tasks were created."}
+			return f, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(text) + " for the creation time filter."}
 		}
 		if at := time.Now().Add(-ages[i].span); ages[i].older {
 			f.CreatedBefore = at
@@ -147,7 +147,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 func taskID(text string) (pgqueue.TaskID, error) {
 	id, err := uuid.Parse(text)
 	if err != nil {
-		return id, failure{http.StatusBadRequest, strconv.Quote(text) + " is not a task's id, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
+		return id, failure{http.StatusBadRequest, strconv.Quote(text) + " is not a task ID, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
 	}
 	return id, nil
 }

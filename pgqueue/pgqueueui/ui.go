@@ -143,7 +143,7 @@ func (s *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case r.Context().Err() != nil:
 		return // nobody waits for the answer
 	case errors.Is(err, context.DeadlineExceeded):
-		text = "The database did not answer within " + requestTimeout.String() + "."
+		text = "The database did not respond within " + requestTimeout.String() + "."
 	default:
 		s.options.Logger.Warn("a page failed", "path", r.URL.Path, "error", err)
 	}

@@ -36,7 +36,7 @@ func Explain(ctx context.Context, c *pgqueue.Client, key string) (k Key, err err
 		return k, err
 	}
 	if err := json.Unmarshal(k.Holders, &k.Tasks); err != nil {
-		return k, fmt.Errorf("read who holds resource key %s: %w", key, err)
+		return k, fmt.Errorf("read the holders of resource key %s: %w", key, err)
 	}
 	return k, nil
 }
@@ -80,16 +80,16 @@ func (k Key) State(span func(time.Duration) string) string {
 	case k.Capacity == 0:
 		return "No task may start: the capacity is 0."
 	case k.Class():
-		return "Each key has places of its own."
+		return "The limits apply to each key separately."
 	case *k.Running < k.Capacity || len(k.Tasks) == 0:
-		return "It has room."
+		return "It has free capacity."
 	}
 	first := k.Tasks[0]
 	ran := span(time.Since(first.StartedAt)) + " at " + first.Worker
 	if *k.Running == 1 {
-		return fmt.Sprintf("Its place is taken: task %s has run for %s.", first.ID, ran)
+		return fmt.Sprintf("Its only slot is in use: task %s has run for %s.", first.ID, ran)
 	}
-	return fmt.Sprintf("%d of %d places are taken: task %s has run longest, for %s.", *k.Running, k.Capacity, first.ID, ran)
+	return fmt.Sprintf("%d of %d slots are in use: task %s has run longest, for %s.", *k.Running, k.Capacity, first.ID, ran)
 }
 
 // length writes a time span as it was declared: 1m, not 1m0s.

@@ -24,9 +24,9 @@ function say(text) {
   trouble.hidden = text === "";
   if (trouble.textContent !== text) trouble.textContent = text;
 }
-document.addEventListener("htmx:error", () => say("pgqueue ui does not answer. What you see is old."));
+document.addEventListener("htmx:error", () => say("pgqueue ui does not answer. The data may be out of date."));
 document.addEventListener("htmx:response:error", (event) => {
-  say(event.detail.ctx.response.status === 401 ? "You are signed out. Load the page again." : "The last update failed. What you see is old.");
+  say(event.detail.ctx.response.status === 401 ? "You are signed out. Reload the page." : "The last update failed. The data may be out of date.");
 });
 document.addEventListener("htmx:after:swap", () => {
   say("");
