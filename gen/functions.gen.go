@@ -12,8 +12,8 @@ import (
 
 // AttemptOutcome is the enum pgqueue.attempt_outcome.
 //
-// How an attempt ended that did not succeed. FAILED: the worker reported an error. LOST: its lease expired. DISCARDED: the task
-// was ended for good, because the handler asked for it or because of a cancel.
+// How an unsuccessful attempt ended. FAILED: the worker reported an error. LOST: its lease expired. DISCARDED: the handler or a
+// cancellation ended the task permanently.
 type AttemptOutcome string
 
 // Values of AttemptOutcome.
@@ -25,8 +25,8 @@ const (
 
 // Disposition is the enum pgqueue.disposition.
 //
-// What an enqueue did. CREATED: a new task. REUSED: nothing was inserted, the receipt describes the task that already existed.
-// REPLACED: that task took over the new payload, because it had not begun and the enqueue asked for it (on_duplicate).
+// What an enqueue did. CREATED: it inserted a new task. REUSED: it returned an existing task. REPLACED: it gave the new payload
+// to an existing task that had not started (see on_duplicate).
 type Disposition string
 
 // Values of Disposition.
@@ -38,7 +38,7 @@ const (
 
 // DuplicateMatch is the enum pgqueue.duplicate_match.
 //
-// Which key led to the existing task: the active key, the window key, or both.
+// Which key matched the existing task: the active key, the window key or both.
 type DuplicateMatch string
 
 // Values of DuplicateMatch.
@@ -50,8 +50,8 @@ const (
 
 // RoleKind is the enum pgqueue.role_kind.
 //
-// What a role was granted. PRODUCER: may enqueue tasks. WORKER: may run tasks and maintenance. READER: may look. ADMIN: may do
-// all of this, and call the functions for operators and setup.
+// A set of privileges. PRODUCER: enqueue tasks. WORKER: run tasks and maintenance. READER: inspect the queue. ADMIN: all of
+// these, plus the operator and setup functions.
 type RoleKind string
 
 // Values of RoleKind.
@@ -64,8 +64,8 @@ const (
 
 // Severity is the enum pgqueue.severity.
 //
-// How bad a finding is. OK: nothing is wrong. UNKNOWN: the check could not look. WARNING: it costs speed or space, or soon
-// will. CRITICAL: tasks do not run, or what is stored is wrong.
+// The severity of a finding. OK: no problem. UNKNOWN: the check could not run. WARNING: performance or disk usage is affected,
+// or soon will be. CRITICAL: tasks are not running, or data is inconsistent.
 type Severity string
 
 // Values of Severity.
@@ -78,8 +78,8 @@ const (
 
 // TaskStatus is the enum pgqueue.task_status.
 //
-// State of a task. READY: waiting, scheduled or in retry backoff. RUNNING: claimed under a lease. SUCCESSFUL, FAILED, LOST and
-// DISCARDED are settled: the task holds no active key any more.
+// The state of a task. READY: waiting, scheduled or in retry backoff. RUNNING: claimed under a lease. SUCCESSFUL, FAILED, LOST
+// and DISCARDED tasks are finished (settled) and hold no active key.
 type TaskStatus string
 
 // Values of TaskStatus.
@@ -94,7 +94,7 @@ const (
 
 // WriteResult is the enum pgqueue.write_result.
 //
-// Answer to a worker's write. LEASE_LOST: the task has moved on to another execution (or has settled), and nothing was changed.
+// The result of a worker's write. LEASE_LOST: the task was reclaimed or has finished, and nothing was changed.
 type WriteResult string
 
 // Values of WriteResult.
@@ -105,23 +105,32 @@ const (
 
 // Activity is a row of pgqueue.activity.
 //
-// What happened in a queue during one step of time, which begins at "at"; see queue_activity. Rows without queue, without
-// task_name or without "at" are of all queues, all types, or the whole time. unsuccessful: tasks that ended as FAILED, LOST or
-// DISCARDED. Of the tasks that ended: half, 95 % and 99 % waited for at most so long, from being due to the start of the last
-// attempt, and ran for at most so long from there to the end.
+// Throughput and latency in one time bucket; see queue_activity. Percentiles cover the tasks that finished in it.
 type Activity struct {
-	Queue        *string
-	TaskName     *string
-	At           *time.Time
-	Created      int64
-	Successful   int64
+	// The queue; null for all queues.
+	Queue *string
+	// The task type; null for all types.
+	TaskName *string
+	// The start of the bucket; null for the whole period.
+	At *time.Time
+	// Tasks created.
+	Created int64
+	// Tasks that finished as SUCCESSFUL.
+	Successful int64
+	// Tasks that finished as FAILED, LOST or DISCARDED.
 	Unsuccessful int64
-	WaitedP50    *time.Duration
-	WaitedP95    *time.Duration
-	WaitedP99    *time.Duration
-	RanP50       *time.Duration
-	RanP95       *time.Duration
-	RanP99       *time.Duration
+	// Median wait time, from the due time to the start of the last attempt.
+	WaitedP50 *time.Duration
+	// 95th percentile of wait time.
+	WaitedP95 *time.Duration
+	// 99th percentile of wait time.
+	WaitedP99 *time.Duration
+	// Median run time of the last attempt.
+	RanP50 *time.Duration
+	// 95th percentile of run time.
+	RanP95 *time.Duration
+	// 99th percentile of run time.
+	RanP99 *time.Duration
 }
 
 const activityColumns = "r.queue, r.task_name, r.at, r.created, r.successful, r.unsuccessful, r.waited_p50, r.waited_p95, r.waited_p99, " +
@@ -136,14 +145,18 @@ func activityTargets(r *Activity) []any {
 
 // Adoption is a row of pgqueue.adoption.
 //
-// Answer to adopt_pending, one row for each task that had no key. adopted: true when the task has its key now. holder_id: the
-// other pending task that holds the key. error: why no key could be made from the payload.
+// The result of adopt_pending for one task that had no key.
 type Adoption struct {
-	TaskID    uuid.UUID
+	// The task ID.
+	TaskID uuid.UUID
+	// The key selected from the payload.
 	ActiveKey *string
-	Adopted   bool
-	HolderID  *uuid.UUID
-	Error     *string
+	// Whether the task now holds the key.
+	Adopted bool
+	// The other pending task that holds the key.
+	HolderID *uuid.UUID
+	// Why the payload yields no key.
+	Error *string
 }
 
 const adoptionColumns = "r.task_id, r.active_key, r.adopted, r.holder_id, r.error"
@@ -158,17 +171,27 @@ func adoptionTargets(r *Adoption) []any {
 //
 // One row per attempt that failed, was lost or was discarded.
 type Attempt struct {
-	Namespace   string
-	TaskID      uuid.UUID
+	// The namespace.
+	Namespace string
+	// The task ID.
+	TaskID uuid.UUID
+	// Identifies one run of the task, and increases with each claim of it.
 	LeaseNumber int
-	Attempt     int
-	Outcome     AttemptOutcome
-	Worker      *string
-	StartedAt   *time.Time
-	FinishedAt  time.Time
-	Error       *string
-	// The class or kind of the error, where the worker has named it.
-	ErrorType  *string
+	// The attempt number, from 1.
+	Attempt int
+	// How the attempt ended.
+	Outcome AttemptOutcome
+	// The worker that ran the attempt.
+	Worker *string
+	// When the attempt started.
+	StartedAt *time.Time
+	// When the attempt ended.
+	FinishedAt time.Time
+	// The error message.
+	Error *string
+	// The error class, if the worker reported one.
+	ErrorType *string
+	// The stack trace, if the worker reported one.
 	ErrorTrace *string
 }
 
@@ -184,26 +207,41 @@ func attemptTargets(r *Attempt) []any {
 
 // ClaimedTask is a row of pgqueue.claimed_task.
 //
-// A task as its worker gets it. The worker reports the outcome with id and lease_number. timeout: of this attempt, null for
-// none. fence: null without resource keys; else a number that is higher than that of every earlier task with one of them, so a
-// system outside can refuse a worker that comes too late.
+// A task returned by claim. The worker reports the outcome with id and lease_number.
 type ClaimedTask struct {
-	ID           uuid.UUID
-	Name         string
-	Queue        string
-	Payload      json.RawMessage
-	Metadata     json.RawMessage
+	// The task ID.
+	ID uuid.UUID
+	// The task type.
+	Name string
+	// The queue name.
+	Queue string
+	// The task's input.
+	Payload json.RawMessage
+	// The metadata passed to enqueue.
+	Metadata json.RawMessage
+	// The keys whose concurrency and rate limits apply to the task.
 	ResourceKeys []string
-	Priority     int
-	Attempt      int
-	MaxAttempts  int
-	LeaseNumber  int
-	Timeout      *time.Duration
-	RunAfter     time.Time
-	ScheduledAt  *time.Time
-	CreatedAt    time.Time
-	ClaimedAt    time.Time
-	Fence        *int64
+	// From -100 to 100; higher runs first.
+	Priority int
+	// The number of this attempt, from 1.
+	Attempt int
+	// The attempt limit.
+	MaxAttempts int
+	// Identifies one run of the task, and increases with each claim of it.
+	LeaseNumber int
+	// The time limit for this attempt; null for none.
+	Timeout *time.Duration
+	// When the task is due.
+	RunAfter time.Time
+	// The task's logical time, such as the scheduled time of a cron run.
+	ScheduledAt *time.Time
+	// When the task was enqueued.
+	CreatedAt time.Time
+	// When the task was claimed.
+	ClaimedAt time.Time
+	// A fencing token, higher than that of every earlier task that shares a resource key. External systems can use it to reject
+	// stale workers. Null without resource keys.
+	Fence *int64
 }
 
 const claimedTaskColumns = "r.id, r.name, r.queue, r.payload, r.metadata, r.resource_keys, r.priority, r.attempt, r.max_attempts, " +
@@ -219,15 +257,21 @@ func claimedTaskTargets(r *ClaimedTask) []any {
 
 // ErrorGroup is a row of pgqueue.error_group.
 //
-// Tasks that ended with the same error, see list_errors. error: its text, in which # stands for numbers and ids. first_at,
-// last_at: when the first and the last of them ended. task_names, queues: theirs. last_task_id: the one that ended last.
+// Tasks that finished with the same error; see list_errors.
 type ErrorGroup struct {
-	Error      string
-	Tasks      int64
-	FirstAt    time.Time
-	LastAt     time.Time
-	TaskNames  []string
-	Queues     []string
+	// The error message, with numbers and IDs replaced by #.
+	Error string
+	// The number of tasks.
+	Tasks int64
+	// When the first task finished.
+	FirstAt time.Time
+	// When the last task finished.
+	LastAt time.Time
+	// The affected task types.
+	TaskNames []string
+	// The affected queues.
+	Queues []string
+	// The task that finished last.
 	LastTaskID uuid.UUID
 }
 
@@ -241,12 +285,15 @@ func errorGroupTargets(r *ErrorGroup) []any {
 
 // Failure is a row of pgqueue.failure.
 //
-// Answer to fail and fail_many: status is READY, with the next attempt due at run_after; FAILED when no attempts are left; or
-// DISCARDED. When result is LEASE_LOST, both are null.
+// The result of fail or fail_many.
 type Failure struct {
-	TaskID   uuid.UUID
-	Result   WriteResult
-	Status   TaskStatus
+	// The task ID.
+	TaskID uuid.UUID
+	// OK, or LEASE_LOST if nothing was changed.
+	Result WriteResult
+	// READY if the task will be retried, FAILED if no attempts remain, or DISCARDED. Null after LEASE_LOST.
+	Status TaskStatus
+	// When a READY task's next attempt is due. Null after LEASE_LOST.
 	RunAfter *time.Time
 }
 
@@ -260,14 +307,18 @@ func failureTargets(r *Failure) []any {
 
 // Finding is a row of pgqueue.finding.
 //
-// What a check of diagnose found. namespace: null for what concerns the whole database. description: in words, with the
-// figures. remedy: what to do, null when there is nothing; commands and settings stand between backticks.
+// The result of a diagnose check.
 type Finding struct {
-	CheckName   string
-	Severity    Severity
-	Namespace   *string
+	// The check's identifier.
+	CheckName string
+	// How serious the finding is.
+	Severity Severity
+	// The affected namespace; null for the whole database.
+	Namespace *string
+	// A human-readable description.
 	Description string
-	Remedy      *string
+	// The suggested fix, with commands and settings in backticks; null if there is none.
+	Remedy *string
 }
 
 const findingColumns = "r.check_name, r.severity, r.namespace, r.description, r.remedy"
@@ -280,17 +331,23 @@ func findingTargets(r *Finding) []any {
 
 // KeyExplanation is a row of pgqueue.key_explanation.
 //
-// Answer to explain_key, one row for each key that was asked for. kind: ACTIVE or WINDOW. held: true when an enqueue with this
-// key would get task_id instead of a new task. since: when the task was accepted under the key. until: when the key comes free
-// by itself, null where no time is set. explanation: the same in words, with what would free the key.
+// The result of explain_key for one key.
 type KeyExplanation struct {
-	Kind        string
-	TaskID      *uuid.UUID
-	Status      TaskStatus
-	Held        bool
-	Since       *time.Time
-	Until       *time.Time
-	Worker      *string
+	// ACTIVE or WINDOW.
+	Kind string
+	// The task that holds the key, or last held it.
+	TaskID *uuid.UUID
+	// The task's state.
+	Status TaskStatus
+	// Whether an enqueue with this key would return task_id instead of a new task.
+	Held bool
+	// When the task was accepted with the key.
+	Since *time.Time
+	// When the key expires; null if it has no expiry.
+	Until *time.Time
+	// The worker that is running the task, or last ran it.
+	Worker *string
+	// A human-readable summary, including what would release the key.
 	Explanation string
 }
 
@@ -304,11 +361,13 @@ func keyExplanationTargets(r *KeyExplanation) []any {
 
 // LeaseRenewal is a row of pgqueue.lease_renewal.
 //
-// Answer to renew_lease. renewed: false when the lease is gone, and with it every task that ran under it. cancelled: running
-// tasks that were asked to stop.
+// The result of renew_lease.
 type LeaseRenewal struct {
-	Renewed   bool
+	// False if the lease no longer exists, in which case the worker has lost all its tasks.
+	Renewed bool
+	// The new expiry time.
 	ExpiresAt *time.Time
+	// Running tasks with a cancellation request.
 	Cancelled []uuid.UUID
 }
 
@@ -322,15 +381,20 @@ func leaseRenewalTargets(r *LeaseRenewal) []any {
 
 // Maintained is a row of pgqueue.maintained.
 //
-// Answer to maintain: tasks of lost workers that went back to READY, became LOST, or were DISCARDED; then tasks, windows and
-// locks that were deleted.
+// The result of maintain.
 type Maintained struct {
-	Requeued  int64
-	Lost      int64
+	// Reclaimed tasks that became READY.
+	Requeued int64
+	// Reclaimed tasks that became LOST.
+	Lost int64
+	// Reclaimed tasks that became DISCARDED.
 	Discarded int64
-	Tasks     int64
-	Windows   int64
-	Locks     int64
+	// Finished tasks deleted.
+	Tasks int64
+	// Expired windows deleted.
+	Windows int64
+	// Stale active key rows deleted.
+	Locks int64
 }
 
 const maintainedColumns = "r.requeued, r.lost, r.discarded, r.tasks, r.windows, r.locks"
@@ -343,13 +407,16 @@ func maintainedTargets(r *Maintained) []any {
 
 // MemberResult is a row of pgqueue.member_result.
 //
-// The outcome of a group member, see group_results. name and status are null if the task was deleted without a record, for
-// example by hand.
+// The outcome of a group member; see group_results. name and status are null if the task was deleted without a record, for
+// example manually.
 type MemberResult struct {
+	// The task ID.
 	TaskID uuid.UUID
-	Name   *string
+	// The task type.
+	Name *string
+	// The task's state.
 	Status TaskStatus
-	// What its worker gave to complete; null for none.
+	// The result passed to complete; null for none.
 	Result json.RawMessage
 	// The last error of a task that is not SUCCESSFUL; null for none.
 	Error *string
@@ -365,14 +432,20 @@ func memberResultTargets(r *MemberResult) []any {
 
 // OpenWindow is a row of pgqueue.open_window.
 //
-// An open window key, see list_windows. status: the state of its task, null when that was pruned.
+// An open window key; see list_windows.
 type OpenWindow struct {
-	TaskName   string
-	WindowKey  string
-	TaskID     uuid.UUID
-	Status     TaskStatus
+	// The task type.
+	TaskName string
+	// The window key.
+	WindowKey string
+	// The task ID.
+	TaskID uuid.UUID
+	// The task's state; null if it was pruned.
+	Status TaskStatus
+	// When the request was first accepted.
 	AcceptedAt time.Time
-	ExpiresAt  time.Time
+	// When the window expires.
+	ExpiresAt time.Time
 }
 
 const openWindowColumns = "r.task_name, r.window_key, r.task_id, r.status, r.accepted_at, r.expires_at"
@@ -385,11 +458,14 @@ func openWindowTargets(r *OpenWindow) []any {
 
 // Prunable is a row of pgqueue.prunable.
 //
-// Tasks of one type and state that prune would delete, see preview_prune.
+// Tasks of one type and state that prune would delete; see preview_prune.
 type Prunable struct {
+	// The task type.
 	TaskName string
-	Status   TaskStatus
-	Tasks    int64
+	// The task's state.
+	Status TaskStatus
+	// The number of tasks.
+	Tasks int64
 }
 
 const prunableColumns = "r.task_name, r.status, r.tasks"
@@ -402,13 +478,16 @@ func prunableTargets(r *Prunable) []any {
 
 // Pruned is a row of pgqueue.pruned.
 //
-// Answer to prune: how many settled tasks, expired windows and stale locks were deleted. last_id: the last task that was
-// deleted, or null; the next batch may begin after it.
+// The result of prune.
 type Pruned struct {
-	Tasks   int64
+	// Finished tasks deleted.
+	Tasks int64
+	// Expired windows deleted.
 	Windows int64
-	Locks   int64
-	LastID  *uuid.UUID
+	// Stale active key rows deleted.
+	Locks int64
+	// The last task deleted, or null. The next batch can start after it.
+	LastID *uuid.UUID
 }
 
 const prunedColumns = "r.tasks, r.windows, r.locks, r.last_id"
@@ -421,19 +500,28 @@ func prunedTargets(r *Pruned) []any {
 
 // QueueStat is a row of pgqueue.queue_stat.
 //
-// Tasks of one queue by state. ready: due now; scheduled: READY but not due yet. oldest_ready_at: the earliest due time of the
-// tasks that wait only for a worker.
+// Task counts for one queue; see queue_stats.
 type QueueStat struct {
-	Queue         string
-	Ready         int64
-	Scheduled     int64
-	Running       int64
-	Successful    int64
-	Failed        int64
-	Lost          int64
-	Discarded     int64
+	// The queue name.
+	Queue string
+	// READY tasks that are due, including blocked ones.
+	Ready int64
+	// READY tasks that are not yet due.
+	Scheduled int64
+	// RUNNING tasks.
+	Running int64
+	// SUCCESSFUL tasks not yet pruned.
+	Successful int64
+	// FAILED tasks not yet pruned.
+	Failed int64
+	// LOST tasks not yet pruned.
+	Lost int64
+	// DISCARDED tasks not yet pruned.
+	Discarded int64
+	// The earliest due time among tasks that wait only for a worker.
 	OldestReadyAt *time.Time
-	Paused        bool
+	// Whether the queue is paused.
+	Paused bool
 }
 
 const queueStatColumns = "r.queue, r.ready, r.scheduled, r.running, r.successful, r.failed, r.lost, r.discarded, r.oldest_ready_at, " +
@@ -448,10 +536,13 @@ func queueStatTargets(r *QueueStat) []any {
 
 // Reaped is a row of pgqueue.reaped.
 //
-// Answer to reap_lost: how many tasks went back to READY, became LOST, or were DISCARDED because they had been asked to stop.
+// The result of reap_lost.
 type Reaped struct {
-	Requeued  int64
-	Lost      int64
+	// Tasks that became READY.
+	Requeued int64
+	// Tasks that became LOST.
+	Lost int64
+	// Tasks that became DISCARDED because they were cancelled or superseded.
 	Discarded int64
 }
 
@@ -465,31 +556,41 @@ func reapedTargets(r *Reaped) []any {
 
 // Receipt is a row of pgqueue.receipt.
 //
-// Answer to an enqueue. It describes the task as it is stored, which may differ from what the caller asked for. For a task that
-// was pruned, queue and the columns up to created_at are null. For a refusal only the error columns are set.
+// The result of an enqueue. It describes the stored task, which can differ from the request. If the task was pruned, the
+// columns from queue to created_at are null. If the request was rejected, only ordinal and the error columns are set.
 type Receipt struct {
-	// Position of the item in a batch, from 1; 1 for a single enqueue.
-	Ordinal        int
-	TaskID         *uuid.UUID
-	Disposition    Disposition
+	// The item's 1-based position in its batch; 1 for a single enqueue.
+	Ordinal int
+	// The task ID.
+	TaskID *uuid.UUID
+	// Whether the task was created, reused or replaced.
+	Disposition Disposition
+	// Which key matched an existing task.
 	DuplicateMatch DuplicateMatch
-	// True when the window key matched but the caller asked for another policy (max_attempts, backoff, timeout, lease); the task
-	// keeps its own.
+	// True if the window key matched but the request had a different policy (max_attempts, backoff, timeout, lease). The task keeps
+	// its own.
 	PolicyDrift *bool
-	Queue       *string
-	Status      TaskStatus
-	Priority    *int
-	RunAfter    *time.Time
-	Attempt     *int
-	CreatedAt   *time.Time
-	// SQLSTATE of the refusal; null when the enqueue was accepted.
-	ErrorCode    *string
+	// The queue name.
+	Queue *string
+	// The task's state.
+	Status TaskStatus
+	// From -100 to 100; higher runs first.
+	Priority *int
+	// When the task is due.
+	RunAfter *time.Time
+	// The number of attempts started.
+	Attempt *int
+	// When the task was enqueued.
+	CreatedAt *time.Time
+	// The SQLSTATE of the rejection; null if the request was accepted.
+	ErrorCode *string
+	// The error message.
 	ErrorMessage *string
-	// The refusal for programs: an object whose members depend on error_code.
+	// Machine-readable details, as an object whose fields depend on error_code.
 	ErrorDetail json.RawMessage
-	// Of PQ001 and PQ002: the task that the window key points to.
+	// For PQ001 and PQ002, the task that the window key refers to.
 	ConflictingTaskID *uuid.UUID
-	// Of PQ002: the pending task that holds the active key.
+	// For PQ002, the pending task that holds the active key.
 	ConflictingHolderID *uuid.UUID
 }
 
@@ -507,13 +608,15 @@ func receiptTargets(r *Receipt) []any {
 
 // RetentionRule is a row of pgqueue.retention_rule.
 //
-// How long tasks are kept after their end, see list_retention: SUCCESSFUL ones for retention, others for failed_retention. With
-// a task_name or a queue it is the setting of this type or queue, in which null means that it has none. The first row has
-// neither and holds for the rest.
+// A retention setting; see list_retention. The first row has no task_name or queue, and holds the namespace's defaults.
 type RetentionRule struct {
-	TaskName        *string
-	Queue           *string
-	Retention       *time.Duration
+	// The task type that the rule applies to, if any.
+	TaskName *string
+	// The queue that the rule applies to, if any.
+	Queue *string
+	// How long SUCCESSFUL tasks are kept; null if inherited.
+	Retention *time.Duration
+	// How long FAILED, LOST and DISCARDED tasks are kept; null if inherited.
 	FailedRetention *time.Duration
 }
 
@@ -527,13 +630,15 @@ func retentionRuleTargets(r *RetentionRule) []any {
 
 // Retried is a row of pgqueue.retried.
 //
-// Answer to retry. holds_key: the task holds its active key (null when it was enqueued without one). key_holder_id: the newer
-// task that holds the key while this one runs beside it. waiting_tasks: how many tasks wait for this one as members of their
-// group do. One that has started does not start again.
+// The result of retry.
 type Retried struct {
-	TaskID       uuid.UUID
-	HoldsKey     *bool
-	KeyHolderID  *uuid.UUID
+	// The task ID.
+	TaskID uuid.UUID
+	// Whether the task holds its active key; null if it has none.
+	HoldsKey *bool
+	// The newer task that holds the key. Both tasks will run.
+	KeyHolderID *uuid.UUID
+	// The number of tasks that wait for this one as a group member. Tasks that have already started do not run again.
 	WaitingTasks int64
 }
 
@@ -547,27 +652,35 @@ func retriedTargets(r *Retried) []any {
 
 // ScheduleState is a row of pgqueue.schedule_state.
 //
-// A schedule as it was declared, see declare_schedule, and how it goes.
+// A schedule's definition and current state; see declare_schedule.
 type ScheduleState struct {
-	Name    string
-	Owner   *string
-	Task    json.RawMessage
-	Cron    *string
-	Zone    *string
-	Every   *time.Duration
+	// The schedule name.
+	Name string
+	// The application that declared it, if any.
+	Owner *string
+	// The task to enqueue, as an enqueue_many item.
+	Task json.RawMessage
+	// The cron expression; null for an interval schedule.
+	Cron *string
+	// The time zone of the cron expression.
+	Zone *string
+	// The interval; null for a cron schedule.
+	Every *time.Duration
+	// How far back missed runs are enqueued; null for only the latest.
 	CatchUp *time.Duration
-	Paused  bool
-	// The time that comes next. One that is past could not be enqueued yet.
+	// Whether the schedule is paused.
+	Paused bool
+	// The next run time. A past time has not been enqueued yet.
 	NextAt time.Time
-	// The last time for which a task was enqueued.
+	// The scheduled time of the last enqueued run.
 	LastAt *time.Time
-	// The task of that time.
+	// The task of the last run.
 	LastTaskID *uuid.UUID
-	// REUSED when another task had the key: last_task_id names it, and that time got no task of its own.
+	// REUSED if the last run was skipped because last_task_id already held the key.
 	LastDisposition Disposition
-	// Why the task of next_at could not be enqueued, at the last try; null when nothing went wrong.
+	// Why the last attempt to enqueue the next run failed; null if it did not.
 	Error *string
-	// How many tries have failed since one succeeded.
+	// The number of consecutive enqueue failures.
 	Errors int
 }
 
@@ -583,21 +696,23 @@ func scheduleStateTargets(r *ScheduleState) []any {
 
 // ScopeState is a row of pgqueue.scope_state.
 //
-// A resource key, or a class of them such as tenant:*, and what it holds up.
+// The limits and usage of a resource key, or of a class such as tenant:*.
 type ScopeState struct {
+	// The resource key or class.
 	Key string
-	// How many tasks with the key may run at once.
+	// The concurrency limit.
 	Capacity int
-	// How many tasks may start within any time as long as per; null for no such limit.
+	// The maximum number of starts in any period of length per; null for no rate limit.
 	Rate *int
-	Per  *time.Duration
-	// How many tasks with the key run; null for a class.
+	// The period of the rate limit.
+	Per *time.Duration
+	// The number of running tasks with the key; null for a class.
 	Running *int
-	// How many due tasks the key keeps back.
+	// The number of due tasks blocked by the key.
 	Waiting int64
-	// When the next task may start, where the key is closed or its rate is used up; null where time alone changes nothing.
+	// When the next task can start, if the key is closed or rate limited; otherwise null.
 	OpensAt *time.Time
-	// The tasks that run: an array of objects with id, name, worker and started_at.
+	// The running tasks, as an array of objects with id, name, worker and started_at.
 	Holders json.RawMessage
 }
 
@@ -611,13 +726,17 @@ func scopeStateTargets(r *ScopeState) []any {
 
 // SettledTask is a row of pgqueue.settled_task.
 //
-// What came of a task that has ended, see list_settled. status: null where there is no such task. result: what its worker gave
-// to complete. error, error_type: of the last attempt, when the task was not SUCCESSFUL.
+// The outcome of a finished task; see list_settled.
 type SettledTask struct {
-	TaskID    uuid.UUID
-	Status    TaskStatus
-	Result    json.RawMessage
-	Error     *string
+	// The task ID.
+	TaskID uuid.UUID
+	// The final state; null if the task does not exist.
+	Status TaskStatus
+	// The result passed to complete; null for none.
+	Result json.RawMessage
+	// The last attempt's error message, unless the task is SUCCESSFUL.
+	Error *string
+	// The class of that error.
 	ErrorType *string
 }
 
@@ -633,11 +752,16 @@ func settledTaskTargets(r *SettledTask) []any {
 //
 // A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
 type StuckHandler struct {
+	// The namespace.
 	Namespace string
-	TaskID    uuid.UUID
-	TaskName  string
-	Queue     string
-	Worker    string
+	// The task ID.
+	TaskID uuid.UUID
+	// The task type.
+	TaskName string
+	// The queue name.
+	Queue string
+	// The worker that is running the task, or last ran it.
+	Worker string
 	// timeout or cancellation, whichever came first.
 	Cause string
 	// When the attempt timed out or was cancelled.
@@ -656,6 +780,7 @@ func stuckHandlerTargets(r *StuckHandler) []any {
 //
 // Why a task waits or was discarded, see explain_task.
 type TaskExplanation struct {
+	// The task ID.
 	TaskID uuid.UUID
 	// All reasons, in the format of task_view.waits_for, which shows the first.
 	WaitsFor []string
@@ -673,11 +798,12 @@ func taskExplanationTargets(r *TaskExplanation) []any {
 
 // TaskPage is a row of pgqueue.task_page.
 //
-// Answer to find_tasks. task_ids: what was found, the newest first. next_id: where the next call goes on; null at the end. It
-// may be set although nothing was found yet.
+// A page of find_tasks results.
 type TaskPage struct {
+	// The matching tasks, newest first.
 	TaskIDs []uuid.UUID
-	NextID  *uuid.UUID
+	// The cursor for the next call; null at the end. It can be set even if the page is empty.
+	NextID *uuid.UUID
 }
 
 const taskPageColumns = "r.task_ids, r.next_id"
@@ -690,25 +816,36 @@ func taskPageTargets(r *TaskPage) []any {
 
 // TaskResult is a row of pgqueue.task_result.
 //
-// What has become of a task, see get_result. result: null until it is SUCCESSFUL. progress: what its worker gave to
-// set_progress. attempt: how many have begun. worker: who runs it, or ran it last. last_error, last_error_type,
-// last_error_trace: of the newest attempt that did not succeed, also when a later one did. started_at: of the last attempt.
-// finished_at: null until the task is settled.
+// A task's status and result; see get_result.
 type TaskResult struct {
-	TaskID         uuid.UUID
-	Status         TaskStatus
-	Result         json.RawMessage
-	Progress       json.RawMessage
-	Attempt        int
-	MaxAttempts    int
-	Worker         *string
-	LastError      *string
-	LastErrorType  *string
+	// The task ID.
+	TaskID uuid.UUID
+	// The task's state.
+	Status TaskStatus
+	// The result passed to complete; null for none.
+	Result json.RawMessage
+	// The last value passed to set_progress.
+	Progress json.RawMessage
+	// The number of attempts started.
+	Attempt int
+	// The attempt limit.
+	MaxAttempts int
+	// The worker that is running the task, or last ran it.
+	Worker *string
+	// The error of the latest unsuccessful attempt, even if a later attempt succeeded.
+	LastError *string
+	// The class of that error.
+	LastErrorType *string
+	// The stack trace of that error.
 	LastErrorTrace *string
-	RunAfter       time.Time
-	CreatedAt      time.Time
-	StartedAt      *time.Time
-	FinishedAt     *time.Time
+	// When the task is due.
+	RunAfter time.Time
+	// When the task was enqueued.
+	CreatedAt time.Time
+	// When the last attempt started.
+	StartedAt *time.Time
+	// When the task finished; null while it is pending.
+	FinishedAt *time.Time
 }
 
 const taskResultColumns = "r.task_id, r.status, r.result, r.progress, r.attempt, r.max_attempts, r.worker, r.last_error, r.last_error_type, " +
@@ -724,27 +861,43 @@ func taskResultTargets(r *TaskResult) []any {
 
 // TaskSummary is a row of pgqueue.task_summary.
 //
-// A task in short, see list_tasks. waits_for: what keeps a READY task from being claimed, besides its time, as in key
-// tenant:42; null for nothing. payload_start: the first 200 characters of the payload. last_error: the first 200 characters of
-// the newest attempt's error, and '...' where it goes on.
+// A summary of a task; see list_tasks.
 type TaskSummary struct {
-	ID                uuid.UUID
-	Name              string
-	Queue             string
-	Status            TaskStatus
-	WaitsFor          *string
-	Priority          int
-	Attempt           int
-	MaxAttempts       int
-	RunAfter          time.Time
-	CreatedAt         time.Time
-	StartedAt         *time.Time
-	FinishedAt        *time.Time
+	// The task ID.
+	ID uuid.UUID
+	// The task type.
+	Name string
+	// The queue name.
+	Queue string
+	// The task's state.
+	Status TaskStatus
+	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
+	// end or key K. Null for none.
+	WaitsFor *string
+	// From -100 to 100; higher runs first.
+	Priority int
+	// The number of attempts started.
+	Attempt int
+	// The attempt limit.
+	MaxAttempts int
+	// When the task is due.
+	RunAfter time.Time
+	// When the task was enqueued.
+	CreatedAt time.Time
+	// When the last attempt started.
+	StartedAt *time.Time
+	// When the task finished; null while it is pending.
+	FinishedAt *time.Time
+	// When cancellation was requested, if it was.
 	CancelRequestedAt *time.Time
-	Worker            *string
-	ActiveKey         *string
-	PayloadStart      string
-	LastError         *string
+	// The worker that is running the task, or last ran it.
+	Worker *string
+	// The explicit active key; null if there is none or it was derived.
+	ActiveKey *string
+	// The first 200 characters of the payload.
+	PayloadStart string
+	// The first 200 characters of the latest error, followed by '...' if truncated.
+	LastError *string
 }
 
 const taskSummaryColumns = "r.id, r.name, r.queue, r.status, r.waits_for, r.priority, r.attempt, r.max_attempts, r.run_after, r.created_at, " +
@@ -760,35 +913,61 @@ func taskSummaryTargets(r *TaskSummary) []any {
 
 // TaskView is a row of pgqueue.task_view.
 //
-// Tasks for people and for programs that only read. active_key is the explicit key, or the derived one. worker is the name of
-// the one that runs the task or ran it last; lease_expires_at is null when its session is closed.
+// A read-only view of tasks.
 type TaskView struct {
-	Namespace         string
-	ID                uuid.UUID
-	Name              string
-	Queue             string
-	Status            TaskStatus
-	WaitsFor          *string
-	Priority          int
-	Attempt           int
-	MaxAttempts       int
-	RunAfter          time.Time
-	ScheduledAt       *time.Time
-	CreatedAt         time.Time
-	StartedAt         *time.Time
-	FinishedAt        *time.Time
+	// The namespace.
+	Namespace string
+	// The task ID.
+	ID uuid.UUID
+	// The task type.
+	Name string
+	// The queue name.
+	Queue string
+	// The task's state.
+	Status TaskStatus
+	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
+	// end or key K. Null for none.
+	WaitsFor *string
+	// From -100 to 100; higher runs first.
+	Priority int
+	// The number of attempts started.
+	Attempt int
+	// The attempt limit.
+	MaxAttempts int
+	// When the task is due.
+	RunAfter time.Time
+	// The task's logical time, such as the scheduled time of a cron run.
+	ScheduledAt *time.Time
+	// When the task was enqueued.
+	CreatedAt time.Time
+	// When the last attempt started.
+	StartedAt *time.Time
+	// When the task finished; null while it is pending.
+	FinishedAt *time.Time
+	// When cancellation was requested, if it was.
 	CancelRequestedAt *time.Time
-	LeaseID           *uuid.UUID
-	LeaseNumber       int
-	Worker            *string
-	LeaseExpiresAt    *time.Time
-	ActiveKey         *string
-	Payload           json.RawMessage
-	Metadata          json.RawMessage
-	ResourceKeys      []string
-	Policy            json.RawMessage
-	Result            json.RawMessage
-	Progress          json.RawMessage
+	// The worker session that claimed the task.
+	LeaseID *uuid.UUID
+	// Identifies one run of the task, and increases with each claim of it.
+	LeaseNumber int
+	// The worker that is running the task, or last ran it.
+	Worker *string
+	// When that session expires; null if it is closed.
+	LeaseExpiresAt *time.Time
+	// The explicit or derived active key.
+	ActiveKey *string
+	// The task's input.
+	Payload json.RawMessage
+	// The metadata passed to enqueue.
+	Metadata json.RawMessage
+	// The keys whose concurrency and rate limits apply to the task.
+	ResourceKeys []string
+	// Non-default values of backoff, max_backoff, timeout and lease, in milliseconds; null if there are none.
+	Policy json.RawMessage
+	// The result passed to complete; null for none.
+	Result json.RawMessage
+	// The last value passed to set_progress.
+	Progress json.RawMessage
 }
 
 const taskViewColumns = "r.namespace, r.id, r.name, r.queue, r.status, r.waits_for, r.priority, r.attempt, r.max_attempts, r.run_after, " +
@@ -807,9 +986,11 @@ func taskViewTargets(r *TaskView) []any {
 
 // UnhandledType is a row of pgqueue.unhandled_type.
 //
-// A task type that a worker can't run and that waits in one of its queues, see list_unhandled.
+// A task type that is waiting in a worker's queue but that the worker cannot run; see list_unhandled.
 type UnhandledType struct {
-	Queue    string
+	// The queue name.
+	Queue string
+	// The task type.
 	TaskName string
 }
 
@@ -823,12 +1004,16 @@ func unhandledTypeTargets(r *UnhandledType) []any {
 
 // Violation is a row of pgqueue.violation.
 //
-// A row that must not exist, see check_invariants.
+// An invariant violation; see check_invariants.
 type Violation struct {
+	// The namespace.
 	Namespace string
-	Rule      string
-	TaskID    *uuid.UUID
-	Details   string
+	// The violated invariant.
+	Rule string
+	// The task ID.
+	TaskID *uuid.UUID
+	// The offending values.
+	Details string
 }
 
 const violationColumns = "r.namespace, r.rule, r.task_id, r.details"
@@ -841,23 +1026,32 @@ func violationTargets(r *Violation) []any {
 
 // WorkerSession is a row of pgqueue.worker_session.
 //
-// A lease and the tasks that run under it, see list_workers. expired: the worker fell silent, and reap_lost will take its
-// tasks, or has taken them: lost_at is when the lease ran out, null for a session that is open. queues: those that the worker
-// serves, null when it names them in each claim. task_names: the task types that it can run, null for all. details: what the
-// worker said of itself. tasks: id, name and started_at of those that run longest, at most five; null for none.
+// A worker's lease and its running tasks; see list_workers.
 type WorkerSession struct {
-	LeaseID   uuid.UUID
-	Worker    string
-	OpenedAt  time.Time
+	// The lease ID.
+	LeaseID uuid.UUID
+	// The worker's name.
+	Worker string
+	// When the session started.
+	OpenedAt time.Time
+	// The time of the last heartbeat.
 	RenewedAt time.Time
+	// When the lease expires unless it is renewed.
 	ExpiresAt time.Time
-	Expired   bool
-	Running   int64
-	Queues    []string
+	// Whether the lease has expired, so that reap_lost will reclaim its tasks or already has.
+	Expired bool
+	// The number of running tasks.
+	Running int64
+	// The worker's queues; null if it names them in each claim.
+	Queues []string
+	// The task types it can run; null for all.
 	TaskNames []string
-	Details   json.RawMessage
-	Tasks     json.RawMessage
-	LostAt    *time.Time
+	// The details passed to open_lease.
+	Details json.RawMessage
+	// The id, name and started_at of up to five longest-running tasks; null for none.
+	Tasks json.RawMessage
+	// When a reaped session's lease expired; null for an open session.
+	LostAt *time.Time
 }
 
 const workerSessionColumns = "r.lease_id, r.worker, r.opened_at, r.renewed_at, r.expires_at, r.expired, r.running, r.queues, r.task_names, " +
@@ -879,11 +1073,11 @@ type AdoptPendingParams struct {
 
 // AdoptPending calls pgqueue.adopt_pending.
 //
-// Gives active keys to pending tasks that were enqueued before their type declared one. Of several tasks with one key the
-// oldest gets it. Returns a row for each task: it was adopted, or another pending task holds its key, or its payload gives no
-// key. It can be run again: tasks that have a key are left alone. namespace: default 'default'.
+// Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest
+// gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no
+// key. Tasks that have a key are skipped, so it is safe to repeat. namespace: default 'default'.
 //
-// Errors: 22023 when the type has no active_key_selector.
+// Errors: 22023 the type has no active_key_selector.
 func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -901,13 +1095,13 @@ type CancelParams struct {
 
 // Cancel calls pgqueue.cancel.
 //
-// Asks a RUNNING task to stop: its worker learns it at its next renewal, and the attempt then ends as DISCARDED instead of
-// being tried again (SUCCESSFUL when it finishes first). A READY task is DISCARDED at once. Returns the status after the call.
+// Cancels a task and returns its status. A READY task becomes DISCARDED immediately. For a RUNNING task, the worker sees the
+// request at its next heartbeat, and the task becomes DISCARDED without a retry, or SUCCESSFUL if it completes first.
 //
-// force: discard a RUNNING task at once too; default false. Its active key and resource keys are freed although the handler may
-// still be running. That handler can no longer pass guard or write an outcome.
+// force: discard a RUNNING task immediately too; default false. Its active key and resource keys are released although the
+// handler may still be running. That handler can no longer pass guard or write an outcome.
 //
-// Errors: PQ008 unknown task, PQ009 the task is settled, or force waited 2 seconds for a transaction that has locked it.
+// Errors: PQ008 unknown task, PQ009 the task has finished, or force waited 2 seconds for a transaction that has locked it.
 func Cancel(ctx context.Context, db DB, p CancelParams) (TaskStatus, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -924,8 +1118,8 @@ type CheckInvariantsParams struct {
 
 // CheckInvariants calls pgqueue.check_invariants.
 //
-// Looks for rows that must not exist, such as two pending tasks of one active key. No row means that all is well. It reads
-// every task. namespace: default all.
+// Returns one row per invariant violation, such as two pending tasks with the same active key. A healthy database returns no
+// rows. Scans every task. namespace: default all.
 func CheckInvariants(ctx context.Context, db DB, p CheckInvariantsParams) ([]Violation, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -945,25 +1139,27 @@ type ClaimParams struct {
 
 // Claim calls pgqueue.claim.
 //
-// Takes due READY tasks under a lease and returns them RUNNING: queues in the order given, in each the higher priority first,
-// then the earlier due time. (While another session holds an old snapshot, or very many tasks of other types wait in the queue,
-// a new task that belongs at the front may be found up to a second late.) Waits for no lock: rows that others hold are passed
-// over, so two claimers never get one task.
+// Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
+// by priority (highest first), then by due time. Locked rows are skipped, so the call does not block and no two callers get the
+// same task. Paused queues and task types that the lease does not list are skipped too.
 //
-// lease_id: from open_lease. queues: default those of the lease, or else {default}; * stands for every queue, each in its turn,
-// after those that are named; paused ones give nothing. Tasks of types that the lease does not have stay as they are.
-// max_tasks: 1 to 10000, default 1. wait_for: for a worker that listens for notifications. When the claim finds nothing,
-// enqueues to these queues notify channel 'pgqueue:<namespace>' with the queue's name (* where you asked for every queue) for
-// this long; claim once more before you wait, for what came in between. 0: you claim again within milliseconds anyway, so
-// enqueues need not notify, until a claim returns max_tasks; default: change nothing. namespace: default 'default'.
+// A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while
+// the queue has very many tasks of other types.
 //
-// prefetch: how many of max_tasks the worker cannot start immediately; default 0. For those it gets no last attempt, no task
-// with resource keys and none that was in a crash, so claim again if all free slots were filled.
+// lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
+// ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
+// queues notify channel 'pgqueue:<namespace>' for this long, with the queue name (or *, if you claimed from *) as payload.
+// Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; this
+// suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. namespace: default
+// 'default'.
 //
-// Tasks that were in repeated crashes are given to one lease only a few at a time, see reap_lost.
+// prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and
+// tasks involved in a crash are never prefetched, so claim again if all free slots were filled.
 //
-// Run it at READ COMMITTED; at stricter levels claims that meet in a queue fail with 40001. Errors: PQ009 the lease has expired
-// or is unknown, 22023 bad argument.
+// A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
+//
+// Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or
+// is unknown, 22023 bad argument.
 func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -985,11 +1181,11 @@ type CloseLeaseParams struct {
 
 // CloseLease calls pgqueue.close_lease.
 //
-// Ends a worker session and hands its unfinished tasks back: READY at once, the broken-off attempt not counted (DISCARDED when
-// they were asked to stop or have a LATEST follower). Returns how many; 0 for a lease that is gone.
+// Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were
+// cancelled or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
 //
-// keep: ids of tasks that the worker still works on; default none. The lease stays open for them, and must be renewed and
-// closed again. With it a worker that lost the answer to a claim gives back the tasks that it never learned of.
+// keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed
+// and closed. A worker that lost the response to a claim uses this to release the tasks it never received.
 func CloseLease(ctx context.Context, db DB, p CloseLeaseParams) (int64, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -1009,11 +1205,12 @@ type CloseScopeParams struct {
 
 // CloseScope calls pgqueue.close_scope.
 //
-// Lets no task with a resource key start until a time, for example because the system behind it has answered "try again at
-// ...". Tasks that run go on, and those that wait lose no attempt.
+// Temporarily blocks tasks with a resource key from starting, for example to honor a Retry-After header. Running tasks
+// continue, and blocked tasks do not use up attempts.
 //
-// key: a resource key such as api:acme, or a class such as api:*. until, delay: when it opens, as a time or counted from now;
-// give one of the two. Of two calls the later time counts, but a time that is past opens the key. namespace: default 'default'.
+// key: a resource key such as api:acme, or a class such as api:*. until, delay: when the key reopens, as a time or as an
+// interval from now; pass exactly one. Across calls the latest time wins, except that a time in the past reopens the key.
+// namespace: default 'default'.
 //
 // Errors: 22023 bad argument.
 func CloseScope(ctx context.Context, db DB, p CloseScopeParams) error {
@@ -1036,11 +1233,11 @@ type CompleteParams struct {
 
 // Complete calls pgqueue.complete.
 //
-// Settles a task as SUCCESSFUL and frees its active key. lease_number: as claimed. result: any JSON value of at most 1 MiB,
-// kept with the task.
+// Marks a task SUCCESSFUL and releases its active key. lease_number: from claim. result: any JSON value up to 1 MiB, stored
+// with the task.
 //
-// Returns OK, or LEASE_LOST when the task has moved on to another execution or is settled: nothing was changed. A worker whose
-// task was given up as LOST may still complete it, while nobody has retried it. Errors: 22023 result too large.
+// Returns OK, or LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker can still complete a
+// LOST task until it is retried. Errors: 22023 result too large.
 func Complete(ctx context.Context, db DB, p CompleteParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1061,9 +1258,8 @@ type CompleteManyParams struct {
 
 // CompleteMany calls pgqueue.complete_many.
 //
-// As complete, for many tasks in one statement. But a result that is too large fails its task's attempt, as fail does, and the
-// others are completed. Returns the ids whose outcome was not written because their lease was lost; none when all went well.
-// Errors: 22023 when the arrays differ in length.
+// Like complete, for many tasks in one statement. An oversized result fails only that task's attempt, as fail would. Returns
+// the IDs of tasks left unchanged because their lease was lost. Errors: 22023 the arrays differ in length.
 func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -1089,21 +1285,20 @@ type DeclareScheduleParams struct {
 
 // DeclareSchedule calls pgqueue.declare_schedule.
 //
-// Enqueues a task again and again, at the times of a cron expression or at intervals. Returns the next time. Declaring the same
-// again changes nothing, so a program can do it whenever it starts; a new task or catch_up leaves the next time as it is.
+// Declares a recurring task, by cron expression or interval, and returns its next run time. It is idempotent, so applications
+// can call it at every startup. Changing task or catch_up does not move the next run.
 //
-// name: 1 to 200 bytes. task: an item of pgqueue.enqueue_many without after, run_after and scheduled_at, as in {"task_name":
-// "report", "active_key": "daily"}. With an active key a time is passed over while the task before it waits or runs. The task's
-// scheduled_at is the time it is for.
+// name: 1 to 200 bytes. task: an enqueue_many item without after, run_after or scheduled_at, such as {"task_name": "report",
+// "active_key": "daily"}. With an active key, a run is skipped while the previous task is pending. Each task's scheduled_at is
+// its run's scheduled time.
 //
-// cron: an expression such as '0 9 * * mon-fri', see pgqueue.next_tick, in the time zone of a region (zone, as in
-// Europe/Berlin; default UTC). every: an interval of a second or more, counted in elapsed time from now, and so the same in
-// every zone. Give one of the two.
+// cron: an expression such as '0 9 * * mon-fri'; see pgqueue.next_tick. zone: its time zone, such as Europe/Berlin; default
+// UTC. every: an interval of at least one second, in elapsed time from now, regardless of time zone. Pass either cron or every.
 //
-// catch_up: what to do with times that passed while nobody called run_schedules(). Default: the latest one is made up for,
-// once. With an interval, every missed run within it is enqueued. A run counts as missed after one minute.
+// catch_up: how to handle runs missed because run_schedules() was not called. By default only the latest is enqueued. With an
+// interval, every missed run within it is enqueued. A run counts as missed after one minute.
 //
-// owner: who declares it; see declare_schedules. namespace: default 'default'.
+// owner: the declaring application; see declare_schedules. namespace: default 'default'.
 //
 // Errors: 22023 bad argument, PQ009 the schedule belongs to another owner.
 func DeclareSchedule(ctx context.Context, db DB, p DeclareScheduleParams) (time.Time, error) {
@@ -1130,13 +1325,14 @@ type DeclareSchedulesParams struct {
 
 // DeclareSchedules calls pgqueue.declare_schedules.
 //
-// Declares all schedules of a program when it starts. Those that it declared before and that are not among them end.
+// Atomically replaces all of an application's schedules, typically at startup. Its earlier schedules that are not listed are
+// ended.
 //
-// owner: the program's name; schedules that others have declared stay as they are. schedules: a JSON array of objects with the
-// members name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends all. namespace:
-// default 'default'.
+// owner: the application's name. Other owners' schedules are not affected. schedules: a JSON array of objects with the fields
+// name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default
+// 'default'.
 //
-// Errors: 22023 bad argument, PQ009 a schedule belongs to another owner. Nothing is changed then.
+// Errors: 22023 bad argument, PQ009 a schedule belongs to another owner.
 func DeclareSchedules(ctx context.Context, db DB, p DeclareSchedulesParams) error {
 	var a args
 	a.add("owner", "text", p.Owner)
@@ -1157,17 +1353,19 @@ type DeclareScopeParams struct {
 
 // DeclareScope calls pgqueue.declare_scope.
 //
-// Says how many tasks with a resource key may run at once, and how many may start within a time. Tasks get their resource keys
-// from enqueue and declare_task. The limits replace those declared before and hold at once, for all workers; tasks that run go
-// on. Of a key without limits one task runs at a time.
+// Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all
+// workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and
+// declare_task.
 //
-// key: a resource key such as tenant:42, or a class such as tenant:*, which is every key that begins with tenant:, each for
-// itself. What the declaration of a key leaves out comes from that of its class.
+// key: a resource key such as tenant:42, or a class such as tenant:*, which limits each key with that prefix separately. A key
+// inherits from its class the limits that it does not set.
 //
-// capacity: how many may run at once, 0 to 1000; default 1, or 1000 where there is a rate. rate, per: how many may start within
-// any time of this length, retries included, as in rate => 100, per => '1 minute'. With neither capacity nor rate the
-// declaration is removed; for the key *, that ends the exemption from limits which an upgrade from schema 3 sets. namespace:
-// default 'default'.
+// capacity: the maximum number of concurrent tasks, 0 to 1000; default 1, or 1000 if there is a rate. rate, per: the maximum
+// number of starts, including retries, in any period of this length, as in rate => 100, per => '1 minute'. namespace: default
+// 'default'.
+//
+// Passing neither capacity nor rate removes the declaration. For the key *, that ends the exemption from limits set by an
+// upgrade from schema 3.
 //
 // Errors: 22023 bad argument.
 func DeclareScope(ctx context.Context, db DB, p DeclareScopeParams) error {
@@ -1205,28 +1403,28 @@ type DeclareTaskParams struct {
 
 // DeclareTask calls pgqueue.declare_task.
 //
-// Declares a task type, or replaces its declaration. From then on every enqueue of the type, from any language and through any
-// function, uses these defaults and must carry these keys. Tasks already enqueued are not touched.
+// Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client
+// and through any function. Existing tasks are not changed.
 //
-// queue, priority, max_attempts, backoff, max_backoff, timeout, lease: defaults of the type, as in enqueue.
+// queue, priority, max_attempts, backoff, max_backoff, timeout, lease: the type's defaults; see enqueue.
 //
-// active_key_required: the caller must give active_key (PQ004 otherwise). active_key_selector: an SQL/JSON path over the
-// payload that gives the key; '$' makes the whole payload the key, as unique_key does. A string is the key itself, a number or
-// boolean its JSON text, an object or array the SHA-256 of its canonical JSON. Nothing or null: PQ004; an error, or more than
-// one value: PQ005.
+// active_key_required: callers must pass active_key, or get PQ004. active_key_selector: an SQL/JSON path that selects the key
+// from the payload; '$' uses the whole payload, as unique_key does. A string is used as is, a number or boolean as its JSON
+// text, and an object or array as the SHA-256 of its canonical JSON. A missing or null value raises PQ004. A path error or
+// multiple values raise PQ005.
 //
-// window_key_required, window_key_selector: the same for the window key, with window_length. max_payload_bytes: size of the
-// payload's JSON text; default 1 MiB.
+// window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the
+// size limit for the payload's JSON text; default 1 MiB.
 //
-// resource_keys: keys that every task of the type has besides those of its enqueue, see declare_scope. 'api:acme' is a key as
-// it stands. In 'tenant:{$.tenant_id}' the braces hold an SQL/JSON path over the payload; each string, number or boolean that
-// it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for enqueues that do not pass
-// their own, see enqueue. namespace: default 'default'.
+// resource_keys: keys added to every task of the type; see declare_scope. 'api:acme' is a literal key. In
+// 'tenant:{$.tenant_id}', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces
+// a key, and anything else raises PQ005. on_duplicate: the type's default, REUSE or LATEST; see enqueue. namespace: default
+// 'default'.
 //
-// keep_limits: true keeps the stored resource_keys and max_payload_bytes if this call omits them; default false.
+// keep_limits: if true, keep the stored resource_keys and max_payload_bytes when this call omits them; default false.
 //
-// Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 when active_key_selector changes while pending
-// tasks have keys made by the old one.
+// Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 active_key_selector changed while pending tasks
+// have keys from the old one.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1259,14 +1457,14 @@ type DeleteNamespaceParams struct {
 
 // DeleteNamespace calls pgqueue.delete_namespace.
 //
-// Deletes all that is in a namespace: tasks in every state, keys, windows, declared types, limits and schedules, retention
-// settings and the state of queues. What roles were granted stays. For tests, which begin with an empty namespace each time,
-// and for tenants that have left. Returns how many tasks there were. Other namespaces are not held up.
+// Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules,
+// retention settings and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other
+// namespaces are not blocked.
 //
-// force: true also deletes while a worker has an open session there; it goes on, and the outcomes of what it runs are refused
-// as LEASE_LOST. Default false. namespace: required.
+// force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as
+// LEASE_LOST. Default false. namespace: required.
 //
-// Errors: PQ009 a worker is at work in the namespace, 22004 no namespace.
+// Errors: PQ009 a worker is active in the namespace, 22004 no namespace.
 func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64, error) {
 	var a args
 	optional(&a, "force", "boolean", p.Force)
@@ -1307,8 +1505,8 @@ type DiscardParams struct {
 
 // Discard calls pgqueue.discard.
 //
-// Closes a READY, FAILED or LOST task as DISCARDED; its active key is free. Errors: PQ008 unknown task, PQ009 the task is in
-// another state (stop a RUNNING one with pgqueue.cancel).
+// Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Errors: PQ008 unknown task, PQ009 the task is in
+// another state (use pgqueue.cancel for a RUNNING task).
 func Discard(ctx context.Context, db DB, p DiscardParams) error {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1323,12 +1521,11 @@ type DistributeParams struct {
 
 // Distribute calls pgqueue.distribute.
 //
-// Spreads the namespaces over the nodes of a Citus cluster: each has all its rows on one node. Call it once on the coordinator,
-// after the installation; it keeps the rows that there are. Calling it again does no harm, and upgrades need no call. Returns
-// what it did; without Citus there is nothing to do.
+// Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it once on the coordinator after
+// installation, as the schema owner, who must be a superuser or able to write on all nodes. It is idempotent, is not needed
+// after upgrades and does nothing without Citus. Returns a description of what it did. See docs/citus.md.
 //
-// shard_count: into how many parts, 1 to 64000, default 32; it cannot be changed later. For the owner of the schema, who must
-// be a superuser or be able to write on all nodes. Errors: 22023 bad shard_count. See docs/citus.md.
+// shard_count: 1 to 64000, default 32. It cannot be changed later. Errors: 22023 bad shard_count.
 func Distribute(ctx context.Context, db DB, p DistributeParams) (string, error) {
 	var a args
 	optional(&a, "shard_count", "integer", p.ShardCount)
@@ -1344,8 +1541,7 @@ type EndScheduleParams struct {
 
 // EndSchedule calls pgqueue.end_schedule.
 //
-// Ends a schedule: it enqueues nothing more. Tasks that it has enqueued stay. namespace: default 'default'. Errors: PQ009 there
-// is none of this name.
+// Ends a schedule. Tasks it has already enqueued are kept. namespace: default 'default'. Errors: PQ009 unknown schedule.
 func EndSchedule(ctx context.Context, db DB, p EndScheduleParams) error {
 	var a args
 	a.add("name", "text", p.Name)
@@ -1382,53 +1578,53 @@ type EnqueueParams struct {
 
 // Enqueue calls pgqueue.enqueue.
 //
-// Enqueues a task. Without a key, given here or declared for its type, this always creates a new task.
+// Enqueues a task. If no key is passed or declared for its type, this always creates a new task.
 //
-// Returns the receipt: the new task (CREATED), or the one that already exists under a key (REUSED, or REPLACED, see
+// Returns a receipt for the new task (CREATED), or for the existing task with the same key (REUSED or REPLACED; see
 // on_duplicate).
 //
-// A new task notifies the workers that wait for its queue. PREPARE TRANSACTION refuses a transaction that has notified (0A000):
-// for two-phase commit, set pgqueue.notify to off before the call, and workers find the task when they look by themselves.
+// A new task notifies workers waiting on its queue. PREPARE TRANSACTION fails after a notification (0A000), so for two-phase
+// commit, set pgqueue.notify to off before the call. Workers then find the task by polling.
 //
-// task_name: required, 1 to 200 bytes. payload: any JSON value up to the type's limit (1 MiB); default JSON null.
+// task_name: required, 1 to 200 bytes. payload: any JSON value up to the type's limit (default 1 MiB); default JSON null.
 //
-// queue: default 'default'. priority: -100 to 100, higher first; default 0. run_after: not before this instant; delay: not
-// before this long from now; only one of them; default at once.
+// queue: default 'default'. priority: -100 to 100, highest first; default 0. run_after, delay: the earliest start, as a time or
+// as an interval from now. Pass at most one; default immediately.
 //
-// active_key: 1 to 512 bytes. While a task with this name and key is READY or RUNNING, no second one is created.
+// active_key: 1 to 512 bytes. No second task with this name and key is created while one is READY or RUNNING.
 //
-// window_key with window_length: the same request returns the same task for this long after the first acceptance, even when
-// that task has settled or was pruned.
+// window_key with window_length: an idempotency key and its lifetime, counted from the first accepted request. Repeating the
+// request returns the same task, even if it has finished or been pruned.
 //
-// max_attempts: default 10. backoff: first retry delay, doubled each time up to max_backoff; defaults 5 seconds and 1 hour.
-// timeout: of one attempt; default none. lease: how long a silent worker keeps this task at least; default the worker's.
+// max_attempts: default 10. backoff: the first retry delay, doubled on each retry up to max_backoff; defaults 5 seconds and 1
+// hour. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a heartbeat; default the
+// worker's lease length.
 //
-// resource_keys: up to 16 texts of 1 to 512 bytes that name what the task uses, such as tenant:42. Of the tasks with one key,
-// one runs at a time, or as many as declare_scope allows. metadata: any JSON value up to 64 KiB, stored with the task.
-// scheduled_at: the time that the task is for, which its worker gets; default the start that is asked for.
+// resource_keys: up to 16 strings of 1 to 512 bytes naming the resources the task uses, such as tenant:42. Each key has a
+// concurrency limit of 1 unless declare_scope sets another. metadata: any JSON value up to 64 KiB, stored with the task.
+// scheduled_at: the task's logical time, passed to its worker; default the requested start.
 //
-// on_duplicate: what a pending task of the active key means. REUSE (the default, unless the type declares another): the receipt
-// names it, and this payload is dropped. LATEST, for work that must see the newest state: a task that has not begun takes over
-// this payload, metadata, resource keys and policy, and the queue and priority if given (REPLACED); after one that runs a new
-// task follows (CREATED). BY_PAYLOAD: the default behavior, with the active key derived as in enqueue_unique, even if there is
-// a window key. delay_at_most: with LATEST and delay, which puts off a task that waits: it starts no later than this after it
-// was created.
+// on_duplicate: what to do if a pending task has the active key. REUSE (the default, unless the type declares otherwise)
+// returns that task and drops this payload. LATEST is for work that must see the newest state. It gives a task that has not
+// started this payload, metadata, resource keys and policy, and the queue and priority if passed (REPLACED), or enqueues a
+// follower behind a running task (CREATED). BY_PAYLOAD is the default behavior with the active key derived as in
+// enqueue_unique, even if there is a window key. delay_at_most: bounds debouncing with LATEST and delay. A waiting task is
+// postponed to at most this long after its creation.
 //
-// group_id: an open group (see open_group) that the task joins, also one that exists already: what waits for the group waits
-// for it.
+// group_id: an open group (see open_group) that the new or existing task joins.
 //
-// wait: what to do when another transaction has enqueued the same key and not ended yet. true (default): wait for it, at most
-// for lock_timeout. false: do not wait, fail with the race (40001).
+// wait: what to do if an uncommitted transaction has enqueued the same key. If true (default), wait for it, up to lock_timeout.
+// If false, fail immediately with 40001.
 //
-// namespace: default 'default'. A declared type (declare_task) sets its own defaults for queue, priority and policy, and its
-// keys hold for every call.
+// namespace: default 'default'. A declared type (declare_task) has its own defaults for queue, priority and policy, and its
+// keys apply to every call.
 //
-// Errors, each before anything is written: PQ001 uniqueness_conflict (the window key stands for another request; DETAIL has its
-// task_id), PQ002 uniqueness_composition_conflict (the two keys point to two tasks; DETAIL has task_id and holder_id), PQ003
-// uniqueness_key_mismatch, PQ004 uniqueness_required, PQ005 key_selector_failed (declared types), PQ006 invalid_key, PQ007
-// invalid_window, 40001 with CONSTRAINT unique_enqueue_race (the race: another transaction took or changed the key first, run
-// this one again), 55P03 (lock_timeout ended the wait for a lock that is not a key's), 22004 and 22023 bad argument, 25006 the
-// server is a standby.
+// Errors, each raised before anything is written: PQ001 uniqueness_conflict (the window key was used for a different request;
+// DETAIL has its task_id), PQ002 uniqueness_composition_conflict (the two keys match different tasks; DETAIL has task_id and
+// holder_id), PQ003 uniqueness_key_mismatch, PQ004 uniqueness_required, PQ005 key_selector_failed (declared types), PQ006
+// invalid_key, PQ007 invalid_window, 40001 with CONSTRAINT unique_enqueue_race (another transaction took or changed the key
+// first; retry the transaction), 55P03 (lock_timeout expired on a lock other than a key's), 22004 and 22023 bad argument, 25006
+// the server is a standby.
 func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1487,18 +1683,18 @@ type EnqueueArraysParams struct {
 
 // EnqueueArrays calls pgqueue.enqueue_arrays.
 //
-// As enqueue_many, with an array for each member instead of an object for each item: the fastest way to enqueue many tasks.
-// Leave out an array that no item needs. All others have as many elements as task_names, with null where an item takes the
-// default.
+// Like enqueue_many, but takes one array per field instead of one object per item. This is the fastest way to enqueue many
+// tasks. Omit arrays that no item needs. The others must be as long as task_names, with null where an item uses the default.
 //
 // Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs,
 // max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques.
 //
-// payloads, metadata: a JSON array of any values. resource_keys: a JSON array of arrays of strings. uniques: true derives the
-// active key when neither key is given. The other arrays are the arguments of pgqueue.enqueue in the plural. group_id,
-// continue_on_conflict, wait and namespace: see enqueue_many.
+// Arrays not described below correspond to the arguments of pgqueue.enqueue.
 //
-// Returns one receipt for each item in their order. Errors: those of enqueue_many; 22023 when the arrays differ in length.
+// payloads, metadata: a JSON array of any values. resource_keys: a JSON array of string arrays. uniques: true derives the
+// active key if neither key is given. group_id, continue_on_conflict, wait, namespace: see enqueue_many.
+//
+// Returns one receipt per item, in input order. Errors: those of enqueue_many; 22023 the arrays differ in length.
 func EnqueueArrays(ctx context.Context, db DB, p EnqueueArraysParams) ([]Receipt, error) {
 	var a args
 	a.add("task_names", "text[]", p.TaskNames)
@@ -1540,26 +1736,29 @@ type EnqueueManyParams struct {
 
 // EnqueueMany calls pgqueue.enqueue_many.
 //
-// Enqueues many tasks in one call, as if they were enqueued one after another in input order. Returns one receipt for each item
-// in that order; an item with the same key as an earlier one is REUSED and gets the task of that one.
+// Enqueues a batch of tasks, with the same results as enqueuing them one by one in input order. Returns one receipt per item,
+// in that order. An item with the same key as an earlier one gets that item's task as REUSED. A call accepts at most 250,000
+// items and 250,000 references in after.
 //
-// items: a JSON array of objects with the members task_name, payload, queue, priority, run_after, delay, active_key,
-// window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at,
-// on_duplicate, delay_at_most as in pgqueue.enqueue (times and intervals as text), and unique: true to derive the active key
-// when neither key is given. after: numbers of earlier items, from 1; the task starts once theirs have succeeded, and is
-// discarded when one ends otherwise; with needs_success: false it starts in any case. A task that exists already (REUSED) does
-// not wait; a REPLACED one adds them to what it waits for. A call takes at most 250,000 items and 250,000 references in after.
+// To declare dependencies, set an item's after field to the 1-based positions of earlier items. Its task starts once theirs
+// have succeeded, and is discarded if one does not. With "needs_success": false it starts whatever their outcome. A REUSED task
+// gains no dependencies; a REPLACED task adds them to its own.
 //
-// group_id: see pgqueue.enqueue; all tasks join.
+// items: a JSON array of objects with the fields task_name, payload, queue, priority, run_after, delay, active_key, window_key,
+// window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate and
+// delay_at_most, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key if neither key
+// is given.
 //
-// continue_on_conflict: false (default): the first refused item fails the whole call, and nothing is written; DETAIL has its
-// position as ordinal. true: the receipt of a refused item has its error, and the other items are enqueued.
+// group_id: an open group that all the tasks join.
+//
+// continue_on_conflict: if false (default), the first rejected item fails the call, nothing is written, and DETAIL has its
+// position as ordinal. If true, a rejected item's error is returned in its receipt and the other items are enqueued.
 //
 // wait: see pgqueue.enqueue. namespace: default 'default'.
 //
-// Errors: those of pgqueue.enqueue; 22023 when items is not an array of objects with known members. Two batches never deadlock
-// each other. Two transactions that each make several calls may, when they enqueue the same keys in different order (40P01: run
-// the transaction again).
+// Errors: those of pgqueue.enqueue; 22023 items is not an array of objects with known fields. Two batches never deadlock each
+// other. Transactions that each make several calls can, if they enqueue the same keys in different orders (40P01: retry the
+// transaction).
 func EnqueueMany(ctx context.Context, db DB, p EnqueueManyParams) ([]Receipt, error) {
 	var a args
 	a.add("items", "jsonb", p.Items)
@@ -1599,14 +1798,13 @@ type EnqueueUniqueParams struct {
 
 // EnqueueUnique calls pgqueue.enqueue_unique.
 //
-// Enqueues a task unless a task with its key exists. When no key is given or declared, the active key is derived from task
-// name, queue and payload: see pgqueue.unique_key. With on_duplicate LATEST or BY_PAYLOAD it is also derived when there is only
-// a window key.
+// Enqueues a task unless one with the same key exists. If no key is passed or declared, the active key is derived from the task
+// name, queue and payload; see pgqueue.unique_key. With on_duplicate LATEST or BY_PAYLOAD, it is also derived when there is
+// only a window key.
 //
-// Returns the receipt: the new task (CREATED), or the stored row of the existing one (REUSED; the payload of this call is
-// discarded).
+// Returns a receipt for the new task (CREATED) or the existing one (REUSED, in which case this call's payload is dropped).
 //
-// Arguments and errors are those of pgqueue.enqueue.
+// Arguments and errors are the same as for pgqueue.enqueue.
 func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1643,9 +1841,8 @@ type ExpandIDParams struct {
 
 // ExpandID calls pgqueue.expand_id.
 //
-// The whole id of the task whose id ends with this, for people who type ids. Eight digits are enough as a rule. The beginning
-// would not do: tasks that were created together have the same. It reads the id of every task of the namespace. Errors: PQ008
-// no such task, 22023 more than one.
+// Expands an ID suffix to the full task ID. Eight digits are usually enough. Suffixes are used because tasks created together
+// share a prefix. Scans every task ID in the namespace. Errors: PQ008 no such task, 22023 the suffix is ambiguous.
 func ExpandID(ctx context.Context, db DB, p ExpandIDParams) (uuid.UUID, error) {
 	var a args
 	a.add("ending", "text", p.Ending)
@@ -1664,8 +1861,8 @@ type ExplainKeyParams struct {
 
 // ExplainKey calls pgqueue.explain_key.
 //
-// Tells who holds a key, since when, in what state, and what would free it. Returns one row for each key that is given.
-// active_key: an explicit key, or a derived one from unique_key. Takes no row lock. namespace: default 'default'.
+// Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no
+// row lock. active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
 func ExplainKey(ctx context.Context, db DB, p ExplainKeyParams) ([]KeyExplanation, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1684,7 +1881,7 @@ type ExplainScopeParams struct {
 
 // ExplainScope calls pgqueue.explain_scope.
 //
-// Tells why tasks with a resource key wait: its limits, the tasks that run, how many wait, and when it opens.
+// Explains why tasks with a resource key are blocked: its limits, its running tasks, the number waiting and when it reopens.
 //
 // key: a resource key such as tenant:42, or a class such as tenant:*. namespace: default 'default'.
 //
@@ -1730,19 +1927,17 @@ type FailParams struct {
 
 // Fail calls pgqueue.fail.
 //
-// Ends an attempt with an error. With attempts left the task goes back to READY, after retry_after or else its backoff (doubled
-// with each attempt, plus or minus 10 %), at most 3650 days; on the last it is FAILED. discard => true, or an earlier cancel,
-// makes it DISCARDED at once. A task with a LATEST follower is DISCARDED instead of READY. The active key stays held while the
-// task is READY.
+// Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or
+// its exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard =>
+// true, or after a cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY.
 //
-// error, error_trace: kept with the attempt, the first 65,536 characters of each. error_type: the class or kind of the error,
-// such as 'TimeoutError', by which people and programs tell failures apart; the first 200 characters are kept; default none.
-// lease_number: as claimed. wait: false does not wait for a transaction that has locked the task, such as that of a stuck
-// handler; default true.
+// error, error_trace: stored with the attempt, each truncated to 65,536 characters. error_type: the error class, such as
+// 'TimeoutError', truncated to 200 characters; default none. lease_number: from claim. wait: if false, do not wait for a
+// transaction that has locked the task, such as a stuck handler's; default true.
 //
-// Returns the new status, or result = LEASE_LOST when the task has moved on or is settled: nothing was changed. A worker whose
-// task was given up as LOST may still report the error: the task becomes FAILED and is not retried. Errors: 22023 negative
-// retry_after, 55P03 the task is locked and wait is false.
+// Returns the new status, or result = LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker
+// can still report an error for a LOST task, which then becomes FAILED and is not retried. Errors: 22023 negative retry_after,
+// 55P03 the task is locked and wait is false.
 func Fail(ctx context.Context, db DB, p FailParams) (Failure, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1772,12 +1967,12 @@ type FailManyParams struct {
 
 // FailMany calls pgqueue.fail_many.
 //
-// As fail, for many tasks in one statement; all arrays have the same length, and an empty error_type or error_trace counts as
-// none. Name each task only once. Returns a row for each task in input order.
+// Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type
+// or error_trace counts as none. Returns one row per task, in input order.
 //
 // Null elements: retry_after.
 //
-// Errors: 22023 when the arrays differ in length or a retry_after is negative.
+// Errors: 22023 the arrays differ in length or a retry_after is negative.
 func FailMany(ctx context.Context, db DB, p FailManyParams) ([]Failure, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -1808,14 +2003,13 @@ type FindTasksParams struct {
 
 // FindTasks calls pgqueue.find_tasks.
 //
-// Looks for tasks, the newest first, and returns their ids (see list_tasks for the rest). One call looks for some 20 ms at
-// most, in which it passes some 10,000 tasks that are in memory: a page may have fewer tasks than asked for, or none, while
-// next_id says that there are more to look at.
+// Searches for tasks, newest first, and returns their IDs; use list_tasks for details. Each call scans for at most about 20 ms,
+// or roughly 10,000 cached tasks, so a page can be short or empty. Continue until next_id is null.
 //
-// statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: equal to this; default any (who holds a key
-// is quicker to learn from explain_key). error: of the last attempt, as list_errors has it. payload: a part of it as text, such
-// as "order_id": 42. created_from, created_before: from this instant on, before this one. max_tasks: 1 to 10000, default 50.
-// before: next_id of the page before. namespace: default 'default'. Errors: 22023 bad argument.
+// statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: exact matches; default any. explain_key finds
+// a key's holder faster. error: the last attempt's error, as returned by list_errors. payload: a substring of the payload's
+// text, such as "order_id": 42. created_from, created_before: inclusive and exclusive bounds on the creation time. max_tasks: 1
+// to 10000, default 50. before: the previous page's next_id. namespace: default 'default'. Errors: 22023 bad argument.
 func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) {
 	var a args
 	optionalSlice(&a, "statuses", "text[]", p.Statuses)
@@ -1849,13 +2043,13 @@ type FingerprintParams struct {
 
 // Fingerprint calls pgqueue.fingerprint.
 //
-// What makes two requests with one window key the same: SHA-256 of the canonical JSON of task name, queue, priority, start as
-// asked for, active key, window key, resource keys, payload and metadata. Two enqueues with one window key and different
-// fingerprints are in conflict (PQ001).
+// Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue,
+// priority, requested start, active key, window key, resource keys, payload and metadata. Enqueues with the same window key and
+// different fingerprints conflict (PQ001).
 //
-// Defaults: queue 'default', priority 0; the defaults of a declared type are not looked up. Policy (max_attempts, backoff,
-// timeout, lease) and the window's length are not part of it, nor are the members traceparent and tracestate of metadata; empty
-// metadata is none.
+// The queue defaults to 'default' and the priority to 0; a declared type's defaults are not applied. The hash excludes the
+// policy (max_attempts, backoff, timeout, lease), the window length and the metadata fields traceparent and tracestate. Empty
+// metadata counts as none.
 func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1881,8 +2075,8 @@ type ForgetWindowParams struct {
 
 // ForgetWindow calls pgqueue.forget_window.
 //
-// Ends a window early: the next enqueue with this window key is accepted as a new request. The task is not touched. Returns
-// whether there was a window.
+// Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the
+// window existed.
 func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1900,9 +2094,8 @@ type GetResultParams struct {
 
 // GetResult calls pgqueue.get_result.
 //
-// What has become of a task, for programs that may not see payloads: its status, the result that its worker gave to complete,
-// and the last error. No row when there is no such task: it was pruned, or is not committed yet. Whoever knows the id may ask,
-// also one who got it as a duplicate.
+// Returns a task's status, result and last error, without its payload. Returns no row if the task is unknown, pruned or
+// uncommitted. Knowing the ID is enough, so a producer whose enqueue was deduplicated can read the result too.
 func GetResult(ctx context.Context, db DB, p GetResultParams) ([]TaskResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1919,7 +2112,7 @@ type GetTaskParams struct {
 
 // GetTask calls pgqueue.get_task.
 //
-// The task with this id, or no row when it does not exist (or was pruned).
+// Returns a task by ID, or no row if it is unknown or pruned.
 func GetTask(ctx context.Context, db DB, p GetTaskParams) ([]TaskView, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1936,11 +2129,12 @@ type GrantAdminParams struct {
 
 // GrantAdmin calls pgqueue.grant_admin.
 //
-// Lets a role do all that the others may, and the operator and setup functions (retry, cancel, pause_queue, declare_task and
-// the like). Grants stay with the owner of the schema.
+// Grants a role all producer, worker and reader privileges, plus operator and setup functions such as retry, cancel,
+// pause_queue and declare_task. The role cannot manage grants.
 //
-// role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have
-// several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+// A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+//
+// role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 //
 // Errors: 42704 no such role, 22004 and 22023 bad argument.
 func GrantAdmin(ctx context.Context, db DB, p GrantAdminParams) error {
@@ -1959,12 +2153,13 @@ type GrantProducerParams struct {
 
 // GrantProducer calls pgqueue.grant_producer.
 //
-// Lets a role enqueue: every enqueue function, get_result, list_settled, pending_holder, unique_key, fingerprint and
-// schedule_warning. It can neither read a table nor insert past the gate. It learns of a task only by its key or id, and never
-// its payload.
+// Allows a role to enqueue tasks, use groups (open_group, seal_group, group_results), manage schedules (declare_schedule,
+// declare_schedules, end_schedule, next_tick, schedule_warning) and call get_result, list_settled, pending_holder, unique_key
+// and fingerprint. The role has no table access. It can find a task only by key or ID, and cannot read payloads.
 //
-// role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have
-// several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+// A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+//
+// role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 //
 // Errors: 42704 no such role, 22004 and 22023 bad argument.
 func GrantProducer(ctx context.Context, db DB, p GrantProducerParams) error {
@@ -1983,10 +2178,12 @@ type GrantReaderParams struct {
 
 // GrantReader calls pgqueue.grant_reader.
 //
-// Lets a role look: every inspect function and, when it is for all namespaces, select on the views. It sees payloads.
+// Grants a role read-only access, including to payloads: all inspection functions and, if the grant covers all namespaces,
+// SELECT on the views.
 //
-// role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have
-// several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+// A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+//
+// role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 //
 // Errors: 42704 no such role, 22004 and 22023 bad argument.
 func GrantReader(ctx context.Context, db DB, p GrantReaderParams) error {
@@ -2005,11 +2202,12 @@ type GrantWorkerParams struct {
 
 // GrantWorker calls pgqueue.grant_worker.
 //
-// Lets a role run tasks: leases, claims, outcomes, progress, get_result and list_settled, list_settled, and the maintenance
-// that every worker does (reap_lost, prune_step, prune, release_stale, maintain).
+// Allows a role to run tasks (leases, claims, outcomes, progress, guard, close_scope), read results (get_result, list_settled,
+// group_results) and run maintenance (reap_lost, wake_step, run_schedules, pruning, release_stale, maintain).
 //
-// role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have
-// several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+// A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+//
+// role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 //
 // Errors: 42704 no such role, 22004 and 22023 bad argument.
 func GrantWorker(ctx context.Context, db DB, p GrantWorkerParams) error {
@@ -2028,9 +2226,8 @@ type GroupResultsParams struct {
 
 // GroupResults calls pgqueue.group_results.
 //
-// What became of the tasks that a task waits for or has waited for, in the order in which they joined. group_id: the id of the
-// waiting task. The outcomes are kept for as long as that task can run or be retried, whatever the members' retention.
-// namespace: default 'default'.
+// Returns the outcomes of a group's members, in the order they joined. Outcomes are kept as long as the waiting task can run or
+// be retried, regardless of the members' retention. group_id: the ID of the waiting task. namespace: default 'default'.
 func GroupResults(ctx context.Context, db DB, p GroupResultsParams) ([]MemberResult, error) {
 	var a args
 	a.add("group_id", "uuid", p.GroupID)
@@ -2048,14 +2245,13 @@ type GuardParams struct {
 
 // Guard calls pgqueue.guard.
 //
-// For handlers that write to this database: call it first in the transaction that writes. When the task was taken from this
-// worker, because its lease expired, this raises PQ011, and nothing is written. Otherwise nobody can take the task, or give its
-// places at resource keys to another one, before the transaction ends. So what tasks write under a key of capacity 1 never
-// overlaps. pgqueue.cancel waits for the transaction, too.
+// Fences a handler's writes to this database. Call it first in the writing transaction. It raises PQ011 if the worker has lost
+// the task. Otherwise the task cannot be reclaimed, nor its resource key slots reassigned, until the transaction ends. Guarded
+// writes under a key with capacity 1 therefore never overlap. pgqueue.cancel also waits for the transaction.
 //
-// task_id, lease_number: as claimed. namespace: default 'default'.
+// task_id, lease_number: from claim. namespace: default 'default'.
 //
-// Errors: PQ011 the task no longer runs under this number.
+// Errors: PQ011 the task is no longer running under this lease number.
 func Guard(ctx context.Context, db DB, p GuardParams) error {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2073,7 +2269,7 @@ type ListAttemptsParams struct {
 
 // ListAttempts calls pgqueue.list_attempts.
 //
-// The attempts of a task that did not succeed, oldest first.
+// Lists a task's unsuccessful attempts, oldest first.
 func ListAttempts(ctx context.Context, db DB, p ListAttemptsParams) ([]Attempt, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2091,10 +2287,10 @@ type ListErrorsParams struct {
 
 // ListErrors calls pgqueue.list_errors.
 //
-// Why tasks are FAILED or LOST: a row for each error, the most frequent first. Errors that differ in numbers and ids alone are
-// one. It looks at the newest 10,000 tasks that have had a failure. find_tasks finds the tasks of a row by its error.
+// Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers the newest 10,000
+// tasks that have had a failure. Pass an error to find_tasks to get its tasks.
 //
-// since: only tasks that ended from this instant on; default all. task_name, queue: equal to this; default any. namespace:
+// since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace:
 // default 'default'.
 func ListErrors(ctx context.Context, db DB, p ListErrorsParams) ([]ErrorGroup, error) {
 	var a args
@@ -2112,8 +2308,8 @@ type ListRetentionParams struct {
 
 // ListRetention calls pgqueue.list_retention.
 //
-// How long tasks are kept after their end: first what holds in the whole namespace, then the settings of single queues and task
-// types. namespace: default 'default'.
+// Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace:
+// default 'default'.
 func ListRetention(ctx context.Context, db DB, p ListRetentionParams) ([]RetentionRule, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2127,7 +2323,7 @@ type ListSchedulesParams struct {
 
 // ListSchedules calls pgqueue.list_schedules.
 //
-// All schedules of a namespace by name, with their next time and what came of the last one. namespace: default 'default'.
+// Lists a namespace's schedules by name, with the next run time and the result of the last run. namespace: default 'default'.
 func ListSchedules(ctx context.Context, db DB, p ListSchedulesParams) ([]ScheduleState, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2142,8 +2338,8 @@ type ListScopesParams struct {
 
 // ListScopes calls pgqueue.list_scopes.
 //
-// The resource keys and classes that were declared, and the keys that tasks wait for; those that keep back most tasks come
-// first. It looks at 1000 declared ones and at 10,000 that tasks wait for.
+// Lists declared resource keys and classes, and keys that block tasks, most blocked tasks first. Considers up to 1000 declared
+// keys and 10,000 blocking keys.
 //
 // max_scopes: 1 to 1000, default 100. namespace: default 'default'.
 //
@@ -2164,8 +2360,8 @@ type ListSettledParams struct {
 
 // ListSettled calls pgqueue.list_settled.
 //
-// For programs that wait for tasks: which of these have ended, and how. Tasks that still wait or run are left out, so ask again
-// for the others. A task that was pruned, or never was, comes with a null status. namespace: default 'default'.
+// Returns the outcomes of the given tasks that have finished. Pending tasks are omitted, so poll again for those. An unknown or
+// pruned task is returned with a null status. namespace: default 'default'.
 func ListSettled(ctx context.Context, db DB, p ListSettledParams) ([]SettledTask, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -2203,8 +2399,8 @@ type ListTasksParams struct {
 
 // ListTasks calls pgqueue.list_tasks.
 //
-// A summary of each task with one of these ids, in the order given; ids without a task are left out. active_key: null when the
-// key was derived. For everything about one task: get_task and list_attempts. namespace: default 'default'.
+// Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. For full
+// details, use get_task and list_attempts. namespace: default 'default'.
 func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -2221,8 +2417,8 @@ type ListUnhandledParams struct {
 
 // ListUnhandled calls pgqueue.list_unhandled.
 //
-// The task types that have been due for 5 seconds in the queues of a lease, and that its worker can't run: they wait for
-// another worker, or a name is misspelt. It looks at 1000 tasks, the newest that are 5 seconds old.
+// Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another
+// worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old.
 func ListUnhandled(ctx context.Context, db DB, p ListUnhandledParams) ([]UnhandledType, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -2240,10 +2436,10 @@ type ListWindowsParams struct {
 
 // ListWindows calls pgqueue.list_windows.
 //
-// Open window keys, those that end soonest first. explain_key tells of a single one, forget_window ends one early.
+// Lists open window keys in order of expiry. See also explain_key and forget_window.
 //
-// task_name: of this task type; default all. max_windows: 1 to 10000, default 100. task_id: those that answer with this task,
-// for which it reads all that are open. namespace: default 'default'. Errors: 22023 bad argument.
+// task_name: filter by task type; default all. max_windows: 1 to 10000, default 100. task_id: filter by task, which scans all
+// open windows. namespace: default 'default'. Errors: 22023 bad argument.
 func ListWindows(ctx context.Context, db DB, p ListWindowsParams) ([]OpenWindow, error) {
 	var a args
 	optional(&a, "task_name", "text", p.TaskName)
@@ -2260,8 +2456,8 @@ type ListWorkersParams struct {
 
 // ListWorkers calls pgqueue.list_workers.
 //
-// The open worker sessions of a namespace, with what each serves and runs, and those that were lost within a day. It reads
-// every task of the namespace. namespace: default 'default'.
+// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Scans every
+// task in the namespace. namespace: default 'default'.
 func ListWorkers(ctx context.Context, db DB, p ListWorkersParams) ([]WorkerSession, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2278,9 +2474,9 @@ type MaintainParams struct {
 
 // Maintain calls pgqueue.maintain.
 //
-// One bounded round of all maintenance: reap_lost, prune with release_stale, and the work of wake_step. Safe from every worker
-// and from pg_cron at once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps.
-// namespace: default all. Errors: 22023 bad argument.
+// Runs one bounded round of maintenance: reap_lost, prune with release_stale, and wake_step. It does not call run_schedules.
+// Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step;
+// default each step's own. namespace: default all. Errors: 22023 bad argument.
 func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2325,21 +2521,20 @@ type NextTickParams struct {
 
 // NextTick calls pgqueue.next_tick.
 //
-// The first time after another one at which a cron expression is due, in the time zone of a region. This is how schedules find
-// their times.
+// Returns the next time that matches a cron expression in a time zone. Schedules use it to compute their runs.
 //
-// cron: minute, hour, day of month, month and day of week, as in '0 9 * * mon-fri'. Each is *, or a list of values, ranges
-// (1-5) and steps (*/15, 8-18/2). Months and days of the week have English names of three letters; Sunday is 0 or 7. Where
-// neither of the two day fields begins with *, one of them is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly
-// and @annually work too. At most 1,000 bytes.
+// cron: minute, hour, day of month, month and day of week, as in '0 9 * * mon-fri'. Each field is * or a list of values, ranges
+// (1-5) and steps (*/15, 8-18/2). Months and weekdays accept three-letter English names, and Sunday is 0 or 7. If neither day
+// field starts with *, a match on either is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually are
+// supported. At most 1,000 bytes.
 //
-// zone: a region such as Europe/Berlin; default UTC. after: default now.
+// zone: an IANA time zone such as Europe/Berlin; default UTC. after: return a time later than this; default now.
 //
-// When the clocks change, a fixed hour is kept: 02:30 comes once on every day, and at 03:30 where the clocks skip it. An hour
-// field that begins with * follows the time that passes: */15 * * * * is due every 15 minutes, also in an hour that comes
-// twice.
+// Across DST changes, a fixed time such as 02:30 fires once a day: at 03:30 if that hour is skipped, and on the second pass if
+// it repeats. An hour field that starts with * follows elapsed time, so */15 * * * * fires every 15 minutes through both
+// passes.
 //
-// Errors: 22023 the expression, the zone or the time is not valid, or no such day exists.
+// Errors: 22023 invalid expression, zone or time, or no date matches.
 func NextTick(ctx context.Context, db DB, p NextTickParams) (time.Time, error) {
 	var a args
 	a.add("cron", "text", p.Cron)
@@ -2359,17 +2554,17 @@ type OpenGroupParams struct {
 
 // OpenGroup calls pgqueue.open_group.
 //
-// Enqueues a task that waits for others: for the members of its group. The group's id is that of this task. Enqueue the members
-// with group_id, then call seal_group: the task starts once all members have ended. Do it in one transaction where you can, so
-// that a crash leaves no open group behind.
+// Enqueues a task that waits for a group of other tasks, its members. The group's ID is this task's ID. Enqueue the members
+// with group_id, then call seal_group. The task starts once all members have finished. Use one transaction if possible, so that
+// a crash cannot leave the group open.
 //
-// task: an object like an item of enqueue_many, without after. With "needs_success": true the members must succeed, whatever
-// seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task
-// keeps its members, and its group is open again.
+// task: an enqueue_many item, without after. With "needs_success": true, the members must succeed regardless of seal_group's
+// argument. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task keeps its
+// members and its group is reopened.
 //
-// group_id: another open group that this task joins. wait: see enqueue.
+// group_id: another open group that this task joins. wait: see enqueue. namespace: default 'default'.
 //
-// Errors: those of enqueue; 22023 task is no object with known members. namespace: default 'default'.
+// Errors: those of enqueue; 22023 task is not an object with known fields.
 func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
 	var a args
 	a.add("task", "jsonb", p.Task)
@@ -2392,17 +2587,17 @@ type OpenLeaseParams struct {
 
 // OpenLease calls pgqueue.open_lease.
 //
-// Opens a worker session and returns its lease id. Every task claimed under it stays with it while the lease is renewed in
-// time.
+// Opens a worker session and returns its lease ID. The worker keeps the tasks it claims as long as it sends heartbeats with
+// renew_lease.
 //
-// worker: a name for people, 1 to 200 bytes. length: how long the worker may be silent, 100 ms to 30 days; default 30 seconds.
-// Renew at a third of it.
+// worker: a display name, 1 to 200 bytes. length: how long the lease lasts without a heartbeat, 100 ms to 30 days; default 30
+// seconds. Renew after a third of it.
 //
-// queues: those that the worker serves. Its claims take tasks from them unless they name others; * for every queue; default
-// {default}. task_names: the task types that the worker can run. Its claims leave all other tasks to other workers, as they
-// are; default null, for all types. Both have 1 to 1000 names, and are shown by list_workers.
+// queues: 1 to 1000 queues to claim from unless a claim names others, or * for all; default {default}. task_names: 1 to 1000
+// task types that the worker can run; default all. Its claims skip other types.
 //
-// details: any JSON that tells people more of the worker, such as its host and version, at most 1000 bytes; default none.
+// details: JSON describing the worker, such as its host and version, at most 1000 bytes; default none. list_workers shows it,
+// along with the queues and task types.
 //
 // Errors: 22023 bad argument.
 func OpenLease(ctx context.Context, db DB, p OpenLeaseParams) (uuid.UUID, error) {
@@ -2425,8 +2620,8 @@ type PauseQueueParams struct {
 
 // PauseQueue calls pgqueue.pause_queue.
 //
-// Stops claims from a queue. Tasks that run go on, and enqueues are accepted. Pausing a paused queue changes nothing. Errors:
-// 22023 bad name.
+// Stops claims from a queue. Running tasks continue, and enqueues are accepted. Does nothing if the queue is already paused.
+// Errors: 22023 bad name.
 func PauseQueue(ctx context.Context, db DB, p PauseQueueParams) error {
 	var a args
 	a.add("queue", "text", p.Queue)
@@ -2443,8 +2638,8 @@ type PauseScheduleParams struct {
 
 // PauseSchedule calls pgqueue.pause_schedule.
 //
-// Lets a schedule enqueue nothing until resume_schedule, also when it is declared again. namespace: default 'default'. Errors:
-// PQ009 there is none of this name.
+// Pauses a schedule until resume_schedule. Declaring it again does not resume it. namespace: default 'default'. Errors: PQ009
+// unknown schedule.
 func PauseSchedule(ctx context.Context, db DB, p PauseScheduleParams) error {
 	var a args
 	a.add("name", "text", p.Name)
@@ -2462,10 +2657,10 @@ type PendingHolderParams struct {
 
 // PendingHolder calls pgqueue.pending_holder.
 //
-// The pending (READY or RUNNING) task that holds an active key, as the receipt that a duplicate would get; no row when the key
-// is free. For information: the answer may be old when it arrives; to enqueue only once use enqueue_unique. Takes no row lock.
+// Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the
+// key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 //
-// active_key: an explicit one, or a derived one from unique_key. namespace: default 'default'.
+// active_key: an explicit key, or one derived by unique_key. namespace: default 'default'.
 func PendingHolder(ctx context.Context, db DB, p PendingHolderParams) ([]Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2483,7 +2678,7 @@ type PreviewPruneParams struct {
 
 // PreviewPrune calls pgqueue.preview_prune.
 //
-// Counts the tasks that prune would delete with the same arguments, by type and state, and changes nothing. It reads every task
+// Counts, by type and state, the tasks that prune would delete with the same arguments. It is read-only and scans every task
 // that is old enough. namespace: default 'default'. Errors: 22023 bad argument.
 func PreviewPrune(ctx context.Context, db DB, p PreviewPruneParams) ([]Prunable, error) {
 	var a args
@@ -2506,18 +2701,17 @@ type PruneParams struct {
 
 // Prune calls pgqueue.prune.
 //
-// Deletes settled tasks that are past their retention with their attempts, expired windows and stale locks, in one bounded
-// batch; call it until it returns fewer tasks than max_tasks. Go workers do this by themselves, see prune_step. Pending tasks
-// are never deleted, and open windows outlive their tasks. preview_prune tells beforehand what would be deleted.
+// Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows and stale locks.
+// Repeat until it deletes fewer than max_tasks. Pending tasks and open windows are never deleted. Locked rows are skipped, so
+// concurrent calls are safe. Go workers prune automatically with prune_step. For a dry run, use preview_prune.
 //
-// retention: age since the end for SUCCESSFUL tasks, 0 to 200 years; default what is in force, see set_retention.
-// failed_retention: the same for FAILED, LOST and DISCARDED ones.
+// retention: how long to keep SUCCESSFUL tasks after they finish, 0 to 200 years; default as configured by set_retention.
+// failed_retention: the same for FAILED, LOST and DISCARDED tasks.
 //
-// discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and for LOST tasks.
+// discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and LOST tasks.
 //
-// max_tasks: default 10000. after: begin after this task, the last_id of the batch before, which spares the walk over kept
-// rows; default from the oldest on. namespace: default all; give one with after. Waits for no lock: rows that others hold are
-// passed over, so two at once do no harm. Errors: 22023 bad argument.
+// max_tasks: default 10000. after: the previous batch's last_id, to avoid rescanning kept rows; default start at the oldest
+// task. namespace: default all; pass one when using after. Errors: 22023 bad argument.
 func Prune(ctx context.Context, db DB, p PruneParams) (Pruned, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2537,10 +2731,9 @@ type PruneStepParams struct {
 
 // PruneStep calls pgqueue.prune_step.
 //
-// What Go workers call every few seconds: the next step of deleting what is past its retention, as prune does. Call it again at
-// once while it deletes tasks. One session at a time does it in a namespace, and not more often than needed: a call that comes
-// too early, or beside another, returns zeros at once. So any number of workers costs no more than one. namespace: default
-// 'default'.
+// Runs the next step of incremental pruning. Go workers call it every few seconds. Call it again immediately if it deleted
+// tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not
+// grow with the number of workers. namespace: default 'default'.
 func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2558,12 +2751,11 @@ type QueueActivityParams struct {
 
 // QueueActivity calls pgqueue.queue_activity.
 //
-// What happened lately, from the tasks that have not been pruned: for each queue by step of time and in all, for each task type
-// in all, and for all of them together by step and in all. Steps in which nothing happened are left out. It reads every task of
-// the namespace.
+// Returns recent throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total.
+// Empty buckets are omitted, and pruned tasks are not counted. Scans every task in the namespace.
 //
-// since: default an hour ago. step: at least a second, default a minute; steps begin at whole multiples of it. queue,
-// task_name: only tasks of these; default all. namespace: default 'default'. Errors: 22023 bad argument.
+// since: default one hour ago. step: bucket width, at least one second; default one minute. Buckets start at multiples of it.
+// queue, task_name: filters; default all. namespace: default 'default'. Errors: 22023 bad argument.
 func QueueActivity(ctx context.Context, db DB, p QueueActivityParams) ([]Activity, error) {
 	var a args
 	optional(&a, "since", "timestamptz", p.Since)
@@ -2581,8 +2773,8 @@ type QueueStatsParams struct {
 
 // QueueStats calls pgqueue.queue_stats.
 //
-// Counts the tasks of a namespace by queue and state, with the time since which the longest waiting task is due. It reads every
-// task of the namespace.
+// Counts a namespace's tasks by queue and state, and reports when the oldest claimable task became due. Scans every task in the
+// namespace.
 func QueueStats(ctx context.Context, db DB, p QueueStatsParams) ([]QueueStat, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2597,13 +2789,16 @@ type ReapLostParams struct {
 
 // ReapLost calls pgqueue.reap_lost.
 //
-// Takes back the tasks of workers whose lease has expired: READY again while attempts are left (the active key stays held),
-// LOST on the last (the key is free), DISCARDED when they were asked to stop or a LATEST follower supersedes them. Closes their
-// sessions. Tasks that are in repeated crashes are retried in ever smaller sets, and a last attempt after a crash runs without
-// other such tasks, so that a task which kills its worker does not use up their attempts.
+// Reclaims tasks from expired leases and closes those sessions. A task becomes READY and keeps its active key if it has
+// attempts left, and otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled or a LATEST follower
+// supersedes it.
 //
-// max_tasks: at most so many in this call; default 1000. namespace: default all. Safe from many workers and from pg_cron at
-// once: leases and tasks that others hold are passed over. Errors: 22023 bad argument.
+// Tasks involved in repeated crashes are retried in progressively smaller sets, and a last attempt after a crash runs without
+// other such tasks. This keeps a task that kills its worker from using up the attempts of others.
+//
+// Locked leases and tasks are skipped, so workers and pg_cron can call it concurrently.
+//
+// max_tasks: the limit for this call; default 1000. namespace: default all. Errors: 22023 bad argument.
 func ReapLost(ctx context.Context, db DB, p ReapLostParams) (Reaped, error) {
 	var a args
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
@@ -2619,11 +2814,11 @@ type ReleaseStaleParams struct {
 
 // ReleaseStale calls pgqueue.release_stale.
 //
-// Deletes the rows of active keys whose task is settled or gone, and what is noted of resource keys that no task has used for
-// an hour. It only saves space: such a key is free with or without its row. Returns how many rows of active keys were deleted.
+// Deletes active key rows whose task has finished or been deleted, and the state of resource keys unused for an hour. This only
+// saves space, since those keys are already free. Returns the number of active key rows deleted. Does not wait for locks.
 //
-// max_keys: how many keys to look at per namespace, from a random one on; default 10000. namespace: default all. Waits for no
-// lock. Errors: 22023 bad argument.
+// max_keys: the number of keys to check per namespace, starting at a random key; default 10000. namespace: default all. Errors:
+// 22023 bad argument.
 func ReleaseStale(ctx context.Context, db DB, p ReleaseStaleParams) (int64, error) {
 	var a args
 	optional(&a, "max_keys", "integer", p.MaxKeys)
@@ -2633,9 +2828,9 @@ func ReleaseStale(ctx context.Context, db DB, p ReleaseStaleParams) (int64, erro
 
 // RenewGrants calls pgqueue.renew_grants.
 //
-// Gives every role once more the rights that its grants stand for, and returns the number of roles. For after "alter extension
-// pgqueue update", which cannot do it itself, and after a restore that left out rights (pg_dump --no-acl, or a server that got
-// its roles later). PUBLIC loses what it has in the schema. For the owner of the schema and superusers.
+// Reapplies the privileges of all recorded grants, revokes PUBLIC's privileges in the schema and returns the number of roles.
+// Call it after "alter extension pgqueue update", which cannot do this itself, and after a restore without privileges (pg_dump
+// --no-acl, or roles created afterwards). Only the schema owner and superusers can call it.
 func RenewGrants(ctx context.Context, db DB) (int, error) {
 	var a args
 	return one(ctx, db, "r", "pgqueue.renew_grants", &a, value[int])
@@ -2650,10 +2845,10 @@ type RenewLeaseParams struct {
 
 // RenewLease calls pgqueue.renew_lease.
 //
-// Renews a lease by its length: one row, however many tasks run under it. Returns renewed = false when the lease is gone (it
-// expired and was reaped, or was closed): the worker should then stop its tasks, because their outcomes would be refused. A
-// lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop, and for one
-// lease length those that were cancelled by force.
+// The worker's heartbeat. Renews a lease for its length, updating one row however many tasks are running. An expired lease can
+// be renewed until it is reaped. If renewed is false, the lease was reaped or closed, and the worker should stop its tasks
+// because their outcomes would be rejected. cancelled lists running tasks with a cancellation request and, for one lease
+// length, tasks cancelled by force.
 func RenewLease(ctx context.Context, db DB, p RenewLeaseParams) (LeaseRenewal, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -2698,8 +2893,8 @@ type RescheduleParams struct {
 
 // Reschedule calls pgqueue.reschedule.
 //
-// Changes when a READY task is due, and its priority. run_after or delay (from now on), not both; null keeps what there is.
-// Returns when the task is due. For a window key the request stays the same: a repeated one still gets this task.
+// Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null
+// keeps the current value. Repeating the original request with its window key still returns this task.
 //
 // Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.
 func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, error) {
@@ -2721,8 +2916,7 @@ type ResumeQueueParams struct {
 
 // ResumeQueue calls pgqueue.resume_queue.
 //
-// Lets claims from a paused queue go on, and wakes workers that wait for it. Resuming a queue that is not paused changes
-// nothing.
+// Resumes a paused queue and wakes its workers. Does nothing if the queue is not paused.
 func ResumeQueue(ctx context.Context, db DB, p ResumeQueueParams) error {
 	var a args
 	a.add("queue", "text", p.Queue)
@@ -2739,8 +2933,8 @@ type ResumeScheduleParams struct {
 
 // ResumeSchedule calls pgqueue.resume_schedule.
 //
-// Ends the pause of a schedule and returns its next time, which is never one that has passed meanwhile. namespace: default
-// 'default'. Errors: PQ009 there is none of this name.
+// Resumes a schedule and returns its next run time. Runs missed during the pause are skipped. namespace: default 'default'.
+// Errors: PQ009 unknown schedule.
 func ResumeSchedule(ctx context.Context, db DB, p ResumeScheduleParams) (time.Time, error) {
 	var a args
 	a.add("name", "text", p.Name)
@@ -2758,19 +2952,17 @@ type RetryParams struct {
 
 // Retry calls pgqueue.retry.
 //
-// For operators: runs a FAILED, LOST or DISCARDED task again. It is READY at once, with at least one more attempt. It gets its
-// active key back when the key is free. When a newer pending task holds the key, both run: key_holder_id names the newer one,
-// and if that ends first, this task gets the key. Tasks that were discarded because they wait for the success of this one wait
-// again, see waiting_tasks.
+// Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is
+// free. If a newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one
+// finishes first. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
 //
-// A task whose group was never released keeps its start time and waits for its members again. If one that must succeed has
-// failed, the task waits until that member is retried. A task that LATEST superseded runs with its old payload, see
-// explain_task.
+// A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
+// the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
 //
-// ignore_members: true runs the task without waiting for the members of its sealed group; default false. namespace: default
+// ignore_members: if true, run the task without waiting for the members of its sealed group; default false. namespace: default
 // 'default'.
 //
-// Errors: PQ008 unknown task, PQ009 the task is in another state. Nothing is changed then.
+// Errors: PQ008 unknown task, PQ009 the task is in another state.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2788,11 +2980,11 @@ type RevokeGrantsParams struct {
 
 // RevokeGrants calls pgqueue.revoke_grants.
 //
-// Takes back what grant_producer, grant_worker, grant_reader and grant_admin gave a role, and every other right that it has in
-// schema pgqueue. Returns how many grants there were. Grants that remain keep their rights.
+// Revokes a role's producer, worker, reader and admin grants, and any other privilege it has in schema pgqueue. Remaining
+// grants keep their privileges. Returns the number of grants revoked. Only the schema owner and superusers can call it.
 //
-// role_name: as it was granted; a role that was dropped may be named too. namespace: only the grants for this one; default all
-// grants of the role. For the owner of the schema and superusers.
+// role_name: the name used in the grant, even if the role has been dropped. namespace: revoke only the grants for this
+// namespace; default all.
 func RevokeGrants(ctx context.Context, db DB, p RevokeGrantsParams) (int, error) {
 	var a args
 	a.add("role_name", "text", p.RoleName)
@@ -2809,10 +3001,10 @@ type RunScheduleNowParams struct {
 
 // RunScheduleNow calls pgqueue.run_schedule_now.
 //
-// Enqueues the task of a schedule at once, also while it is paused. Its next time stays. Returns the receipt, see
+// Enqueues a schedule's task immediately, even if it is paused, without changing its next run. Returns the receipt; see
 // pgqueue.enqueue. namespace: default 'default'.
 //
-// Errors: those of pgqueue.enqueue; PQ009 there is no schedule of this name.
+// Errors: those of pgqueue.enqueue; PQ009 unknown schedule.
 func RunScheduleNow(ctx context.Context, db DB, p RunScheduleNowParams) (Receipt, error) {
 	var a args
 	a.add("name", "text", p.Name)
@@ -2828,11 +3020,10 @@ type RunSchedulesParams struct {
 
 // RunSchedules calls pgqueue.run_schedules.
 //
-// Enqueues the tasks of schedules that are due. Each time gives one task, however many sessions call this at once: they share
-// the work.
+// Enqueues the tasks of due schedules. Concurrent callers share the work, and each run is enqueued once.
 //
-// Go workers call it all the time. Where none works in the namespace, call it once a second. Returns how long to wait before
-// the next call.
+// Go workers call it continuously. If the namespace has none, call it once a second. Returns how long to wait before the next
+// call.
 //
 // max_ticks: 1 to 1000, default 50. namespace: default 'default'. Errors: 22023 bad argument.
 func RunSchedules(ctx context.Context, db DB, p RunSchedulesParams) (time.Duration, error) {
@@ -2852,8 +3043,8 @@ type ScheduleWarningParams struct {
 
 // ScheduleWarning calls pgqueue.schedule_warning.
 //
-// Call it before you enqueue a task type on a schedule (pg_cron, cron). Returns a warning when the type is declared unique,
-// because a run is then skipped while another task has its key; or null when there is nothing to warn of.
+// Checks a task type before you enqueue it from pg_cron or cron. Returns a warning if the type is declared unique, or null when
+// it is not. Scheduled runs of a unique type are skipped while another task holds the key.
 func ScheduleWarning(ctx context.Context, db DB, p ScheduleWarningParams) (*string, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2863,7 +3054,7 @@ func ScheduleWarning(ctx context.Context, db DB, p ScheduleWarningParams) (*stri
 
 // SchemaVersion calls pgqueue.schema_version.
 //
-// Number of the newest migration that this database has.
+// Returns the number of the latest migration applied to this database.
 func SchemaVersion(ctx context.Context, db DB) (int, error) {
 	var a args
 	return one(ctx, db, "r", "pgqueue.schema_version", &a, value[int])
@@ -2879,15 +3070,15 @@ type SealGroupParams struct {
 
 // SealGroup calls pgqueue.seal_group.
 //
-// Marks a group as complete. Its task starts when all members have ended, which may be immediately. Above READ COMMITTED,
-// maintenance releases the task after the commit (see wake_step). To let a task wait for an approval, open a group without
-// members and seal it to approve.
+// Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ
+// COMMITTED, maintenance releases the task after the commit (see wake_step). For an approval step, open a group without members
+// and seal it to approve.
 //
-// needs_success: true: when a member ends in another way than SUCCESSFUL, the task is discarded and names that member; retry()
-// of that member lets it wait again. false (default): the task runs in any case, and reads what became of them with
-// group_results. namespace: default 'default'.
+// needs_success: if true, the task is discarded when a member does not succeed, and names that member. Retrying the member
+// makes the task wait again. If false (default), the task always runs and can read the outcomes with group_results. namespace:
+// default 'default'.
 //
-// Errors: PQ009 the group is sealed already or unknown.
+// Errors: PQ009 the group is already sealed or unknown.
 func SealGroup(ctx context.Context, db DB, p SealGroupParams) error {
 	var a args
 	a.add("group_id", "uuid", p.GroupID)
@@ -2907,9 +3098,9 @@ type SetProgressParams struct {
 
 // SetProgress calls pgqueue.set_progress.
 //
-// Stores how far a running task is: any JSON value of at most 1 MiB, shown to people and kept when the task ends. It rewrites
-// the task's row, so write it seldom. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors: 22023
-// progress too large.
+// Stores a running task's progress as any JSON value up to 1 MiB, which is kept after the task finishes. Each call rewrites the
+// task's row, so use it sparingly. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task.
+// Errors: 22023 progress too large.
 func SetProgress(ctx context.Context, db DB, p SetProgressParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2930,16 +3121,14 @@ type SetRetentionParams struct {
 
 // SetRetention calls pgqueue.set_retention.
 //
-// Says how long tasks are kept after their end: those of a type, of a queue, or all of the namespace. The type's setting comes
-// before the queue's, and that before the namespace's. It replaces what this function said before for the same type, queue or
-// namespace, and holds for tasks that are there already too.
+// Sets how long finished tasks are kept, for a task type, a queue or the whole namespace, in that order of precedence. It
+// replaces the previous setting for the same target and also applies to existing tasks. Null clears a setting. Use '100 years'
+// to keep tasks indefinitely.
 //
-// retention: for SUCCESSFUL tasks, 0 to 200 years; 7 days where nothing is set. 0 deletes a task in the call that completes it.
-// failed_retention: for FAILED, LOST and DISCARDED tasks; 30 days where nothing is set. '100 years' keeps tasks for good, null
-// takes a setting back.
+// retention: for SUCCESSFUL tasks, 0 to 200 years; 7 days if unset. 0 deletes a task in the call that completes it.
+// failed_retention: for FAILED, LOST and DISCARDED tasks; 30 days if unset.
 //
-// task_name, queue: for this type or this queue only; give one of them or none. namespace: default 'default'. Errors: 22023 bad
-// argument.
+// task_name, queue: the type or queue to configure; pass at most one. namespace: default 'default'. Errors: 22023 bad argument.
 func SetRetention(ctx context.Context, db DB, p SetRetentionParams) error {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2961,9 +3150,9 @@ type SnoozeParams struct {
 
 // Snooze calls pgqueue.snooze.
 //
-// Puts a running task back to READY, due after delay (at most 3650 days), without counting the attempt (DISCARDED when it was
-// asked to stop or has a LATEST follower). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on:
-// nothing was changed. Errors: 22023 bad delay.
+// Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active
+// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns OK, or LEASE_LOST without changing
+// anything if the caller no longer holds the task. Errors: 22023 bad delay.
 func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2984,8 +3173,8 @@ type SnoozeManyParams struct {
 
 // SnoozeMany calls pgqueue.snooze_many.
 //
-// As snooze, for many tasks in one statement; all arrays have the same length. Returns the ids of those whose lease was lost,
-// for which nothing was changed; none when all went well. Errors: 22023 bad delay, or the arrays differ in length.
+// Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. Errors:
+// 22023 bad delay, or the arrays differ in length.
 func SnoozeMany(ctx context.Context, db DB, p SnoozeManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -3024,9 +3213,9 @@ type TryEnqueueParams struct {
 
 // TryEnqueue calls pgqueue.try_enqueue.
 //
-// As pgqueue.enqueue, but a refusal is returned in the receipt instead of raised, so the caller's transaction goes on. Look at
-// error_code, which is null for an accepted task; error_message, error_detail, conflicting_task_id and conflicting_holder_id
-// say more.
+// Like pgqueue.enqueue, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue.
+// error_code is null if the task was accepted. Otherwise see error_message, error_detail, conflicting_task_id and
+// conflicting_holder_id.
 func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -3084,9 +3273,9 @@ type TryEnqueueUniqueParams struct {
 
 // TryEnqueueUnique calls pgqueue.try_enqueue_unique.
 //
-// As pgqueue.enqueue_unique, but a refusal is returned in the receipt instead of raised, so the caller's transaction goes on.
-// Look at error_code, which is null for an accepted task; error_message, error_detail, conflicting_task_id and
-// conflicting_holder_id say more.
+// Like pgqueue.enqueue_unique, but returns a rejection in the receipt instead of raising it, so the caller's transaction can
+// continue. error_code is null if the task was accepted. Otherwise see error_message, error_detail, conflicting_task_id and
+// conflicting_holder_id.
 func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -3125,13 +3314,13 @@ type UniqueKeyParams struct {
 
 // UniqueKey calls pgqueue.unique_key.
 //
-// The active key that enqueue_unique derives when no key is given: SHA-256, as 64 hexadecimal digits, of the UTF-8 text of the
-// canonical JSON [namespace, task name, queue, payload]. It may be given as active_key, with the same effect.
+// Returns the active key that enqueue_unique derives when no key is passed: the SHA-256, as 64 hex digits, of the canonical
+// JSON [namespace, task name, queue, payload] in UTF-8. Passing it as active_key has the same effect.
 //
-// Canonical JSON is the text of jsonb: object keys unique (the last wins) and sorted by length, then by bytes; one space after
-// each comma and colon; numbers keep their digits, so 1 and 1.0 differ, and an exponent is written out.
+// Canonical JSON is the text form of jsonb. Object keys are unique (the last wins) and sorted by length, then bytewise. One
+// space follows each comma and colon. Numbers keep their digits, so 1 and 1.0 differ, and exponents are expanded.
 //
-// queue: default the declared type's, else 'default'. payload: default JSON null. namespace: default 'default'.
+// queue: default the declared type's queue, or 'default'. payload: default JSON null. namespace: default 'default'.
 func UniqueKey(ctx context.Context, db DB, p UniqueKeyParams) (string, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -3154,7 +3343,7 @@ type WakeStepParams struct {
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in
-// a namespace; for others it returns at once.
+// a namespace; for others it returns immediately.
 //
 // max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due.
 // namespace: default 'default'. Errors: 22023 bad argument.

@@ -56,7 +56,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n       `pgqueue retry --status FAILED,LOST --name spent`.\n",
 		"\n    -> `pgqueue tasks --status READY --name waiting` lists tasks that wait, ",
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
-		"\n    -> Where more may run: `pgqueue scopes 'off' --capacity 1`.",
+		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
 		"\n19 checks fine, 9 warnings, 5 critical.\n",
 	} {

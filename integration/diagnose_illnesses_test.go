@@ -49,7 +49,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"failures": {
-		check: "failures", severity: gen.SeverityWarning, words: "6 of the last 50 tasks of type send failed, 5 of them for good, most often like this: boom",
+		check: "failures", severity: gen.SeverityWarning, words: "6 of the last 50 tasks of type send failed, 5 of them permanently. Most common error: boom",
 		cause: func(t *testing.T, e *env, clock clock) {
 			lease := e.lease(t, time.Hour)
 			for i := range 50 {
@@ -75,7 +75,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"failures that are tried again": {
-		check: "failures", severity: gen.SeverityWarning, words: "5 of the last 5 tasks of type send failed, 0 of them for good", byHand: true,
+		check: "failures", severity: gen.SeverityWarning, words: "5 of the last 5 tasks of type send failed, 0 of them permanently", byHand: true,
 		cause: func(t *testing.T, e *env, _ clock) {
 			lease := e.lease(t, time.Hour)
 			for i := range 5 {
@@ -97,7 +97,7 @@ var illnesses = map[string]illness{
 		also: []string{"waiting_tasks"}, // when it goes on
 	},
 	"busy resource key": {
-		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key it's:1 keeps back 2 tasks, due for 6 minutes: its capacity is 1, and task ",
+		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key it's:1 blocks 2 tasks, due for 6 minutes: its capacity is 1, and task ",
 		cause: func(t *testing.T, e *env, clock clock) {
 			e.keepBack(t, 2, "it's:1")
 			clock.forward(t, 6*time.Minute)
@@ -105,7 +105,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"closed resource key": {
-		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key api:acme keeps back 1 task, due for 6 minutes: it is closed for another 5",
+		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key api:acme blocks 1 task, due for 6 minutes: it is closed for another 5",
 		cause: func(t *testing.T, e *env, clock clock) {
 			exec(t, e.pool, "select pgqueue.close_scope('api:*', delay => '1 hour', namespace => $1)", e.ns)
 			e.keepBack(t, 1, "api:acme")
@@ -114,7 +114,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"rate of a resource key": {
-		check: "resource_keys", severity: gen.SeverityWarning, words: "keeps back 1 task, due for 6 minutes: only 1 may start within 2 hours.",
+		check: "resource_keys", severity: gen.SeverityWarning, words: "blocks 1 task, due for 6 minutes: only 1 may start within 2 hours.",
 		cause: func(t *testing.T, e *env, clock clock) {
 			exec(t, e.pool, "select pgqueue.declare_scope('mail:*', rate => 1, per => '2 hours', namespace => $1)", e.ns)
 			e.keepBack(t, 1, "mail:acme")
@@ -123,7 +123,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"nobody looks after resource keys": {
-		check: "resource_keys", severity: gen.SeverityWarning, words: "it has room, but nobody lets them go on.",
+		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but its tasks have not been woken.",
 		cause: func(t *testing.T, e *env, clock clock) {
 			e.keepBack(t, 1, "tenant:42")
 			exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'")
@@ -131,7 +131,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"nobody runs schedules": {
-		check: "schedules", severity: gen.SeverityWarning, words: `Schedule "sync" has been due for 5 minutes: nobody enqueues its task.`,
+		check: "schedules", severity: gen.SeverityWarning, words: `Schedule "sync" has been due for 5 minutes: run_schedules is not being called.`,
 		cause: func(t *testing.T, e *env, clock clock) {
 			e.schedule(t, gen.DeclareScheduleParams{Name: "sync", Every: ptr(time.Minute)})
 			clock.forward(t, 6*time.Minute+10*time.Second)
@@ -155,14 +155,14 @@ var illnesses = map[string]illness{
 		},
 	},
 	"silent worker": {
-		check: "expired_leases", severity: gen.SeverityWarning, words: "1 worker fell silent 5 minutes ago",
+		check: "expired_leases", severity: gen.SeverityWarning, words: "1 worker stopped sending heartbeats 5 minutes ago",
 		cause: func(t *testing.T, e *env, clock clock) {
 			e.claim(t, e.pool, e.lease(t, time.Minute), e.create(t, e.active("k")))
 			clock.forward(t, 6*time.Minute+10*time.Second)
 		},
 	},
 	"nobody prunes": {
-		check: "retention", severity: gen.SeverityWarning, words: "Nobody prunes: there are tasks that should have been deleted 8 days ago",
+		check: "retention", severity: gen.SeverityWarning, words: "Pruning is overdue: some tasks should have been deleted 8 days ago",
 		cause: func(t *testing.T, e *env, clock clock) {
 			e.settle(t, e.create(t, e.active("k")), gen.TaskStatusSuccessful)
 			clock.forward(t, 15*24*time.Hour)
@@ -177,13 +177,13 @@ var illnesses = map[string]illness{
 		},
 	},
 	"stale locks": {
-		check: "stale_locks", severity: gen.SeverityWarning, words: "Of 9500 active keys that were looked at, 9500 belong",
+		check: "stale_locks", severity: gen.SeverityWarning, words: "Of 9500 sampled active keys, 9500 belong",
 		cause: func(t *testing.T, e *env, _ clock) {
 			exec(t, e.pool, "insert into pgqueue.unique_lock select $1::text, gen_random_uuid(), gen_random_uuid() from generate_series(1, 9500) i", e.ns)
 		},
 	},
 	"broken row": {
-		check: "invariants", severity: gen.SeverityCritical, words: `A rule is broken: "claimable means READY and waiting for nothing"`, byHand: true,
+		check: "invariants", severity: gen.SeverityCritical, words: `Invariant violation: "claimable means READY and waiting for nothing"`, byHand: true,
 		cause: func(t *testing.T, e *env, _ clock) {
 			e.create(t, e.active("k"))
 			exec(t, e.pool, "update pgqueue.task set claimable = false")
@@ -209,7 +209,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"dead rows": {
-		check: "dead_rows", severity: gen.SeverityWarning, words: "pgqueue.unique_lock has 100000 dead rows, and autovacuum does not come: it is off. Last vacuum: never.",
+		check: "dead_rows", severity: gen.SeverityWarning, words: "pgqueue.unique_lock has 100000 dead rows, and autovacuum is not processing it: it is off. Last vacuum: never.",
 		cause: func(t *testing.T, e *env, _ clock) {
 			exec(t, e.pool, "alter table pgqueue.unique_lock set (autovacuum_enabled = off)")
 			exec(t, e.pool, "insert into pgqueue.unique_lock select $1::text, gen_random_uuid(), gen_random_uuid() from generate_series(1, 100000) i", e.ns)
@@ -246,7 +246,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"rights of everybody": {
-		check: "privileges", severity: gen.SeverityWarning, words: "Every role (PUBLIC) has 3 rights that no grant_* function gave, such as execute on function claim.",
+		check: "privileges", severity: gen.SeverityWarning, words: "Every role (PUBLIC) has 3 privileges not granted by a grant_* function, such as execute on function claim.",
 		cause: func(t *testing.T, e *env, _ clock) {
 			exec(t, e.pool, "grant usage on schema pgqueue to public")
 			exec(t, e.pool, "grant execute on function pgqueue.claim to public")
@@ -254,7 +254,7 @@ var illnesses = map[string]illness{
 		},
 	},
 	"rights by hand": {
-		check: "privileges", severity: gen.SeverityWarning, words: "has a right that no grant_* function gave, such as select on table task.",
+		check: "privileges", severity: gen.SeverityWarning, words: "has a privilege not granted by a grant_* function, such as select on table task.",
 		cause: func(t *testing.T, e *env, _ clock) {
 			name := e.role(t, "it's a role")
 			e.grant(t, gen.RoleKindReader, name)

@@ -35,13 +35,13 @@ func TestDiagnose_Server(t *testing.T) {
 
 	exec(t, conn, "alter system set autovacuum = off")
 	exec(t, conn, "select pg_reload_conf()")
-	healed(t, server.URL, "settings", "autovacuum is off: nothing removes")
+	healed(t, server.URL, "settings", "autovacuum is off: dead rows from finished tasks accumulate")
 
 	listener := direct(t, server.URL)
 	exec(t, listener, "listen other")
 	exec(t, listener, "begin")
 	exec(t, conn, "select pg_notify('other', i || repeat('x', 7900)) from generate_series(1, 12000) i")
-	awaitedOne(t, conn, "notify_queue", "notifications is 1")
+	awaitedOne(t, conn, "notify_queue", "notification queue is 1")
 	exec(t, listener, "rollback")
 	eventually(t, 20*time.Second, func() bool { return len(problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the queue of notifications stays full"

@@ -64,7 +64,7 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 		}
 		exec(t, conn, "rollback")
 	}
-	check("no task", uuid.Nil, "", false, "", "The key is free: none of the newest tasks had it. Is the name right? Task type \"send\" is not declared")
+	check("no task", uuid.Nil, "", false, "", "The key is free: none of the newest tasks had it. Check the name. Task type \"send\" is not declared")
 	scheduled := r
 	scheduled.Delay = ptr(time.Hour)
 	id := e.create(t, scheduled)
@@ -73,7 +73,7 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 	check("due", id, gen.TaskStatusReady, true, "", "waits for a worker, due since 2030-06-15 13:00:00+00 for attempt 1 of 10")
 	lease := e.lease(t, time.Minute)
 	claimed := e.claim(t, e.pool, lease, id)
-	check("running", id, gen.TaskStatusRunning, true, "w", "runs at worker w", "attempt 1 of 10", "expired at 2030-06-15 13:01:00+00 ")
+	check("running", id, gen.TaskStatusRunning, true, "w", "is running on worker w", "attempt 1 of 10", "expires at 2030-06-15 13:01:00+00.")
 	e.fail(t, e.pool, claimed, gen.TaskStatusReady)
 	check("in backoff", id, gen.TaskStatusReady, true, "", "attempt 2 of 10")
 	clock.forward(t, time.Hour)
@@ -119,7 +119,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 			}
 		}
 	}
-	check("no request", uuid.Nil, "", false, "no request has it. Is the name right?")
+	check("no request", uuid.Nil, "", false, "no request has it. Check the name.")
 	id := e.create(t, r)
 	check("ready", id, gen.TaskStatusReady, true, "accepted at 2030-06-15 12:00:00", id.String()+" (READY)", "until 2030-06-15 13:00:00", "pgqueue.forget_window()")
 	e.settle(t, id, gen.TaskStatusSuccessful)
@@ -154,7 +154,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: &key}); !got.Held || *got.TaskID != derived {
 		t.Errorf("the derived key: %s", show(got))
 	}
-	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: ptr("other")}); strings.Contains(got.Explanation, "Is the name right?") {
+	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "derived", ActiveKey: ptr("other")}); strings.Contains(got.Explanation, "Check the name.") {
 		t.Errorf("a free key of a type that is there: %s", show(got))
 	}
 	if got := e.explain(t, gen.ExplainKeyParams{TaskName: "other", ActiveKey: &key}); got.Held {

@@ -105,7 +105,7 @@ func TestG3_After(t *testing.T) {
 		"item 1: after has 1, it must name earlier items by their numbers, from 1 to 0":   `[{"task_name": "a", "after": [1]}]`,
 		"item 2: after has 0.5, it must name earlier items by their numbers, from 1 to 1": `[{"task_name": "a"}, {"task_name": "b", "after": [0.5]}]`,
 		`item 1: after is ["a"], it must be a JSON array of numbers`:                      `[{"task_name": "a", "after": ["a"]}]`,
-		"item 2 waits for item 1, which was refused: ":                                    `[{"task_name": "a", "priority": 1000}, {"task_name": "b", "after": [1]}]`,
+		"item 2 waits for item 1, which was rejected: ":                                   `[{"task_name": "a", "priority": 1000}, {"task_name": "b", "after": [1]}]`,
 	} {
 		_, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: json.RawMessage(items), ContinueOnConflict: ptr(true), Namespace: &e.ns})
 		if got := wantError(t, err, "22023"); !strings.Contains(got.Message, what) {

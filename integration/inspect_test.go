@@ -137,7 +137,7 @@ func TestInspect_FindTasks(t *testing.T) {
 	}
 
 	_, err = gen.FindTasks(t.Context(), e.pool, gen.FindTasksParams{Statuses: []string{"READY", "DONE"}, Namespace: &e.ns})
-	refused(t, err, `statuses has "DONE", it may have READY, RUNNING, SUCCESSFUL, FAILED, LOST, DISCARDED`)
+	refused(t, err, `statuses has "DONE", valid values are READY, RUNNING, SUCCESSFUL, FAILED, LOST, DISCARDED`)
 	_, err = gen.FindTasks(t.Context(), e.pool, gen.FindTasksParams{MaxTasks: ptr(0), Namespace: &e.ns})
 	refused(t, err, "max_tasks is 0")
 }

@@ -198,7 +198,7 @@ func TestM2_Settings(t *testing.T) {
 	for words, p := range map[string]gen.SetRetentionParams{
 		"retention is -00:00:01, it must be from 0 to 200 years":        {Retention: ptr(-time.Second)},
 		"failed_retention is -00:00:01, it must be from 0 to 200 years": {FailedRetention: ptr(-time.Second)},
-		`task_name ("a") and queue ("b") exclude each other`:            {TaskName: ptr("a"), Queue: ptr("b")},
+		`task_name ("a") and queue ("b") are mutually exclusive`:        {TaskName: ptr("a"), Queue: ptr("b")},
 		"queue is empty": {Queue: ptr("")},
 	} {
 		refused(t, gen.SetRetention(t.Context(), e.pool, p), words)

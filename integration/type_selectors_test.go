@@ -187,9 +187,9 @@ func TestD1_CheckedWhenDeclared(t *testing.T) {
 		code, message string
 		p             gen.DeclareTaskParams
 	}{
-		"no path":         {"22023", `active_key_selector "id" is no SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("id")}},
-		"empty path":      {"22023", `active_key_selector "" is no SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("")}},
-		"open bracket":    {"22023", `window_key_selector "$.a[" is no SQL/JSON path`, gen.DeclareTaskParams{WindowKeySelector: ptr("$.a["), WindowLength: &hour}},
+		"no path":         {"22023", `active_key_selector "id" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("id")}},
+		"empty path":      {"22023", `active_key_selector "" is not a valid SQL/JSON path`, gen.DeclareTaskParams{ActiveKeySelector: ptr("")}},
+		"open bracket":    {"22023", `window_key_selector "$.a[" is not a valid SQL/JSON path`, gen.DeclareTaskParams{WindowKeySelector: ptr("$.a["), WindowLength: &hour}},
 		"no window":       {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeySelector: ptr("$.id")}},
 		"required only":   {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowKeyRequired: ptr(true)}},
 		"no window key":   {"PQ007", "invalid_window", gen.DeclareTaskParams{WindowLength: &hour}},

@@ -143,7 +143,7 @@ func TestExtensionIsInCharge(t *testing.T) {
 	if err := Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := conn.Exec(t.Context(), "create extension pgqueue"); err == nil || !strings.Contains(hint(err), "go on with pgqueue migrate") {
+	if _, err := conn.Exec(t.Context(), "create extension pgqueue"); err == nil || !strings.Contains(hint(err), "keep using pgqueue migrate") {
 		t.Errorf("create extension over an installation: %v, %s", err, hint(err))
 	}
 }

@@ -50,7 +50,7 @@ func TestUninstallRefuses(t *testing.T) {
 		"domain mine as pgqueue.task_status":                                                        "type public.mine",
 	} {
 		execute(t, conn, "create schema if not exists public; create "+strings.Replace(create, "mine", "public.mine", 1))
-		if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "built on pgqueue: ") || !strings.Contains(err.Error(), want) {
+		if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "depend on pgqueue: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", create, err, want)
 		}
 		execute(t, conn, "select from pgqueue.task_view") // is there still

@@ -4,5 +4,5 @@ select id, lease_number from pgqueue.claim(:'lease') \gset
 -- example
 select pgqueue.complete(:'id', :lease_number, result => '{"sent": true}');
 
--- The task is settled, so a second outcome changes nothing.
+-- The task has finished, so a second outcome is ignored.
 select pgqueue.complete(:'id', :lease_number);

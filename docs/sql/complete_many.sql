@@ -5,6 +5,6 @@ select id, lease_number from pgqueue.claim(:'lease') \gset first_
 select id, lease_number from pgqueue.claim(:'lease') \gset second_
 select pgqueue.complete(:'second_id', :second_lease_number);
 -- example
--- The second task was settled before: its outcome is not written.
+-- The second task has already finished, so its outcome is ignored.
 select complete_many as lease_lost
 from pgqueue.complete_many(array[:'first_id', :'second_id']::uuid[], array[:first_lease_number, :second_lease_number]);

@@ -1,5 +1,5 @@
--- A report on working days at nine in Berlin. The active key lets no second one pile up behind a slow one.
+-- Weekdays at 09:00 Berlin time. The active key keeps runs from piling up.
 select pgqueue.declare_schedule('daily report', '{"task_name": "report", "active_key": "daily"}', '0 9 * * mon-fri', zone => 'Europe/Berlin');
 
--- Something every ten minutes.
+-- Every ten minutes.
 select pgqueue.declare_schedule('sync', '{"task_name": "sync"}', every => '10 minutes');

@@ -1,4 +1,4 @@
--- Of each tenant 10 tasks run at once, of tenant 7 up to 50. The API gets 100 calls a minute, each in a task of its own.
+-- Allow 10 concurrent tasks per tenant, 50 for tenant 7, and 100 API tasks per minute.
 select pgqueue.declare_scope('tenant:*', capacity => 10);
 select pgqueue.declare_scope('tenant:7', capacity => 50);
 select pgqueue.declare_scope('api:acme', rate => 100, per => '1 minute');

@@ -6,6 +6,6 @@ select pgqueue.enqueue('send_invoice', '{"order_id": 43}');
 -- example
 select * from pgqueue.find_tasks(statuses => '{FAILED,LOST}', task_name => 'send_invoice');
 
--- With the rest of each task:
+-- With task details:
 select t.id, t.status, t.attempt, t.last_error
 from pgqueue.find_tasks(statuses => '{FAILED,LOST}') f, pgqueue.list_tasks(f.task_ids) t;

@@ -2,6 +2,6 @@ select pgqueue.enqueue('charge', '{"amount": 100}', window_key => 'request-7f3a'
 -- example
 select pgqueue.forget_window('charge', 'request-7f3a');
 
--- Now the key may stand for another request.
+-- The key can now be used for a different request.
 select disposition
 from pgqueue.enqueue('charge', '{"amount": 999}', window_key => 'request-7f3a', window_length => '1 day');

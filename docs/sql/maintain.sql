@@ -6,5 +6,5 @@ select pgqueue.enqueue('send_invoice', '{"order_id": 43}');
 select pgqueue.claim(:'lease');
 set example.later = '8 days';
 -- example
--- One task was completed eight days ago; the worker of another has been silent since.
+-- One task completed eight days ago. Another's worker has sent no heartbeat since.
 select * from pgqueue.maintain();

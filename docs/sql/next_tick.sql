@@ -1,5 +1,5 @@
--- Working days at nine in Berlin. Without a time it is the next one from now.
+-- Weekdays at 09:00 Berlin time, starting from now.
 select pgqueue.next_tick('0 9 * * mon-fri', 'Europe/Berlin');
 
--- In summer the clocks there are an hour ahead.
+-- DST moves it by an hour in summer.
 select pgqueue.next_tick('0 9 * * mon-fri', 'Europe/Berlin', after => '2026-07-01');

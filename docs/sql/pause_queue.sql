@@ -3,5 +3,5 @@ select pgqueue.open_lease('worker 1') as lease \gset
 -- example
 select pgqueue.pause_queue('billing');
 
--- A task waits there, and nobody gets it.
+-- The queue has a due task, but it cannot be claimed.
 select count(*) from pgqueue.claim(:'lease', queues => '{billing}');

@@ -4,5 +4,5 @@ select pgqueue.open_lease('worker 1', length => '30 seconds') as lease \gset
 select pgqueue.claim(:'lease', max_tasks => 2);
 set example.later = '1 minute';
 -- example
--- A worker with two tasks has been silent for a minute; one of them was on its last attempt.
+-- A worker has missed heartbeats for a minute. One of its two tasks was on its last attempt.
 select * from pgqueue.reap_lost();

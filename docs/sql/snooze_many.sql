@@ -5,7 +5,7 @@ select id, lease_number from pgqueue.claim(:'lease') \gset first_
 select id, lease_number from pgqueue.claim(:'lease') \gset second_
 select pgqueue.complete(:'second_id', :second_lease_number);
 -- example
--- The second task was settled before: it is not put back.
+-- The second task has already finished, so it is not snoozed.
 select snooze_many as lease_lost
 from pgqueue.snooze_many(array[:'first_id', :'second_id']::uuid[], array[:first_lease_number, :second_lease_number],
 	array['1 hour', '5 minutes']::interval[]);

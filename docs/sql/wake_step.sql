@@ -4,7 +4,7 @@ select pgqueue.open_lease('worker 1', '10 minutes') as lease \gset
 select pgqueue.claim(:'lease', max_tasks => 2);
 set example.later = '61 seconds';
 -- example
--- One task a minute may start. The next one can be claimed as soon as somebody has looked.
+-- The limit is one task per minute. The next task can be claimed once wake_step has woken it.
 select count(*) from pgqueue.claim(:'lease');
 select pgqueue.wake_step();
 select count(*) from pgqueue.claim(:'lease');

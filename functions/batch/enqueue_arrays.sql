@@ -88,7 +88,8 @@ begin
 end
 $$;
 comment on function pgqueue.enqueue_arrays is
-'As enqueue_many, with an array for each member instead of an object for each item: the fastest way to enqueue many tasks. Leave out an array that no item needs. All others have as many elements as task_names, with null where an item takes the default.
+'Like enqueue_many, but takes one array per field instead of one object per item. This is the fastest way to enqueue many tasks. Omit arrays that no item needs. The others must be as long as task_names, with null where an item uses the default.
 Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs, max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques.
-payloads, metadata: a JSON array of any values. resource_keys: a JSON array of arrays of strings. uniques: true derives the active key when neither key is given. The other arrays are the arguments of pgqueue.enqueue in the plural. group_id, continue_on_conflict, wait and namespace: see enqueue_many.
-Returns one receipt for each item in their order. Errors: those of enqueue_many; 22023 when the arrays differ in length.';
+Arrays not described below correspond to the arguments of pgqueue.enqueue.
+payloads, metadata: a JSON array of any values. resource_keys: a JSON array of string arrays. uniques: true derives the active key if neither key is given. group_id, continue_on_conflict, wait, namespace: see enqueue_many.
+Returns one receipt per item, in input order. Errors: those of enqueue_many; 22023 the arrays differ in length.';

@@ -56,11 +56,12 @@ begin
 end
 $$;
 comment on function pgqueue.enqueue_many is
-'Enqueues many tasks in one call, as if they were enqueued one after another in input order. Returns one receipt for each item in that order; an item with the same key as an earlier one is REUSED and gets the task of that one.
+'Enqueues a batch of tasks, with the same results as enqueuing them one by one in input order. Returns one receipt per item, in that order. An item with the same key as an earlier one gets that item''s task as REUSED. A call accepts at most 250,000 items and 250,000 references in after.
+To declare dependencies, set an item''s after field to the 1-based positions of earlier items. Its task starts once theirs have succeeded, and is discarded if one does not. With "needs_success": false it starts whatever their outcome. A REUSED task gains no dependencies; a REPLACED task adds them to its own.
 
-items: a JSON array of objects with the members task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most as in pgqueue.enqueue (times and intervals as text), and unique: true to derive the active key when neither key is given. after: numbers of earlier items, from 1; the task starts once theirs have succeeded, and is discarded when one ends otherwise; with needs_success: false it starts in any case. A task that exists already (REUSED) does not wait; a REPLACED one adds them to what it waits for. A call takes at most 250,000 items and 250,000 references in after.
-group_id: see pgqueue.enqueue; all tasks join.
-continue_on_conflict: false (default): the first refused item fails the whole call, and nothing is written; DETAIL has its position as ordinal. true: the receipt of a refused item has its error, and the other items are enqueued.
+items: a JSON array of objects with the fields task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate and delay_at_most, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key if neither key is given.
+group_id: an open group that all the tasks join.
+continue_on_conflict: if false (default), the first rejected item fails the call, nothing is written, and DETAIL has its position as ordinal. If true, a rejected item''s error is returned in its receipt and the other items are enqueued.
 wait: see pgqueue.enqueue. namespace: default ''default''.
 
-Errors: those of pgqueue.enqueue; 22023 when items is not an array of objects with known members. Two batches never deadlock each other. Two transactions that each make several calls may, when they enqueue the same keys in different order (40P01: run the transaction again).';
+Errors: those of pgqueue.enqueue; 22023 items is not an array of objects with known fields. Two batches never deadlock each other. Transactions that each make several calls can, if they enqueue the same keys in different orders (40P01: retry the transaction).';

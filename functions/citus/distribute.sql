@@ -24,5 +24,5 @@ begin
 end
 $$;
 comment on function pgqueue.distribute is
-'Spreads the namespaces over the nodes of a Citus cluster: each has all its rows on one node. Call it once on the coordinator, after the installation; it keeps the rows that there are. Calling it again does no harm, and upgrades need no call. Returns what it did; without Citus there is nothing to do.
-shard_count: into how many parts, 1 to 64000, default 32; it cannot be changed later. For the owner of the schema, who must be a superuser or be able to write on all nodes. Errors: 22023 bad shard_count. See docs/citus.md.';
+'Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it once on the coordinator after installation, as the schema owner, who must be a superuser or able to write on all nodes. It is idempotent, is not needed after upgrades and does nothing without Citus. Returns a description of what it did. See docs/citus.md.
+shard_count: 1 to 64000, default 32. It cannot be changed later. Errors: 22023 bad shard_count.';

@@ -10,6 +10,6 @@ begin
 	return pgqueue._claim_onward(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, p_setting);
 exception when serialization_failure then
 	raise exception using errcode = '40001', message = sqlerrm,
-		hint = format('Claim at READ COMMITTED, where claims do not disturb each other. This transaction is %s.', upper(current_setting('transaction_isolation')));
+		hint = format('Claim at READ COMMITTED, where concurrent claims do not conflict. This transaction is %s.', upper(current_setting('transaction_isolation')));
 end
 $$;

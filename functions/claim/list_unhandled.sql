@@ -29,4 +29,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_unhandled is
-'The task types that have been due for 5 seconds in the queues of a lease, and that its worker can''t run: they wait for another worker, or a name is misspelt. It looks at 1000 tasks, the newest that are 5 seconds old.';
+'Lists task types that have been due for 5 seconds in a lease''s queues but that its worker cannot run. They need another worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old.';

@@ -22,4 +22,4 @@ begin
 end
 $$;
 comment on function pgqueue.pause_queue is
-'Stops claims from a queue. Tasks that run go on, and enqueues are accepted. Pausing a paused queue changes nothing. Errors: 22023 bad name.';
+'Stops claims from a queue. Running tasks continue, and enqueues are accepted. Does nothing if the queue is already paused. Errors: 22023 bad name.';

@@ -20,4 +20,4 @@ begin
 end
 $$;
 comment on function pgqueue.resume_queue is
-'Lets claims from a paused queue go on, and wakes workers that wait for it. Resuming a queue that is not paused changes nothing.';
+'Resumes a paused queue and wakes its workers. Does nothing if the queue is not paused.';

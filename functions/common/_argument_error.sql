@@ -13,7 +13,7 @@ declare
 		case
 			when p_request.priority not between -100 and 100 then format('priority is %s, it must be from -100 to 100', p_request.priority)
 			when num_nonnulls(p_request.run_after, p_request.delay) > 1 then
-				format('run_after (%s) and delay (%s) exclude each other', p_request.run_after, p_request.delay)
+				format('run_after (%s) and delay (%s) are mutually exclusive', p_request.run_after, p_request.delay)
 			when p_request.run_after < '0001-01-01 UTC' or p_request.run_after >= '10000-01-01 UTC' then
 				format('run_after is %s, it must be a time in the years 1 to 9999', p_request.run_after)
 			when p_request.scheduled_at < '0001-01-01 UTC' or p_request.scheduled_at >= '10000-01-01 UTC' then
@@ -23,7 +23,7 @@ declare
 			when p_request.on_duplicate not in ('REUSE', 'LATEST') then
 				format('on_duplicate is %s, it must be REUSE or LATEST', to_jsonb(p_request.on_duplicate))
 			when p_request.delay_at_most is not null and (p_request.delay <= p_request.delay_at_most and p_request.on_duplicate = 'LATEST') is not true then
-				format('delay_at_most is %s, it must be at least the delay (%s), of an enqueue with on_duplicate LATEST', p_request.delay_at_most,
+				format('delay_at_most is %s, it must be at least the delay (%s) and requires on_duplicate LATEST', p_request.delay_at_most,
 					coalesce(p_request.delay::text, 'none'))
 			when p_request.max_attempts not between 1 and 10000 then
 				format('max_attempts is %s, it must be from 1 to 10000', p_request.max_attempts)
@@ -47,7 +47,7 @@ begin
 	end if;
 	foreach v_key in array coalesce(p_request.resource_keys, '{}') loop
 		if v_key ~ '\*' then
-			return pgqueue._refusal('PQ006', format('invalid_key: resource key %s has a *, which stands for a class of keys', to_jsonb(v_key)),
+			return pgqueue._refusal('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes', to_jsonb(v_key)),
 				jsonb_build_object('key_kind', 'resource key', 'rule', 'star'));
 		end if;
 		if v_key is null or (pgqueue._key_error('resource key', v_key)).error_code is not null then

@@ -10,7 +10,7 @@ select case
 	when p_value = '' then format('%s is empty', p_what)
 	when octet_length(p_value) > p_max_bytes then
 		format('%s has %s bytes, at most %s are allowed', p_what, octet_length(p_value), p_max_bytes)
-	when p_value = '*' and p_what = 'queue' then 'queue is *, which stands for every queue'
+	when p_value = '*' and p_what = 'queue' then 'queue is *, which is reserved to mean all queues'
 	when p_value ~ E'[\u0001-\u001f\u007f-\u009f]' then format('%s %s has a control character', p_what, to_jsonb(p_value))
 end
 $$;

@@ -24,16 +24,16 @@ with autovacuum as (
 	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r'
 )
 select 'dead_rows', 'WARNING'::pgqueue.severity, null::text,
-	format('pgqueue.%s has %s dead rows, and autovacuum does not come: %s. Last vacuum: %s.', c.relname, c.dead, r.reason,
+	format('pgqueue.%s has %s dead rows, and autovacuum is not processing it: %s. Last vacuum: %s.', c.relname, c.dead, r.reason,
 		coalesce(pgqueue._span(c.vacuumed) || ' ago', 'never')),
-	format('`vacuum (analyze) pgqueue.%s`, and mend the cause.', c.relname)
+	format('`vacuum (analyze) pgqueue.%s`, and fix the cause.', c.relname)
 from candidate c
 cross join autovacuum a
 cross join lateral (
 	select case
 		when not a.enabled or not c.enabled then 'it is off'
 		when a.busy >= a.most then format('all its workers are busy elsewhere (autovacuum_max_workers is %s)', a.most)
-		when c.vacuumed > interval '1 day' then 'the server''s log may tell why'
+		when c.vacuumed > interval '1 day' then 'check the server log for the cause'
 	end as reason
 ) r
 where c.dead >= greatest(10 * c.threshold, 100000) and coalesce(c.vacuumed > interval '10 minutes', true) and r.reason is not null

@@ -25,12 +25,12 @@ with recent as not materialized (
 		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-	format('%s of the last %s tasks of type %s failed, %s of them for good, most often like this: %s', n.failed, n.tried, n.name, n.for_good, e.error),
+	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried, n.name, n.for_good, e.error),
 	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
 		case n.for_good when 0 then '{READY}' else '{FAILED,LOST}' end, n.name, p_namespace)
 	|| case n.for_good
-		when 0 then 'tasks that wait, with their last error. Mend the cause; they are tried again by themselves.'
-		else format('those that failed for good. Mend the cause, then run them again: %s.',
+		when 0 then 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.'
+		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
 			pgqueue._each_found('retry', '{FAILED,LOST}', n.name, p_namespace))
 	end
 from (

@@ -6,8 +6,8 @@ stable
 parallel safe
 as $$
 select 'groups', 'WARNING'::pgqueue.severity, p_namespace,
-	format('Task %s of type %s has waited for %s: its group is open, so more members can join, and it cannot start.', g.id, g.name, pgqueue._span(p_now - g.created_at)),
-	format('Where all have joined, or it is approved: `select pgqueue.seal_group(%L, namespace => %L)`, or, where nobody wants it any more, `select pgqueue.discard(%L, %L)`.', g.id, p_namespace, g.id, p_namespace)
+	format('Task %s of type %s has waited for %s: its group is open, and it cannot start until the group is sealed.', g.id, g.name, pgqueue._span(p_now - g.created_at)),
+	format('If the group is complete or approved, run `select pgqueue.seal_group(%L, namespace => %L)`. If the task is no longer needed, run `select pgqueue.discard(%L, %L)`.', g.id, p_namespace, g.id, p_namespace)
 from pgqueue._dependent_tasks(p_namespace, 10000) g
 where pgqueue._group_wait(g.id, 'open') = any (g.waits) and g.created_at <= p_now - interval '1 day'
 order by g.id

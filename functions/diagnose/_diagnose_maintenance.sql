@@ -22,10 +22,10 @@ begin
 	end loop;
 	return query
 	select 'expired_leases', 'WARNING'::pgqueue.severity, p_namespace,
-		format('%s fell silent%s %s ago, and nobody has taken back what was running there.',
+		format('%s stopped sending heartbeats%s %s ago, and the running tasks have not been reclaimed.',
 			case l.expired when 1 then '1 worker' else l.expired || ' workers' end, case when l.expired > 1 then ', the first' end,
 			pgqueue._span(p_now - l.since)),
-		'`select pgqueue.reap_lost()`. Workers do it by themselves, and so does pgqueue.maintain() when something calls it, such as pg_cron.'
+		'`select pgqueue.reap_lost()`. Workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'
 	from (
 		select count(*) as expired, min(e.expires_at) as since
 		from pgqueue.lease e
@@ -34,20 +34,20 @@ begin
 	where l.expired > 0
 	union all
 	select 'retention', 'WARNING', p_namespace,
-		format('Nobody prunes: there are tasks that should have been deleted %s ago.', pgqueue._span(v_overdue)),
-		'`call pgqueue.maintain_all()`. Go workers prune by themselves; where none runs, have something call it regularly, such as pg_cron.'
+		format('Pruning is overdue: some tasks should have been deleted %s ago.', pgqueue._span(v_overdue)),
+		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
 	where v_overdue >= interval '1 day'
 	union all
 	select 'expired_windows', 'WARNING', p_namespace,
 		format('There are windows that expired %s ago.', pgqueue._span(p_now - w.since)),
-		'`call pgqueue.maintain_all()`. Go workers prune by themselves; where none runs, have something call it regularly, such as pg_cron.'
+		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
 	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace) w
 	where w.since <= p_now - interval '7 days'
 	union all
 	-- Keys are hashes: the first ones are a fair sample.
 	select 'stale_locks', 'WARNING', p_namespace,
-		format('Of %s active keys that were looked at, %s belong to tasks that are settled or gone.', k.seen, k.stale),
-		'`select pgqueue.release_stale(1000000)`. Go workers do it by themselves; where none runs, have something call pgqueue.maintain() regularly, such as pg_cron.'
+		format('Of %s sampled active keys, %s belong to finished or deleted tasks.', k.seen, k.stale),
+		'`select pgqueue.release_stale(1000000)`. Go workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'
 	from (
 		select count(*) as seen, count(*) filter (where h.status is null or h.status not in ('READY', 'RUNNING')) as stale
 		from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace order by u.key limit 10000) u

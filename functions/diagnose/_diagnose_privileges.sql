@@ -40,11 +40,11 @@ with privilege as (
 	group by r.rolname, p.grantee
 )
 select 'privileges', 'WARNING'::pgqueue.severity, null::text,
-	format('%s has %s that no grant_* function gave, such as %s.', case when h.public then 'Every role (PUBLIC)' else 'Role ' || h.role_name end,
-		case h.privileges when 1 then 'a right' else h.privileges || ' rights' end, h.example),
+	format('%s has %s not granted by a grant_* function, such as %s.', case when h.public then 'Every role (PUBLIC)' else 'Role ' || h.role_name end,
+		case h.privileges when 1 then 'a privilege' else h.privileges || ' privileges' end, h.example),
 	case
 		when h.public then h.revokes
-		else format('`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. A role that makes dumps: `grant pg_read_all_data to %I`.',
+		else format('`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. For a backup role: `grant pg_read_all_data to %I`.',
 			h.role_name, h.role_name)
 	end
 from by_hand h

@@ -34,7 +34,7 @@ begin
 		where w.since is not null
 	)
 	select 'paused_queues', 'WARNING'::pgqueue.severity, p_namespace,
-		format('Queue %s has been paused for %s, and tasks wait in it.', s.queue, pgqueue._span(p_now - s.paused_at)),
+		format('Queue %s has been paused for %s and has waiting tasks.', s.queue, pgqueue._span(p_now - s.paused_at)),
 		format('`select pgqueue.resume_queue(%L, namespace => %L)`', s.queue, p_namespace)
 	from stuck s
 	where s.paused_at is not null

@@ -7,9 +7,9 @@ parallel safe
 as $$
 select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._span(p_now - s.next_at))
-		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'nobody enqueues its task.'),
+		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'run_schedules is not being called.'),
 	case when s.error is null
-		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it by themselves; where none runs, have something call it every second.', p_namespace)
+		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.', p_namespace)
 		else format('Declare it with another task, or end it: `select pgqueue.end_schedule(%L, %L)`.', s.name, p_namespace)
 	end
 from pgqueue.schedule s

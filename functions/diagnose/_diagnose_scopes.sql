@@ -35,13 +35,13 @@ begin
 	) b;
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
-		format('Resource key %s keeps back %s, due for %s: ', b.key,
+		format('Resource key %s blocks %s, due for %s: ', b.key,
 			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end, pgqueue._span(p_now - b.since))
 		|| case c.kind
 			when 'closed' then format('it is closed for another %s.', pgqueue._span(l.closed_until - p_now))
 			when 'full' then format('its capacity is %s%s.', l.capacity, h.words)
 			when 'rate' then format('only %s may start within %s.', l.rate, pgqueue._span(l.per))
-			else 'it has room, but nobody lets them go on.'
+			else 'it has free capacity, but its tasks have not been woken.'
 		end,
 		case c.kind
 			when 'closed' then (
@@ -49,8 +49,8 @@ begin
 				from unnest(v_closed) s (key)
 				where s.key in (b.key, pgqueue._class(b.key))
 			) || ' opens it.'
-			when 'room' then format('`select pgqueue.wake_step(%L)`. Go workers call it by themselves; where none runs, have something call it every second.', p_namespace)
-			else format('Where more may run: `select pgqueue.declare_scope(%s)`. Else let its tasks do less, or enqueue fewer.', concat_ws(', ', quote_literal(b.key),
+			when 'room' then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically. Without them, call it every second.', p_namespace)
+			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.', concat_ws(', ', quote_literal(b.key),
 				'capacity => ' || case c.kind when 'full' then least(greatest(2 * l.capacity, 1), 1000) else l.capacity end,
 				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, 1000000) else l.rate end, 'per => ' || quote_literal(l.per), 'namespace => ' || quote_literal(p_namespace)))
 		end
@@ -66,7 +66,7 @@ begin
 		end as kind
 	) c
 	left join lateral (
-		select format(', and task %s has run for %s at worker %s', t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
+		select format(', and task %s has run for %s on worker %s', t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
 		from jsonb_array_elements(pgqueue._running(p_namespace, r.holders)) t
 		limit 1
 	) h on true

@@ -6,11 +6,11 @@ stable
 parallel safe
 as $$
 select 'settings', 'WARNING'::pgqueue.severity, null::text, format('%s is off: %s', s.name, s.harm),
-	format('Turn it on: `alter system set %s = on`, then `select pg_reload_conf()`; on a managed server in its console.', s.name)
+	format('Turn it on: `alter system set %s = on`, then `select pg_reload_conf()`. On a managed server, use the provider''s console.', s.name)
 from (values
-	('autovacuum', 'nothing removes the dead rows that each finished task leaves behind, and every call grows slower.'),
-	('track_counts', 'autovacuum does not learn of dead rows.'),
-	('track_activities', 'nobody can see which session holds the queue up.')) s (name, harm)
+	('autovacuum', 'dead rows from finished tasks accumulate and slow down every call.'),
+	('track_counts', 'autovacuum cannot detect dead rows.'),
+	('track_activities', 'sessions that block the queue cannot be identified.')) s (name, harm)
 where current_setting(s.name) = 'off'
 union all
 select 'settings', 'WARNING', null, format('autovacuum is off for table pgqueue.%s: nothing removes its dead rows.', c.relname),

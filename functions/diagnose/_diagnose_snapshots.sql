@@ -14,7 +14,7 @@ with holder as (
 		a.xact_start as since, greatest(age(a.backend_xid), age(a.backend_xmin)) as transactions,
 		case
 			when a.datid is null then 'End the long query on the standby, or set `hot_standby_feedback = off` there.'
-			else format('Let it end, or end it: `select pg_terminate_backend(%s)`. The setting `idle_in_transaction_session_timeout` does it for forgotten ones.', a.pid)
+			else format('Wait for it, or terminate it: `select pg_terminate_backend(%s)`. Set `idle_in_transaction_session_timeout` to end abandoned transactions automatically.', a.pid)
 		end as remedy
 	from pg_stat_activity a
 	where a.pid <> pg_backend_pid() and (a.datid is null and a.backend_type = 'walsender' or a.datname = current_database())
@@ -28,12 +28,12 @@ with holder as (
 	select format('Replication slot %s, %s,', s.slot_name, case when s.active then 'in use' else 'not in use' end), null, age(s.xmin),
 		case
 			when s.active then 'End the long query on its standby, or set `hot_standby_feedback = off` there.'
-			else format('If its standby is gone for good: `select pg_drop_replication_slot(%L)`.', s.slot_name)
+			else format('If its standby has been removed: `select pg_drop_replication_slot(%L)`.', s.slot_name)
 		end
 	from pg_replication_slots s
 )
 select 'old_snapshots', 'WARNING'::pgqueue.severity, null::text,
-	format('%s holds a snapshot that is %s old. Vacuum removes no row that died since, and claims grow slower.', h.name,
+	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, which slows down claims.', h.name,
 		coalesce(pgqueue._span(p_now - h.since), h.transactions || ' transactions')),
 	h.remedy
 from holder h

@@ -101,4 +101,4 @@ begin
 end
 $$;
 comment on function pgqueue.check_invariants is
-'Looks for rows that must not exist, such as two pending tasks of one active key. No row means that all is well. It reads every task. namespace: default all.';
+'Returns one row per invariant violation, such as two pending tasks with the same active key. A healthy database returns no rows. Scans every task. namespace: default all.';

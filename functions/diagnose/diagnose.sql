@@ -33,9 +33,9 @@ begin
 	end loop;
 	if diagnose.thorough then
 		v_found := v_found || array(
-			select row('invariants', 'CRITICAL', i.namespace, format('%s broken: "%s", for example %s.',
-					case count(*) when 1 then 'A rule is' else count(*) || ' times a rule is' end, i.rule, min(i.details)),
-				'This should never be. Keep what `select * from pgqueue.check_invariants()` shows, and report it.')::pgqueue.finding
+			select row('invariants', 'CRITICAL', i.namespace, format('%s: "%s", for example %s.',
+					case count(*) when 1 then 'Invariant violation' else count(*) || ' invariant violations' end, i.rule, min(i.details)),
+				'Save the output of `select * from pgqueue.check_invariants()` and report it as a bug.')::pgqueue.finding
 			from pgqueue.check_invariants(v_only) i
 			group by i.namespace, i.rule);
 	end if;
@@ -57,5 +57,5 @@ begin
 end
 $$;
 comment on function pgqueue.diagnose is
-'Looks for what makes the queue stand still, slow or large, and says what to do about it: a row for each finding, the worst first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the catalog, and a bounded number of tasks.
-thorough: check_invariants too, which reads every task several times, and a full search for stuck handlers; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.';
+'Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of tasks, so it can run every minute.
+thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: check only this namespace''s tasks; default all namespaces, plus the database and server. Errors: 22023 bad argument.';

@@ -48,5 +48,5 @@ begin
 end
 $$;
 comment on function pgqueue.queue_activity is
-'What happened lately, from the tasks that have not been pruned: for each queue by step of time and in all, for each task type in all, and for all of them together by step and in all. Steps in which nothing happened are left out. It reads every task of the namespace.
-since: default an hour ago. step: at least a second, default a minute; steps begin at whole multiples of it. queue, task_name: only tasks of these; default all. namespace: default ''default''. Errors: 22023 bad argument.';
+'Returns recent throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total. Empty buckets are omitted, and pruned tasks are not counted. Scans every task in the namespace.
+since: default one hour ago. step: bucket width, at least one second; default one minute. Buckets start at multiples of it. queue, task_name: filters; default all. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -34,4 +34,4 @@ begin
 end
 $$;
 comment on function pgqueue.queue_stats is
-'Counts the tasks of a namespace by queue and state, with the time since which the longest waiting task is due. It reads every task of the namespace.';
+'Counts a namespace''s tasks by queue and state, and reports when the oldest claimable task became due. Scans every task in the namespace.';

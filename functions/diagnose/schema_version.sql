@@ -11,4 +11,4 @@ begin
 end
 $$;
 comment on function pgqueue.schema_version is
-'Number of the newest migration that this database has.';
+'Returns the number of the latest migration applied to this database.';

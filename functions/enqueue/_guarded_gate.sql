@@ -36,7 +36,7 @@ begin
 				if pgqueue._waited_for_row(v_context) then
 					return pgqueue._race(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name, p_request.active_key, sqlerrm);
 				elsif p_wait or v_patience * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
-					return pgqueue._refusal('55P03', 'a lock other than that of a key was not to be had in time: ' || sqlerrm);
+					return pgqueue._refusal('55P03', 'timed out waiting for a lock other than a key''s: ' || sqlerrm);
 				end if;
 				v_patience := least(4 * v_patience, 1000);
 			when serialization_failure or unique_violation then

@@ -14,7 +14,7 @@ select pgqueue._refusal('40001',
 		when 'key_taken' then 'the key was taken by another transaction after this transaction''s snapshot'
 		when 'holder_changed' then 'the task that holds the key was changed by another transaction after this transaction''s snapshot'
 		when 'window_changed' then 'the window key was written by another transaction after this transaction''s snapshot'
-		when 'lock_timeout' then 'another transaction holds the key uncommitted, and the wait for it was ended'
+		when 'lock_timeout' then 'another transaction holds the key uncommitted, and the wait was aborted'
 		when 'busy' then 'another transaction holds the key uncommitted, and the caller asked not to wait'
 	end || coalesce(': ' || p_error, ''),
 	jsonb_strip_nulls(jsonb_build_object(

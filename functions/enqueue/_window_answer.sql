@@ -14,7 +14,7 @@ begin
 		return null;
 	elsif p_seen.fingerprint <> pgqueue._fingerprint(p_request) then
 		return pgqueue._refusal('PQ001',
-			format('uniqueness_conflict: window key %s of task %s stands for another request, accepted as task %s',
+			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s',
 				to_jsonb(p_request.window_key), to_jsonb(p_request.task_name), p_seen.task_id),
 			jsonb_build_object('task_id', p_seen.task_id, 'window_key', p_request.window_key, 'expires_at', p_seen.expires_at), p_seen.task_id);
 	elsif p_snapshot and p_holder_id is not null and pgqueue._changed(p_namespace, p_holder_id) then

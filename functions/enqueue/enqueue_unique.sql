@@ -47,6 +47,6 @@ begin
 end
 $$;
 comment on function pgqueue.enqueue_unique is
-'Enqueues a task unless a task with its key exists. When no key is given or declared, the active key is derived from task name, queue and payload: see pgqueue.unique_key. With on_duplicate LATEST or BY_PAYLOAD it is also derived when there is only a window key.
-Returns the receipt: the new task (CREATED), or the stored row of the existing one (REUSED; the payload of this call is discarded).
-Arguments and errors are those of pgqueue.enqueue.';
+'Enqueues a task unless one with the same key exists. If no key is passed or declared, the active key is derived from the task name, queue and payload; see pgqueue.unique_key. With on_duplicate LATEST or BY_PAYLOAD, it is also derived when there is only a window key.
+Returns a receipt for the new task (CREATED) or the existing one (REUSED, in which case this call''s payload is dropped).
+Arguments and errors are the same as for pgqueue.enqueue.';

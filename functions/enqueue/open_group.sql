@@ -36,7 +36,7 @@ begin
 end
 $$;
 comment on function pgqueue.open_group is
-'Enqueues a task that waits for others: for the members of its group. The group''s id is that of this task. Enqueue the members with group_id, then call seal_group: the task starts once all members have ended. Do it in one transaction where you can, so that a crash leaves no open group behind.
-task: an object like an item of enqueue_many, without after. With "needs_success": true the members must succeed, whatever seal_group says. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task keeps its members, and its group is open again.
-group_id: another open group that this task joins. wait: see enqueue.
-Errors: those of enqueue; 22023 task is no object with known members. namespace: default ''default''.';
+'Enqueues a task that waits for a group of other tasks, its members. The group''s ID is this task''s ID. Enqueue the members with group_id, then call seal_group. The task starts once all members have finished. Use one transaction if possible, so that a crash cannot leave the group open.
+task: an enqueue_many item, without after. With "needs_success": true, the members must succeed regardless of seal_group''s argument. If a key returns an existing task (REUSED), no group is opened. With on_duplicate LATEST, a REPLACED task keeps its members and its group is reopened.
+group_id: another open group that this task joins. wait: see enqueue. namespace: default ''default''.
+Errors: those of enqueue; 22023 task is not an object with known fields.';

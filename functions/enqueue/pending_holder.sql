@@ -20,5 +20,5 @@ begin
 end
 $$;
 comment on function pgqueue.pending_holder is
-'The pending (READY or RUNNING) task that holds an active key, as the receipt that a duplicate would get; no row when the key is free. For information: the answer may be old when it arrives; to enqueue only once use enqueue_unique. Takes no row lock.
-active_key: an explicit one, or a derived one from unique_key. namespace: default ''default''.';
+'Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
+active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.';

@@ -46,4 +46,4 @@ begin
 end
 $$;
 comment on function pgqueue.try_enqueue_unique is
-'As pgqueue.enqueue_unique, but a refusal is returned in the receipt instead of raised, so the caller''s transaction goes on. Look at error_code, which is null for an accepted task; error_message, error_detail, conflicting_task_id and conflicting_holder_id say more.';
+'Like pgqueue.enqueue_unique, but returns a rejection in the receipt instead of raising it, so the caller''s transaction can continue. error_code is null if the task was accepted. Otherwise see error_message, error_detail, conflicting_task_id and conflicting_holder_id.';

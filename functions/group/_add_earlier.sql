@@ -33,7 +33,7 @@ begin
 	) a;
 	if v.refused is not null then
 		perform pgqueue._raise(pgqueue._refusal('22023',
-			format('item %s waits for item %s, which was refused: %s', v.refused[1], v.refused[2], (p_receipts[v.refused[2]]).error_message)));
+			format('item %s waits for item %s, which was rejected: %s', v.refused[1], v.refused[2], (p_receipts[v.refused[2]]).error_message)));
 	end if;
 	perform pgqueue._insert_members(p_namespace, v.members, v.reused);
 	perform pgqueue._mark_if_large(p_namespace, g.id) from (select distinct u from unnest(v.maybe_large) u) g (id);

@@ -9,6 +9,6 @@ begin
 	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for key share;
 	return case when not found then
-		pgqueue._refusal('PQ009', format('nothing can join group %s: it is sealed, or there is none', p_group_id)) end;
+		pgqueue._refusal('PQ009', format('cannot join group %s: it is sealed or does not exist', p_group_id)) end;
 end
 $$;

@@ -31,4 +31,4 @@ begin
 end
 $$;
 comment on function pgqueue.group_results is
-'What became of the tasks that a task waits for or has waited for, in the order in which they joined. group_id: the id of the waiting task. The outcomes are kept for as long as that task can run or be retried, whatever the members'' retention. namespace: default ''default''.';
+'Returns the outcomes of a group''s members, in the order they joined. Outcomes are kept as long as the waiting task can run or be retried, regardless of the members'' retention. group_id: the ID of the waiting task. namespace: default ''default''.';

@@ -24,7 +24,7 @@ begin
 	where t.namespace = v_namespace and t.id = seal_group.group_id and t.status = 'READY' and v_open = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for update;
 	if not found then
-		raise exception using errcode = 'PQ009', message = format('group %s can''t be sealed: it is sealed already, or there is none', seal_group.group_id);
+		raise exception using errcode = 'PQ009', message = format('cannot seal group %s: it is already sealed or does not exist', seal_group.group_id);
 	end if;
 	perform pgqueue._set_waits(v_namespace, seal_group.group_id,
 		array_replace(v_waits, v_open, pgqueue._group_wait(seal_group.group_id, case when seal_group.needs_success then 'success' else 'end' end)));
@@ -37,6 +37,6 @@ begin
 end
 $$;
 comment on function pgqueue.seal_group is
-'Marks a group as complete. Its task starts when all members have ended, which may be immediately. Above READ COMMITTED, maintenance releases the task after the commit (see wake_step). To let a task wait for an approval, open a group without members and seal it to approve.
-needs_success: true: when a member ends in another way than SUCCESSFUL, the task is discarded and names that member; retry() of that member lets it wait again. false (default): the task runs in any case, and reads what became of them with group_results. namespace: default ''default''.
-Errors: PQ009 the group is sealed already or unknown.';
+'Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ COMMITTED, maintenance releases the task after the commit (see wake_step). For an approval step, open a group without members and seal it to approve.
+needs_success: if true, the task is discarded when a member does not succeed, and names that member. Retrying the member makes the task wait again. If false (default), the task always runs and can read the outcomes with group_results. namespace: default ''default''.
+Errors: PQ009 the group is already sealed or unknown.';

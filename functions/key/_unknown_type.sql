@@ -11,6 +11,6 @@ select case
 			select from (select t.name from pgqueue.task t where t.namespace = p_namespace order by t.id desc limit 5000) n
 			where n.name = p_task_name)
 	then ''
-	else format(' Is the name right? Task type %s is not declared, and none of the newest tasks has it.', to_jsonb(p_task_name))
+	else format(' Check the name. Task type %s is not declared, and no recent task uses it.', to_jsonb(p_task_name))
 end
 $$;

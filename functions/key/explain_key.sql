@@ -45,11 +45,11 @@ begin
 			when not v_answer.held then format('The key is free: its last task %s is %s since %s%s.',
 				v.task_id, v.status, date_trunc('second', v.finished_at), ', last run by worker ' || v.worker)
 			when v.status = 'READY' then format(
-				'Task %s holds the key and %s %s for attempt %s of %s. The key comes free when the task is settled, or by pgqueue.discard().',
+				'Task %s holds the key and %s %s for attempt %s of %s. The key is released when the task finishes, or by pgqueue.discard().',
 				v.task_id, case when v.run_after > v_now then 'waits until' else 'waits for a worker, due since' end,
 				date_trunc('second', v.run_after), v.attempt + 1, v.max_attempts)
 			else format(
-				'Task %s holds the key and runs at worker %s, attempt %s of %s. The key comes free when the task is settled; if the worker is dead, after its lease has expired at %s and the task was reaped.',
+				'Task %s holds the key and is running on worker %s, attempt %s of %s. The key is released when the task finishes. If the worker is dead, the task is reclaimed after its lease expires at %s.',
 				v.task_id, coalesce(v.worker, 'unknown'), v.attempt, v.max_attempts, coalesce(date_trunc('second', v.expires_at)::text, 'an unknown time'))
 		end;
 		return next v_answer;
@@ -69,7 +69,7 @@ begin
 		v_answer.explanation := case
 			when v.task_id is null then 'The key is free: no request has it.' || pgqueue._unknown_type(v_namespace, explain_key.task_name)
 			when not v_answer.held then format('The key is free: its window for task %s ended at %s.', v.task_id, date_trunc('second', v.expires_at))
-			else format('The key stands for the request accepted at %s as task %s (%s), until %s. pgqueue.forget_window() frees it earlier.',
+			else format('The key identifies the request accepted at %s as task %s (%s), until %s. pgqueue.forget_window() frees it earlier.',
 				date_trunc('second', v.accepted_at), v.task_id, coalesce(v.status::text, 'pruned'), date_trunc('second', v.expires_at))
 		end;
 		return next v_answer;
@@ -77,4 +77,4 @@ begin
 end
 $$;
 comment on function pgqueue.explain_key is
-'Tells who holds a key, since when, in what state, and what would free it. Returns one row for each key that is given. active_key: an explicit key, or a derived one from unique_key. Takes no row lock. namespace: default ''default''.';
+'Shows which task holds a key, since when, its state and what would release the key. Returns one row per key passed. Takes no row lock. active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.';

@@ -24,5 +24,5 @@ begin
 end
 $$;
 comment on function pgqueue.fingerprint is
-'What makes two requests with one window key the same: SHA-256 of the canonical JSON of task name, queue, priority, start as asked for, active key, window key, resource keys, payload and metadata. Two enqueues with one window key and different fingerprints are in conflict (PQ001).
-Defaults: queue ''default'', priority 0; the defaults of a declared type are not looked up. Policy (max_attempts, backoff, timeout, lease) and the window''s length are not part of it, nor are the members traceparent and tracestate of metadata; empty metadata is none.';
+'Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority, requested start, active key, window key, resource keys, payload and metadata. Enqueues with the same window key and different fingerprints conflict (PQ001).
+The queue defaults to ''default'' and the priority to 0; a declared type''s defaults are not applied. The hash excludes the policy (max_attempts, backoff, timeout, lease), the window length and the metadata fields traceparent and tracestate. Empty metadata counts as none.';

@@ -20,4 +20,4 @@ begin
 end
 $$;
 comment on function pgqueue.forget_window is
-'Ends a window early: the next enqueue with this window key is accepted as a new request. The task is not touched. Returns whether there was a window.';
+'Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed.';

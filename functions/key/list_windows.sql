@@ -30,5 +30,5 @@ begin
 end
 $$;
 comment on function pgqueue.list_windows is
-'Open window keys, those that end soonest first. explain_key tells of a single one, forget_window ends one early.
-task_name: of this task type; default all. max_windows: 1 to 10000, default 100. task_id: those that answer with this task, for which it reads all that are open. namespace: default ''default''. Errors: 22023 bad argument.';
+'Lists open window keys in order of expiry. See also explain_key and forget_window.
+task_name: filter by task type; default all. max_windows: 1 to 10000, default 100. task_id: filter by task, which scans all open windows. namespace: default ''default''. Errors: 22023 bad argument.';

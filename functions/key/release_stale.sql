@@ -65,5 +65,5 @@ begin
 end
 $$;
 comment on function pgqueue.release_stale is
-'Deletes the rows of active keys whose task is settled or gone, and what is noted of resource keys that no task has used for an hour. It only saves space: such a key is free with or without its row. Returns how many rows of active keys were deleted.
-max_keys: how many keys to look at per namespace, from a random one on; default 10000. namespace: default all. Waits for no lock. Errors: 22023 bad argument.';
+'Deletes active key rows whose task has finished or been deleted, and the state of resource keys unused for an hour. This only saves space, since those keys are already free. Returns the number of active key rows deleted. Does not wait for locks.
+max_keys: the number of keys to check per namespace, starting at a random key; default 10000. namespace: default all. Errors: 22023 bad argument.';

@@ -20,6 +20,6 @@ begin
 end
 $$;
 comment on function pgqueue.unique_key is
-'The active key that enqueue_unique derives when no key is given: SHA-256, as 64 hexadecimal digits, of the UTF-8 text of the canonical JSON [namespace, task name, queue, payload]. It may be given as active_key, with the same effect.
-Canonical JSON is the text of jsonb: object keys unique (the last wins) and sorted by length, then by bytes; one space after each comma and colon; numbers keep their digits, so 1 and 1.0 differ, and an exponent is written out.
-queue: default the declared type''s, else ''default''. payload: default JSON null. namespace: default ''default''.';
+'Returns the active key that enqueue_unique derives when no key is passed: the SHA-256, as 64 hex digits, of the canonical JSON [namespace, task name, queue, payload] in UTF-8. Passing it as active_key has the same effect.
+Canonical JSON is the text form of jsonb. Object keys are unique (the last wins) and sorted by length, then bytewise. One space follows each comma and colon. Numbers keep their digits, so 1 and 1.0 differ, and exponents are expanded.
+queue: default the declared type''s queue, or ''default''. payload: default JSON null. namespace: default ''default''.';

@@ -44,5 +44,5 @@ begin
 end
 $$;
 comment on function pgqueue.close_lease is
-'Ends a worker session and hands its unfinished tasks back: READY at once, the broken-off attempt not counted (DISCARDED when they were asked to stop or have a LATEST follower). Returns how many; 0 for a lease that is gone.
-keep: ids of tasks that the worker still works on; default none. The lease stays open for them, and must be renewed and closed again. With it a worker that lost the answer to a claim gives back the tasks that it never learned of.';
+'Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
+keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed and closed. A worker that lost the response to a claim uses this to release the tasks it never received.';

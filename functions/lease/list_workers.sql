@@ -26,4 +26,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_workers is
-'The open worker sessions of a namespace, with what each serves and runs, and those that were lost within a day. It reads every task of the namespace. namespace: default ''default''.';
+'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. Scans every task in the namespace. namespace: default ''default''.';

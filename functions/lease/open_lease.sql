@@ -36,8 +36,8 @@ begin
 end
 $$;
 comment on function pgqueue.open_lease is
-'Opens a worker session and returns its lease id. Every task claimed under it stays with it while the lease is renewed in time.
-worker: a name for people, 1 to 200 bytes. length: how long the worker may be silent, 100 ms to 30 days; default 30 seconds. Renew at a third of it.
-queues: those that the worker serves. Its claims take tasks from them unless they name others; * for every queue; default {default}. task_names: the task types that the worker can run. Its claims leave all other tasks to other workers, as they are; default null, for all types. Both have 1 to 1000 names, and are shown by list_workers.
-details: any JSON that tells people more of the worker, such as its host and version, at most 1000 bytes; default none.
+'Opens a worker session and returns its lease ID. The worker keeps the tasks it claims as long as it sends heartbeats with renew_lease.
+worker: a display name, 1 to 200 bytes. length: how long the lease lasts without a heartbeat, 100 ms to 30 days; default 30 seconds. Renew after a third of it.
+queues: 1 to 1000 queues to claim from unless a claim names others, or * for all; default {default}. task_names: 1 to 1000 task types that the worker can run; default all. Its claims skip other types.
+details: JSON describing the worker, such as its host and version, at most 1000 bytes; default none. list_workers shows it, along with the queues and task types.
 Errors: 22023 bad argument.';

@@ -62,5 +62,7 @@ begin
 end
 $$;
 comment on function pgqueue.reap_lost is
-'Takes back the tasks of workers whose lease has expired: READY again while attempts are left (the active key stays held), LOST on the last (the key is free), DISCARDED when they were asked to stop or a LATEST follower supersedes them. Closes their sessions. Tasks that are in repeated crashes are retried in ever smaller sets, and a last attempt after a crash runs without other such tasks, so that a task which kills its worker does not use up their attempts.
-max_tasks: at most so many in this call; default 1000. namespace: default all. Safe from many workers and from pg_cron at once: leases and tasks that others hold are passed over. Errors: 22023 bad argument.';
+'Reclaims tasks from expired leases and closes those sessions. A task becomes READY and keeps its active key if it has attempts left, and otherwise becomes LOST and releases the key. It becomes DISCARDED if it was cancelled or a LATEST follower supersedes it.
+Tasks involved in repeated crashes are retried in progressively smaller sets, and a last attempt after a crash runs without other such tasks. This keeps a task that kills its worker from using up the attempts of others.
+Locked leases and tasks are skipped, so workers and pg_cron can call it concurrently.
+max_tasks: the limit for this call; default 1000. namespace: default all. Errors: 22023 bad argument.';

@@ -29,4 +29,4 @@ begin
 end
 $$;
 comment on function pgqueue.renew_lease is
-'Renews a lease by its length: one row, however many tasks run under it. Returns renewed = false when the lease is gone (it expired and was reaped, or was closed): the worker should then stop its tasks, because their outcomes would be refused. A lease that expired but was not reaped yet is renewed. cancelled lists running tasks that were asked to stop, and for one lease length those that were cancelled by force.';
+'The worker''s heartbeat. Renews a lease for its length, updating one row however many tasks are running. An expired lease can be renewed until it is reaped. If renewed is false, the lease was reaped or closed, and the worker should stop its tasks because their outcomes would be rejected. cancelled lists running tasks with a cancellation request and, for one lease length, tasks cancelled by force.';

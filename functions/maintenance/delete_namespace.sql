@@ -22,8 +22,8 @@ begin
 	select l.worker into v_worker from pgqueue.lease l where l.namespace = v_namespace and l.expires_at > v_now limit 1;
 	if found and delete_namespace.force is not true then
 		raise exception using errcode = 'PQ009',
-			message = format('worker %s is at work in namespace %s', to_jsonb(v_worker), to_jsonb(v_namespace)),
-			hint = 'Is this the right database? Then stop the worker, or call the function with force => true.';
+			message = format('worker %s is active in namespace %s', to_jsonb(v_worker), to_jsonb(v_namespace)),
+			hint = 'Check that this is the right database, then stop the worker or pass force => true.';
 	end if;
 	-- Workers that wait look for tasks once more, and so note anew that they want to be notified.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
@@ -49,6 +49,6 @@ begin
 end
 $$;
 comment on function pgqueue.delete_namespace is
-'Deletes all that is in a namespace: tasks in every state, keys, windows, declared types, limits and schedules, retention settings and the state of queues. What roles were granted stays. For tests, which begin with an empty namespace each time, and for tenants that have left. Returns how many tasks there were. Other namespaces are not held up.
-force: true also deletes while a worker has an open session there; it goes on, and the outcomes of what it runs are refused as LEASE_LOST. Default false. namespace: required.
-Errors: PQ009 a worker is at work in the namespace, 22004 no namespace.';
+'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules, retention settings and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
+force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
+Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';

@@ -21,4 +21,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_retention is
-'How long tasks are kept after their end: first what holds in the whole namespace, then the settings of single queues and task types. namespace: default ''default''.';
+'Lists retention periods for finished tasks: the namespace''s first, then the overrides for queues and task types. namespace: default ''default''.';

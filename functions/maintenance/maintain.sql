@@ -25,4 +25,4 @@ begin
 end
 $$;
 comment on function pgqueue.maintain is
-'One bounded round of all maintenance: reap_lost, prune with release_stale, and the work of wake_step. Safe from every worker and from pg_cron at once. retention, failed_retention: as in prune. max_tasks: for each step, defaults of the steps. namespace: default all. Errors: 22023 bad argument.';
+'Runs one bounded round of maintenance: reap_lost, prune with release_stale, and wake_step. It does not call run_schedules. Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step; default each step''s own. namespace: default all. Errors: 22023 bad argument.';

@@ -23,4 +23,4 @@ begin
 end
 $$;
 comment on procedure pgqueue.maintain_all is
-'Runs maintain until nothing is left to do, and commits after each batch: for psql and pg_cron, as a statement of its own (call pgqueue.maintain_all()). What is done stays done when statement_timeout ends it. batch: tasks in a batch, default 10000. The others as in maintain.';
+'Runs maintain until no work is left, committing after each batch, so progress survives a statement_timeout. Run it from psql or pg_cron as a standalone statement. Arguments other than batch are the same as for maintain. batch: tasks per batch; default 10000.';

@@ -28,4 +28,4 @@ begin
 end
 $$;
 comment on function pgqueue.preview_prune is
-'Counts the tasks that prune would delete with the same arguments, by type and state, and changes nothing. It reads every task that is old enough. namespace: default ''default''. Errors: 22023 bad argument.';
+'Counts, by type and state, the tasks that prune would delete with the same arguments. It is read-only and scans every task that is old enough. namespace: default ''default''. Errors: 22023 bad argument.';

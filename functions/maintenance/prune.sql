@@ -45,7 +45,7 @@ begin
 end
 $$;
 comment on function pgqueue.prune is
-'Deletes settled tasks that are past their retention with their attempts, expired windows and stale locks, in one bounded batch; call it until it returns fewer tasks than max_tasks. Go workers do this by themselves, see prune_step. Pending tasks are never deleted, and open windows outlive their tasks. preview_prune tells beforehand what would be deleted.
-retention: age since the end for SUCCESSFUL tasks, 0 to 200 years; default what is in force, see set_retention. failed_retention: the same for FAILED, LOST and DISCARDED ones.
-discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and for LOST tasks.
-max_tasks: default 10000. after: begin after this task, the last_id of the batch before, which spares the walk over kept rows; default from the oldest on. namespace: default all; give one with after. Waits for no lock: rows that others hold are passed over, so two at once do no harm. Errors: 22023 bad argument.';
+'Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows and stale locks. Repeat until it deletes fewer than max_tasks. Pending tasks and open windows are never deleted. Locked rows are skipped, so concurrent calls are safe. Go workers prune automatically with prune_step. For a dry run, use preview_prune.
+retention: how long to keep SUCCESSFUL tasks after they finish, 0 to 200 years; default as configured by set_retention. failed_retention: the same for FAILED, LOST and DISCARDED tasks.
+discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and LOST tasks.
+max_tasks: default 10000. after: the previous batch''s last_id, to avoid rescanning kept rows; default start at the oldest task. namespace: default all; pass one when using after. Errors: 22023 bad argument.';

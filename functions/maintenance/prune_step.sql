@@ -39,4 +39,4 @@ begin
 end
 $$;
 comment on function pgqueue.prune_step is
-'What Go workers call every few seconds: the next step of deleting what is past its retention, as prune does. Call it again at once while it deletes tasks. One session at a time does it in a namespace, and not more often than needed: a call that comes too early, or beside another, returns zeros at once. So any number of workers costs no more than one. namespace: default ''default''.';
+'Runs the next step of incremental pruning. Go workers call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. namespace: default ''default''.';

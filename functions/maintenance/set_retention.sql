@@ -18,7 +18,7 @@ declare
 		case when set_retention.task_name is not null then pgqueue._name_error('task_name', set_retention.task_name, 200) end,
 		case when set_retention.queue is not null then pgqueue._name_error('queue', set_retention.queue, 200) end,
 		case when num_nonnulls(set_retention.task_name, set_retention.queue) > 1 then
-			format('task_name (%s) and queue (%s) exclude each other', to_jsonb(set_retention.task_name), to_jsonb(set_retention.queue)) end,
+			format('task_name (%s) and queue (%s) are mutually exclusive', to_jsonb(set_retention.task_name), to_jsonb(set_retention.queue)) end,
 		pgqueue._retention_error('retention', set_retention.retention),
 		pgqueue._retention_error('failed_retention', set_retention.failed_retention));
 begin
@@ -32,6 +32,6 @@ begin
 end
 $$;
 comment on function pgqueue.set_retention is
-'Says how long tasks are kept after their end: those of a type, of a queue, or all of the namespace. The type''s setting comes before the queue''s, and that before the namespace''s. It replaces what this function said before for the same type, queue or namespace, and holds for tasks that are there already too.
-retention: for SUCCESSFUL tasks, 0 to 200 years; 7 days where nothing is set. 0 deletes a task in the call that completes it. failed_retention: for FAILED, LOST and DISCARDED tasks; 30 days where nothing is set. ''100 years'' keeps tasks for good, null takes a setting back.
-task_name, queue: for this type or this queue only; give one of them or none. namespace: default ''default''. Errors: 22023 bad argument.';
+'Sets how long finished tasks are kept, for a task type, a queue or the whole namespace, in that order of precedence. It replaces the previous setting for the same target and also applies to existing tasks. Null clears a setting. Use ''100 years'' to keep tasks indefinitely.
+retention: for SUCCESSFUL tasks, 0 to 200 years; 7 days if unset. 0 deletes a task in the call that completes it. failed_retention: for FAILED, LOST and DISCARDED tasks; 30 days if unset.
+task_name, queue: the type or queue to configure; pass at most one. namespace: default ''default''. Errors: 22023 bad argument.';

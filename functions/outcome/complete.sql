@@ -47,5 +47,5 @@ begin
 end
 $$;
 comment on function pgqueue.complete is
-'Settles a task as SUCCESSFUL and frees its active key. lease_number: as claimed. result: any JSON value of at most 1 MiB, kept with the task.
-Returns OK, or LEASE_LOST when the task has moved on to another execution or is settled: nothing was changed. A worker whose task was given up as LOST may still complete it, while nobody has retried it. Errors: 22023 result too large.';
+'Marks a task SUCCESSFUL and releases its active key. lease_number: from claim. result: any JSON value up to 1 MiB, stored with the task.
+Returns OK, or LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker can still complete a LOST task until it is retried. Errors: 22023 result too large.';

@@ -73,4 +73,4 @@ begin
 end
 $$;
 comment on function pgqueue.complete_many is
-'As complete, for many tasks in one statement. But a result that is too large fails its task''s attempt, as fail does, and the others are completed. Returns the ids whose outcome was not written because their lease was lost; none when all went well. Errors: 22023 when the arrays differ in length.';
+'Like complete, for many tasks in one statement. An oversized result fails only that task''s attempt, as fail would. Returns the IDs of tasks left unchanged because their lease was lost. Errors: 22023 the arrays differ in length.';

@@ -76,6 +76,6 @@ begin
 end
 $$;
 comment on function pgqueue.fail_many is
-'As fail, for many tasks in one statement; all arrays have the same length, and an empty error_type or error_trace counts as none. Name each task only once. Returns a row for each task in input order.
+'Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type or error_trace counts as none. Returns one row per task, in input order.
 Null elements: retry_after.
-Errors: 22023 when the arrays differ in length or a retry_after is negative.';
+Errors: 22023 the arrays differ in length or a retry_after is negative.';

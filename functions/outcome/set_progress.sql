@@ -25,4 +25,4 @@ begin
 end
 $$;
 comment on function pgqueue.set_progress is
-'Stores how far a running task is: any JSON value of at most 1 MiB, shown to people and kept when the task ends. It rewrites the task''s row, so write it seldom. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors: 22023 progress too large.';
+'Stores a running task''s progress as any JSON value up to 1 MiB, which is kept after the task finishes. Each call rewrites the task''s row, so use it sparingly. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 progress too large.';

@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.snooze is
-'Puts a running task back to READY, due after delay (at most 3650 days), without counting the attempt (DISCARDED when it was asked to stop or has a LATEST follower). The active key stays held. Returns OK, or LEASE_LOST when the task has moved on: nothing was changed. Errors: 22023 bad delay.';
+'Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.';

@@ -45,4 +45,4 @@ begin
 end
 $$;
 comment on function pgqueue.snooze_many is
-'As snooze, for many tasks in one statement; all arrays have the same length. Returns the ids of those whose lease was lost, for which nothing was changed; none when all went well. Errors: 22023 bad delay, or the arrays differ in length.';
+'Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. Errors: 22023 bad delay, or the arrays differ in length.';

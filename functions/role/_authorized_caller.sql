@@ -20,6 +20,6 @@ begin
 	raise exception using errcode = '42501',
 		message = format('role %s may not call pgqueue.%s in %s', to_jsonb(v_caller::text), p_function,
 			coalesce('namespace ' || to_jsonb(p_namespace)::text, 'all namespaces')),
-		hint = 'It needs a grant for this, also to call it through a function of another role. pgqueue.role_grant shows the grants.';
+		hint = 'The role needs a grant, even when it calls through another role''s function. Grants are listed in pgqueue.role_grant.';
 end
 $$;

@@ -14,6 +14,7 @@ begin
 end
 $$;
 comment on function pgqueue.grant_admin is
-'Lets a role do all that the others may, and the operator and setup functions (retry, cancel, pause_queue, declare_task and the like). Grants stay with the owner of the schema.
-role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+'Grants a role all producer, worker and reader privileges, plus operator and setup functions such as retry, cancel, pause_queue and declare_task. The role cannot manage grants.
+A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 Errors: 42704 no such role, 22004 and 22023 bad argument.';

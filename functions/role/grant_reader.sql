@@ -14,6 +14,7 @@ begin
 end
 $$;
 comment on function pgqueue.grant_reader is
-'Lets a role look: every inspect function and, when it is for all namespaces, select on the views. It sees payloads.
-role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+'Grants a role read-only access, including to payloads: all inspection functions and, if the grant covers all namespaces, SELECT on the views.
+A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 Errors: 42704 no such role, 22004 and 22023 bad argument.';

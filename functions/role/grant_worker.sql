@@ -14,6 +14,7 @@ begin
 end
 $$;
 comment on function pgqueue.grant_worker is
-'Lets a role run tasks: leases, claims, outcomes, progress, get_result and list_settled, list_settled, and the maintenance that every worker does (reap_lost, prune_step, prune, release_stale, maintain).
-role_name: an existing role, as it is spelled in pg_roles. namespace: only in this one; default in all. A role may have several grants; an upgrade of the schema renews them. For the owner of the schema and superusers.
+'Allows a role to run tasks (leases, claims, outcomes, progress, guard, close_scope), read results (get_result, list_settled, group_results) and run maintenance (reap_lost, wake_step, run_schedules, pruning, release_stale, maintain).
+A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
+role_name: an existing role, spelled as in pg_roles. namespace: limits the grant to this namespace; default all.
 Errors: 42704 no such role, 22004 and 22023 bad argument.';

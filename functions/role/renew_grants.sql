@@ -36,4 +36,4 @@ begin
 end
 $$;
 comment on function pgqueue.renew_grants is
-'Gives every role once more the rights that its grants stand for, and returns the number of roles. For after "alter extension pgqueue update", which cannot do it itself, and after a restore that left out rights (pg_dump --no-acl, or a server that got its roles later). PUBLIC loses what it has in the schema. For the owner of the schema and superusers.';
+'Reapplies the privileges of all recorded grants, revokes PUBLIC''s privileges in the schema and returns the number of roles. Call it after "alter extension pgqueue update", which cannot do this itself, and after a restore without privileges (pg_dump --no-acl, or roles created afterwards). Only the schema owner and superusers can call it.';

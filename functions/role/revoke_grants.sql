@@ -34,5 +34,5 @@ begin
 end
 $$;
 comment on function pgqueue.revoke_grants is
-'Takes back what grant_producer, grant_worker, grant_reader and grant_admin gave a role, and every other right that it has in schema pgqueue. Returns how many grants there were. Grants that remain keep their rights.
-role_name: as it was granted; a role that was dropped may be named too. namespace: only the grants for this one; default all grants of the role. For the owner of the schema and superusers.';
+'Revokes a role''s producer, worker, reader and admin grants, and any other privilege it has in schema pgqueue. Remaining grants keep their privileges. Returns the number of grants revoked. Only the schema owner and superusers can call it.
+role_name: the name used in the grant, even if the role has been dropped. namespace: revoke only the grants for this namespace; default all.';

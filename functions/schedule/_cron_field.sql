@@ -23,7 +23,7 @@ begin
 		if v_part is null or v_part[3]::integer = 0 or v_part[3] is not null and v_part[1] is not null and v_part[2] is null
 				or (v_from between p_least and v_to and v_to <= p_most) is not true then
 			raise exception using errcode = '22023',
-				message = format('%s %s is not understood in a cron expression', p_name, to_jsonb(v_item)),
+				message = format('%s %s is not valid in a cron expression', p_name, to_jsonb(v_item)),
 				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.', p_least, p_most,
 					case when p_names <> '{}' then format(' or %s to %s', p_names[1], p_names[cardinality(p_names)]) end, p_least + 1, p_least + 5, p_least + 1, p_least + 5);
 		end if;

@@ -25,8 +25,8 @@ begin
 	where (k.owner <> excluded.owner) is not true
 	returning k.next_at into s.next_at;
 	if not found then
-		raise exception using errcode = 'PQ009', message = format('schedule %s belongs to another owner than %s', to_jsonb(s.name), to_jsonb(s.owner)),
-			hint = 'Give this one another name, or end the other one first with pgqueue.end_schedule().';
+		raise exception using errcode = 'PQ009', message = format('schedule %s belongs to an owner other than %s', to_jsonb(s.name), to_jsonb(s.owner)),
+			hint = 'Use a different name, or end the existing schedule with pgqueue.end_schedule().';
 	end if;
 	return s.next_at;
 end

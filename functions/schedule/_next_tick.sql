@@ -25,7 +25,7 @@ declare
 begin
 	if cardinality(v_fields) is distinct from 5 then
 		raise exception using errcode = '22023', message = format('cron is %s, it must have five fields', coalesce(to_jsonb(p_cron)::text, 'null')),
-			hint = 'They are minute, hour, day of month, month and day of week. Or write @hourly, @daily, @weekly, @monthly or @yearly.';
+			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly or @yearly.';
 	elsif v_zone !~ '^(UTC|[A-Z][A-Za-z_]+(/[A-Za-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$' then
 		-- An abbreviation means a fixed distance from UTC, and the server takes nearly anything with a digit for the description of a zone.
 		raise exception using errcode = '22023', message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone));
@@ -44,7 +44,7 @@ begin
 		v_by_date := extract(day from v_day) = any (v_days);
 		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays);
 		if v_day > v_last then
-			raise exception using errcode = '22023', message = format('cron is %s, and there is no such day', to_jsonb(p_cron));
+			raise exception using errcode = '22023', message = format('cron is %s, which matches no date', to_jsonb(p_cron));
 		elsif extract(month from v_day) <> all (v_months) then
 			v_day := (date_trunc('month', v_day::timestamp) + interval '1 month')::date;
 			continue;

@@ -15,11 +15,11 @@ begin
 		pgqueue._name_error('name', s.name, 200),
 		pgqueue._name_error('owner', coalesce(s.owner, 'none'), 200),
 		case
-			when num_nonnulls(s.cron, s.every) <> 1 then 'give either cron or every'
+			when num_nonnulls(s.cron, s.every) <> 1 then 'pass either cron or every'
 			when s.every < interval '1 second' then format('every is %s, it must be a second or more', s.every)
 			when s.catch_up < interval '0' then format('catch_up is %s, it must not be negative', s.catch_up)
 			when jsonb_typeof(s.task) is distinct from 'object' then format('task must be a JSON object, it is %s', coalesce(jsonb_typeof(s.task), 'NULL'))
-			when s.task ?| '{run_after,scheduled_at}' then 'task has run_after or scheduled_at, which are for the schedule to set'
+			when s.task ?| '{run_after,scheduled_at}' then 'task has run_after or scheduled_at, which are set by the schedule'
 			when s.task -> 'after' not in ('null', '[]') then 'task has after, but a scheduled task has no earlier items to wait for'
 		end,
 		pgqueue._cron_length_error(s.cron),

@@ -4,6 +4,6 @@ language plpgsql
 as $$
 begin
 	raise exception using errcode = 'PQ009', message = format('there is no schedule %s', coalesce(to_jsonb(p_name)::text, 'null')),
-		hint = 'pgqueue.list_schedules() has them all.';
+		hint = 'List schedules with pgqueue.list_schedules().';
 end
 $$;

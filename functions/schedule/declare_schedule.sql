@@ -30,9 +30,9 @@ begin
 end
 $$;
 comment on function pgqueue.declare_schedule is
-'Enqueues a task again and again, at the times of a cron expression or at intervals. Returns the next time. Declaring the same again changes nothing, so a program can do it whenever it starts; a new task or catch_up leaves the next time as it is.
-name: 1 to 200 bytes. task: an item of pgqueue.enqueue_many without after, run_after and scheduled_at, as in {"task_name": "report", "active_key": "daily"}. With an active key a time is passed over while the task before it waits or runs. The task''s scheduled_at is the time it is for.
-cron: an expression such as ''0 9 * * mon-fri'', see pgqueue.next_tick, in the time zone of a region (zone, as in Europe/Berlin; default UTC). every: an interval of a second or more, counted in elapsed time from now, and so the same in every zone. Give one of the two.
-catch_up: what to do with times that passed while nobody called run_schedules(). Default: the latest one is made up for, once. With an interval, every missed run within it is enqueued. A run counts as missed after one minute.
-owner: who declares it; see declare_schedules. namespace: default ''default''.
+'Declares a recurring task, by cron expression or interval, and returns its next run time. It is idempotent, so applications can call it at every startup. Changing task or catch_up does not move the next run.
+name: 1 to 200 bytes. task: an enqueue_many item without after, run_after or scheduled_at, such as {"task_name": "report", "active_key": "daily"}. With an active key, a run is skipped while the previous task is pending. Each task''s scheduled_at is its run''s scheduled time.
+cron: an expression such as ''0 9 * * mon-fri''; see pgqueue.next_tick. zone: its time zone, such as Europe/Berlin; default UTC. every: an interval of at least one second, in elapsed time from now, regardless of time zone. Pass either cron or every.
+catch_up: how to handle runs missed because run_schedules() was not called. By default only the latest is enqueued. With an interval, every missed run within it is enqueued. A run counts as missed after one minute.
+owner: the declaring application; see declare_schedules. namespace: default ''default''.
 Errors: 22023 bad argument, PQ009 the schedule belongs to another owner.';

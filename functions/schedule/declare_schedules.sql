@@ -29,7 +29,7 @@ begin
 	where k not in ('name', 'task', 'cron', 'every', 'zone', 'catch_up')
 	limit 1;
 	if found then
-		raise exception using errcode = '22023', message = format('a schedule has an unknown member %s', to_jsonb(v_unknown));
+		raise exception using errcode = '22023', message = format('a schedule has an unknown field %s', to_jsonb(v_unknown));
 	end if;
 	select i -> 'name' into v_repeated from jsonb_array_elements(declare_schedules.schedules) i where i ? 'name' group by 1 having count(distinct i) > 1 limit 1;
 	if found then
@@ -48,6 +48,6 @@ begin
 end
 $$;
 comment on function pgqueue.declare_schedules is
-'Declares all schedules of a program when it starts. Those that it declared before and that are not among them end.
-owner: the program''s name; schedules that others have declared stay as they are. schedules: a JSON array of objects with the members name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends all. namespace: default ''default''.
-Errors: 22023 bad argument, PQ009 a schedule belongs to another owner. Nothing is changed then.';
+'Atomically replaces all of an application''s schedules, typically at startup. Its earlier schedules that are not listed are ended.
+owner: the application''s name. Other owners'' schedules are not affected. schedules: a JSON array of objects with the fields name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default ''default''.
+Errors: 22023 bad argument, PQ009 a schedule belongs to another owner.';

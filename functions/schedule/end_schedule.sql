@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.end_schedule is
-'Ends a schedule: it enqueues nothing more. Tasks that it has enqueued stay. namespace: default ''default''. Errors: PQ009 there is none of this name.';
+'Ends a schedule. Tasks it has already enqueued are kept. namespace: default ''default''. Errors: PQ009 unknown schedule.';

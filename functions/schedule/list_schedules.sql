@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_schedules is
-'All schedules of a namespace by name, with their next time and what came of the last one. namespace: default ''default''.';
+'Lists a namespace''s schedules by name, with the next run time and the result of the last run. namespace: default ''default''.';

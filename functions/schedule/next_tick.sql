@@ -19,8 +19,8 @@ begin
 end
 $$;
 comment on function pgqueue.next_tick is
-'The first time after another one at which a cron expression is due, in the time zone of a region. This is how schedules find their times.
-cron: minute, hour, day of month, month and day of week, as in ''0 9 * * mon-fri''. Each is *, or a list of values, ranges (1-5) and steps (*/15, 8-18/2). Months and days of the week have English names of three letters; Sunday is 0 or 7. Where neither of the two day fields begins with *, one of them is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually work too. At most 1,000 bytes.
-zone: a region such as Europe/Berlin; default UTC. after: default now.
-When the clocks change, a fixed hour is kept: 02:30 comes once on every day, and at 03:30 where the clocks skip it. An hour field that begins with * follows the time that passes: */15 * * * * is due every 15 minutes, also in an hour that comes twice.
-Errors: 22023 the expression, the zone or the time is not valid, or no such day exists.';
+'Returns the next time that matches a cron expression in a time zone. Schedules use it to compute their runs.
+cron: minute, hour, day of month, month and day of week, as in ''0 9 * * mon-fri''. Each field is * or a list of values, ranges (1-5) and steps (*/15, 8-18/2). Months and weekdays accept three-letter English names, and Sunday is 0 or 7. If neither day field starts with *, a match on either is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually are supported. At most 1,000 bytes.
+zone: an IANA time zone such as Europe/Berlin; default UTC. after: return a time later than this; default now.
+Across DST changes, a fixed time such as 02:30 fires once a day: at 03:30 if that hour is skipped, and on the second pass if it repeats. An hour field that starts with * follows elapsed time, so */15 * * * * fires every 15 minutes through both passes.
+Errors: 22023 invalid expression, zone or time, or no date matches.';

@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.pause_schedule is
-'Lets a schedule enqueue nothing until resume_schedule, also when it is declared again. namespace: default ''default''. Errors: PQ009 there is none of this name.';
+'Pauses a schedule until resume_schedule. Declaring it again does not resume it. namespace: default ''default''. Errors: PQ009 unknown schedule.';

@@ -23,4 +23,4 @@ begin
 end
 $$;
 comment on function pgqueue.resume_schedule is
-'Ends the pause of a schedule and returns its next time, which is never one that has passed meanwhile. namespace: default ''default''. Errors: PQ009 there is none of this name.';
+'Resumes a schedule and returns its next run time. Runs missed during the pause are skipped. namespace: default ''default''. Errors: PQ009 unknown schedule.';

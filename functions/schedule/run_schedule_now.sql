@@ -27,5 +27,5 @@ begin
 end
 $$;
 comment on function pgqueue.run_schedule_now is
-'Enqueues the task of a schedule at once, also while it is paused. Its next time stays. Returns the receipt, see pgqueue.enqueue. namespace: default ''default''.
-Errors: those of pgqueue.enqueue; PQ009 there is no schedule of this name.';
+'Enqueues a schedule''s task immediately, even if it is paused, without changing its next run. Returns the receipt; see pgqueue.enqueue. namespace: default ''default''.
+Errors: those of pgqueue.enqueue; PQ009 unknown schedule.';

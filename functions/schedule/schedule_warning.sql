@@ -20,4 +20,4 @@ begin
 end
 $$;
 comment on function pgqueue.schedule_warning is
-'Call it before you enqueue a task type on a schedule (pg_cron, cron). Returns a warning when the type is declared unique, because a run is then skipped while another task has its key; or null when there is nothing to warn of.';
+'Checks a task type before you enqueue it from pg_cron or cron. Returns a warning if the type is declared unique, or null when it is not. Scheduled runs of a unique type are skipped while another task holds the key.';

@@ -9,5 +9,5 @@ select coalesce(
 	pgqueue._name_error('namespace', p_namespace, 48),
 	pgqueue._name_error('key', p_key, 512),
 	case when p_key ~ '\*' and p_key !~ '^[^:*]+:\*$' then
-		format('key is %s, and * can only stand after the first colon, at the end, as in tenant:*', to_jsonb(p_key)) end)
+		format('key is %s, but * is only allowed at the end, directly after the first colon, as in tenant:*', to_jsonb(p_key)) end)
 $$;

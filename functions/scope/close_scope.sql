@@ -15,7 +15,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_error text := coalesce(
 		pgqueue._scope_error(v_namespace, close_scope.key),
-		case when num_nonnulls(close_scope.until, close_scope.delay) <> 1 then 'give either until or delay'
+		case when num_nonnulls(close_scope.until, close_scope.delay) <> 1 then 'pass either until or delay'
 			when close_scope.until >= '10000-01-01 UTC' or close_scope.delay > interval '1000 years' then 'it must open within 1000 years' end);
 	v_until timestamptz := coalesce(close_scope.until, pgqueue._later(v_now, close_scope.delay));
 begin
@@ -31,6 +31,6 @@ begin
 end
 $$;
 comment on function pgqueue.close_scope is
-'Lets no task with a resource key start until a time, for example because the system behind it has answered "try again at ...". Tasks that run go on, and those that wait lose no attempt.
-key: a resource key such as api:acme, or a class such as api:*. until, delay: when it opens, as a time or counted from now; give one of the two. Of two calls the later time counts, but a time that is past opens the key. namespace: default ''default''.
+'Temporarily blocks tasks with a resource key from starting, for example to honor a Retry-After header. Running tasks continue, and blocked tasks do not use up attempts.
+key: a resource key such as api:acme, or a class such as api:*. until, delay: when the key reopens, as a time or as an interval from now; pass exactly one. Across calls the latest time wins, except that a time in the past reopens the key. namespace: default ''default''.
 Errors: 22023 bad argument.';

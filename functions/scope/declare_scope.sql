@@ -20,7 +20,7 @@ declare
 		case
 			when declare_scope.capacity not between 0 and 1000 then format('capacity is %s, it must be from 0 to 1000', declare_scope.capacity)
 			when declare_scope.rate not between 1 and 1000000 then format('rate is %s, it must be from 1 to 1000000', declare_scope.rate)
-			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1 then 'rate and per come together, as in rate => 100, per => ''1 minute'''
+			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1 then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
 		end,
 		pgqueue._length_error('per', declare_scope.per));
 begin
@@ -36,7 +36,8 @@ begin
 end
 $$;
 comment on function pgqueue.declare_scope is
-'Says how many tasks with a resource key may run at once, and how many may start within a time. Tasks get their resource keys from enqueue and declare_task. The limits replace those declared before and hold at once, for all workers; tasks that run go on. Of a key without limits one task runs at a time.
-key: a resource key such as tenant:42, or a class such as tenant:*, which is every key that begins with tenant:, each for itself. What the declaration of a key leaves out comes from that of its class.
-capacity: how many may run at once, 0 to 1000; default 1, or 1000 where there is a rate. rate, per: how many may start within any time of this length, retries included, as in rate => 100, per => ''1 minute''. With neither capacity nor rate the declaration is removed; for the key *, that ends the exemption from limits which an upgrade from schema 3 sets. namespace: default ''default''.
+'Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task.
+key: a resource key such as tenant:42, or a class such as tenant:*, which limits each key with that prefix separately. A key inherits from its class the limits that it does not set.
+capacity: the maximum number of concurrent tasks, 0 to 1000; default 1, or 1000 if there is a rate. rate, per: the maximum number of starts, including retries, in any period of this length, as in rate => 100, per => ''1 minute''. namespace: default ''default''.
+Passing neither capacity nor rate removes the declaration. For the key *, that ends the exemption from limits set by an upgrade from schema 3.
 Errors: 22023 bad argument.';

@@ -22,6 +22,6 @@ begin
 end
 $$;
 comment on function pgqueue.explain_scope is
-'Tells why tasks with a resource key wait: its limits, the tasks that run, how many wait, and when it opens.
+'Explains why tasks with a resource key are blocked: its limits, its running tasks, the number waiting and when it reopens.
 key: a resource key such as tenant:42, or a class such as tenant:*. namespace: default ''default''.
 Errors: 22023 bad argument.';

@@ -24,6 +24,6 @@ begin
 end
 $$;
 comment on function pgqueue.guard is
-'For handlers that write to this database: call it first in the transaction that writes. When the task was taken from this worker, because its lease expired, this raises PQ011, and nothing is written. Otherwise nobody can take the task, or give its places at resource keys to another one, before the transaction ends. So what tasks write under a key of capacity 1 never overlaps. pgqueue.cancel waits for the transaction, too.
-task_id, lease_number: as claimed. namespace: default ''default''.
-Errors: PQ011 the task no longer runs under this number.';
+'Fences a handler''s writes to this database. Call it first in the writing transaction. It raises PQ011 if the worker has lost the task. Otherwise the task cannot be reclaimed, nor its resource key slots reassigned, until the transaction ends. Guarded writes under a key with capacity 1 therefore never overlap. pgqueue.cancel also waits for the transaction.
+task_id, lease_number: from claim. namespace: default ''default''.
+Errors: PQ011 the task is no longer running under this lease number.';

@@ -35,6 +35,6 @@ begin
 end
 $$;
 comment on function pgqueue.list_scopes is
-'The resource keys and classes that were declared, and the keys that tasks wait for; those that keep back most tasks come first. It looks at 1000 declared ones and at 10,000 that tasks wait for.
+'Lists declared resource keys and classes, and keys that block tasks, most blocked tasks first. Considers up to 1000 declared keys and 10,000 blocking keys.
 max_scopes: 1 to 1000, default 100. namespace: default ''default''.
 Errors: 22023 bad argument.';

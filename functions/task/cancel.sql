@@ -36,6 +36,6 @@ begin
 end
 $$;
 comment on function pgqueue.cancel is
-'Asks a RUNNING task to stop: its worker learns it at its next renewal, and the attempt then ends as DISCARDED instead of being tried again (SUCCESSFUL when it finishes first). A READY task is DISCARDED at once. Returns the status after the call.
-force: discard a RUNNING task at once too; default false. Its active key and resource keys are freed although the handler may still be running. That handler can no longer pass guard or write an outcome.
-Errors: PQ008 unknown task, PQ009 the task is settled, or force waited 2 seconds for a transaction that has locked it.';
+'Cancels a task and returns its status. A READY task becomes DISCARDED immediately. For a RUNNING task, the worker sees the request at its next heartbeat, and the task becomes DISCARDED without a retry, or SUCCESSFUL if it completes first.
+force: discard a RUNNING task immediately too; default false. Its active key and resource keys are released although the handler may still be running. That handler can no longer pass guard or write an outcome.
+Errors: PQ008 unknown task, PQ009 the task has finished, or force waited 2 seconds for a transaction that has locked it.';

@@ -27,4 +27,4 @@ begin
 end
 $$;
 comment on function pgqueue.discard is
-'Closes a READY, FAILED or LOST task as DISCARDED; its active key is free. Errors: PQ008 unknown task, PQ009 the task is in another state (stop a RUNNING one with pgqueue.cancel).';
+'Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Errors: PQ008 unknown task, PQ009 the task is in another state (use pgqueue.cancel for a RUNNING task).';

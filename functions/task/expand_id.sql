@@ -16,8 +16,8 @@ declare
 		select t.id from pgqueue.task t where t.namespace = v_namespace and right(t.id::text, length(v_ending)) = v_ending limit 2);
 begin
 	if cardinality(v_ids) = 2 then
-		raise exception using errcode = '22023', message = format('ending is %s, and more than one task has an id that ends so', v_ending),
-			hint = 'Give more of the id.';
+		raise exception using errcode = '22023', message = format('ending is %s, which matches more than one task ID', v_ending),
+			hint = 'Use a longer suffix.';
 	elsif cardinality(v_ids) = 0 then
 		raise exception using errcode = 'PQ008',
 			message = format('unknown task: there is no task whose id ends with %s in namespace %s', coalesce(v_ending, 'null'), to_jsonb(v_namespace)),
@@ -27,4 +27,4 @@ begin
 end
 $$;
 comment on function pgqueue.expand_id is
-'The whole id of the task whose id ends with this, for people who type ids. Eight digits are enough as a rule. The beginning would not do: tasks that were created together have the same. It reads the id of every task of the namespace. Errors: PQ008 no such task, 22023 more than one.';
+'Expands an ID suffix to the full task ID. Eight digits are usually enough. Suffixes are used because tasks created together share a prefix. Scans every task ID in the namespace. Errors: PQ008 no such task, 22023 the suffix is ambiguous.';

@@ -37,7 +37,7 @@ begin
 	if v_max not between 1 and 10000 then
 		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_max);
 	elsif cardinality(v_unknown) > 0 then
-		raise exception using errcode = '22023', message = format('statuses has %s, it may have %s', to_jsonb(v_unknown[1]),
+		raise exception using errcode = '22023', message = format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]),
 			array_to_string(enum_range(null::pgqueue.task_status), ', '));
 	end if;
 	loop
@@ -82,5 +82,5 @@ begin
 end
 $$;
 comment on function pgqueue.find_tasks is
-'Looks for tasks, the newest first, and returns their ids (see list_tasks for the rest). One call looks for some 20 ms at most, in which it passes some 10,000 tasks that are in memory: a page may have fewer tasks than asked for, or none, while next_id says that there are more to look at.
-statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: equal to this; default any (who holds a key is quicker to learn from explain_key). error: of the last attempt, as list_errors has it. payload: a part of it as text, such as "order_id": 42. created_from, created_before: from this instant on, before this one. max_tasks: 1 to 10000, default 50. before: next_id of the page before. namespace: default ''default''. Errors: 22023 bad argument.';
+'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. Each call scans for at most about 20 ms, or roughly 10,000 cached tasks, so a page can be short or empty. Continue until next_id is null.
+statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. error: the last attempt''s error, as returned by list_errors. payload: a substring of the payload''s text, such as "order_id": 42. created_from, created_before: inclusive and exclusive bounds on the creation time. max_tasks: 1 to 10000, default 50. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -28,4 +28,4 @@ begin
 end
 $$;
 comment on function pgqueue.get_result is
-'What has become of a task, for programs that may not see payloads: its status, the result that its worker gave to complete, and the last error. No row when there is no such task: it was pruned, or is not committed yet. Whoever knows the id may ask, also one who got it as a duplicate.';
+'Returns a task''s status, result and last error, without its payload. Returns no row if the task is unknown, pruned or uncommitted. Knowing the ID is enough, so a producer whose enqueue was deduplicated can read the result too.';

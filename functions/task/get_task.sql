@@ -17,4 +17,4 @@ begin
 end
 $$;
 comment on function pgqueue.get_task is
-'The task with this id, or no row when it does not exist (or was pruned).';
+'Returns a task by ID, or no row if it is unknown or pruned.';

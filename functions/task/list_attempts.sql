@@ -18,4 +18,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_attempts is
-'The attempts of a task that did not succeed, oldest first.';
+'Lists a task''s unsuccessful attempts, oldest first.';

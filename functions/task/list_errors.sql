@@ -38,5 +38,5 @@ begin
 end
 $$;
 comment on function pgqueue.list_errors is
-'Why tasks are FAILED or LOST: a row for each error, the most frequent first. Errors that differ in numbers and ids alone are one. It looks at the newest 10,000 tasks that have had a failure. find_tasks finds the tasks of a row by its error.
-since: only tasks that ended from this instant on; default all. task_name, queue: equal to this; default any. namespace: default ''default''.';
+'Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers the newest 10,000 tasks that have had a failure. Pass an error to find_tasks to get its tasks.
+since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace: default ''default''.';

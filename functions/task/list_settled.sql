@@ -34,4 +34,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_settled is
-'For programs that wait for tasks: which of these have ended, and how. Tasks that still wait or run are left out, so ask again for the others. A task that was pruned, or never was, comes with a null status. namespace: default ''default''.';
+'Returns the outcomes of the given tasks that have finished. Pending tasks are omitted, so poll again for those. An unknown or pruned task is returned with a null status. namespace: default ''default''.';

@@ -28,4 +28,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_tasks is
-'A summary of each task with one of these ids, in the order given; ids without a task are left out. active_key: null when the key was derived. For everything about one task: get_task and list_attempts. namespace: default ''default''.';
+'Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. For full details, use get_task and list_attempts. namespace: default ''default''.';

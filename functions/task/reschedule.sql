@@ -38,5 +38,5 @@ begin
 end
 $$;
 comment on function pgqueue.reschedule is
-'Changes when a READY task is due, and its priority. run_after or delay (from now on), not both; null keeps what there is. Returns when the task is due. For a window key the request stays the same: a repeated one still gets this task.
+'Changes a READY task''s due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the current value. Repeating the original request with its window key still returns this task.
 Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.';

@@ -35,7 +35,7 @@ begin
 end
 $$;
 comment on function pgqueue.retry is
-'For operators: runs a FAILED, LOST or DISCARDED task again. It is READY at once, with at least one more attempt. It gets its active key back when the key is free. When a newer pending task holds the key, both run: key_holder_id names the newer one, and if that ends first, this task gets the key. Tasks that were discarded because they wait for the success of this one wait again, see waiting_tasks.
-A task whose group was never released keeps its start time and waits for its members again. If one that must succeed has failed, the task waits until that member is retried. A task that LATEST superseded runs with its old payload, see explain_task.
-ignore_members: true runs the task without waiting for the members of its sealed group; default false. namespace: default ''default''.
-Errors: PQ008 unknown task, PQ009 the task is in another state. Nothing is changed then.';
+'Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is free. If a newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one finishes first. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
+A task whose group was never released keeps its start time and waits for its members again. If a required member has failed, the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
+ignore_members: if true, run the task without waiting for the members of its sealed group; default false. namespace: default ''default''.
+Errors: PQ008 unknown task, PQ009 the task is in another state.';

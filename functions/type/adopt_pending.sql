@@ -56,5 +56,5 @@ begin
 end
 $$;
 comment on function pgqueue.adopt_pending is
-'Gives active keys to pending tasks that were enqueued before their type declared one. Of several tasks with one key the oldest gets it. Returns a row for each task: it was adopted, or another pending task holds its key, or its payload gives no key. It can be run again: tasks that have a key are left alone. namespace: default ''default''.
-Errors: 22023 when the type has no active_key_selector.';
+'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Tasks that have a key are skipped, so it is safe to repeat. namespace: default ''default''.
+Errors: 22023 the type has no active_key_selector.';

@@ -54,7 +54,7 @@ begin
 	end loop;
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
 		perform pgqueue._raise(pgqueue._refusal('PQ007',
-			'invalid_window: ' || coalesce(v_length_error, 'a declared window key needs a window_length, which is for nothing else')));
+			'invalid_window: ' || coalesce(v_length_error, 'a declared window key and window_length must be used together')));
 	end if;
 	-- Pending tasks keep the keys that the old selector made. The new selector may make the same text from something else, and two different tasks
 	-- would pass for duplicates.
@@ -66,7 +66,7 @@ begin
 			where t.namespace = v_namespace and t.name = y.name and t.status in ('READY', 'RUNNING') and t.active_key is not null);
 	if found then
 		raise exception using errcode = 'PQ009',
-			message = format('pending tasks %s have keys of another active_key_selector, with which the new ones could be mistaken for each other',
+			message = format('pending tasks %s have keys from a different active_key_selector, which could collide with new keys',
 				to_jsonb(declare_task.task_name)),
 			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
 	end if;
@@ -88,10 +88,10 @@ begin
 end
 $$;
 comment on function pgqueue.declare_task is
-'Declares a task type, or replaces its declaration. From then on every enqueue of the type, from any language and through any function, uses these defaults and must carry these keys. Tasks already enqueued are not touched.
-queue, priority, max_attempts, backoff, max_backoff, timeout, lease: defaults of the type, as in enqueue.
-active_key_required: the caller must give active_key (PQ004 otherwise). active_key_selector: an SQL/JSON path over the payload that gives the key; ''$'' makes the whole payload the key, as unique_key does. A string is the key itself, a number or boolean its JSON text, an object or array the SHA-256 of its canonical JSON. Nothing or null: PQ004; an error, or more than one value: PQ005.
-window_key_required, window_key_selector: the same for the window key, with window_length. max_payload_bytes: size of the payload''s JSON text; default 1 MiB.
-resource_keys: keys that every task of the type has besides those of its enqueue, see declare_scope. ''api:acme'' is a key as it stands. In ''tenant:{$.tenant_id}'' the braces hold an SQL/JSON path over the payload; each string, number or boolean that it finds makes a key, and nothing else may be found (PQ005). on_duplicate: REUSE or LATEST for enqueues that do not pass their own, see enqueue. namespace: default ''default''.
-keep_limits: true keeps the stored resource_keys and max_payload_bytes if this call omits them; default false.
-Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 when active_key_selector changes while pending tasks have keys made by the old one.';
+'Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client and through any function. Existing tasks are not changed.
+queue, priority, max_attempts, backoff, max_backoff, timeout, lease: the type''s defaults; see enqueue.
+active_key_required: callers must pass active_key, or get PQ004. active_key_selector: an SQL/JSON path that selects the key from the payload; ''$'' uses the whole payload, as unique_key does. A string is used as is, a number or boolean as its JSON text, and an object or array as the SHA-256 of its canonical JSON. A missing or null value raises PQ004. A path error or multiple values raise PQ005.
+window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
+resource_keys: keys added to every task of the type; see declare_scope. ''api:acme'' is a literal key. In ''tenant:{$.tenant_id}'', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces a key, and anything else raises PQ005. on_duplicate: the type''s default, REUSE or LATEST; see enqueue. namespace: default ''default''.
+keep_limits: if true, keep the stored resource_keys and max_payload_bytes when this call omits them; default false.
+Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';

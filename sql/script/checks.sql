@@ -6,23 +6,23 @@
 	elsif pg_is_in_recovery() then
 		raise exception 'the server is a standby in recovery; run this on its primary';
 	elsif not pg_try_advisory_xact_lock(hashtextextended('pgqueue.migrate', 0)) then
-		raise exception 'pgqueue is being installed or upgraded in this database at this moment' using hint = 'Try again when that has ended.';
+		raise exception 'pgqueue is being installed or upgraded in this database at this moment' using hint = 'Try again when it has finished.';
 	end if;
 {{- end }}
 
 {{- define "no extension" }}
 	if exists (select from pg_extension e where e.extname = 'pgqueue') then
 		raise exception 'pgqueue is installed in this database as an extension'
-			using hint = 'Bring it up to date with: alter extension pgqueue update';
+			using hint = 'Upgrade it with: alter extension pgqueue update';
 	end if;
 {{- end }}
 
 {{- /* Functions of several owners could not call each other. */ -}}
 {{- define "owner" }}
 	if (select n.nspowner <> r.oid from pg_namespace n, pg_roles r where n.nspname = 'pgqueue' and r.rolname = current_user) then
-		raise exception 'schema pgqueue belongs to role %, and this would make objects of role %',
+		raise exception 'schema pgqueue belongs to role %, but this would create objects owned by role %',
 				(select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = 'pgqueue'), current_user
-			using hint = 'Run it as the owner of the schema; "set role" before it will do.';
+			using hint = 'Run it as the owner of the schema, for example with "set role".';
 	end if;
 {{- end }}
 

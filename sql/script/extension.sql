@@ -5,7 +5,7 @@ begin
 {{- template "checks" }}
 	if to_regnamespace('pgqueue') is not null then
 		raise exception 'schema pgqueue exists already'
-			using hint = 'If pgqueue is installed in it without the extension, go on with pgqueue migrate. Otherwise drop or rename the schema.';
+			using hint = 'If it holds a pgqueue installation without the extension, keep using pgqueue migrate. Otherwise drop or rename the schema.';
 	end if;
 end
 $$;

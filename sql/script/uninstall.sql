@@ -18,7 +18,7 @@ begin
 	where d.deptype = 'n' and ours.schema = 'pgqueue' and other.schema is distinct from 'pgqueue'
 		and other.type !~ 'view column' and other.identity !~ ' (on|for) pgqueue\.';
 	if v_others is not null then
-		raise exception 'other things in this database are built on pgqueue: %', v_others using hint = 'Drop them first.';
+		raise exception 'other objects in this database depend on pgqueue: %', v_others using hint = 'Drop them first.';
 	end if;
 	if exists (select from pg_extension e where e.extname = 'pgqueue') then
 		drop extension pgqueue;
