@@ -1,4 +1,4 @@
-// Package functions carries the PL/pgSQL functions of the queue, one file each; install.sql lists them in order.
+// Package functions embeds the queue's PL/pgSQL functions, one per file. install.sql lists them in order.
 package functions
 
 import "embed"

@@ -86,7 +86,8 @@ func (a *args) encode(value any) any {
 	return value
 }
 
-// Interval is a duration as the text of an SQL interval. Not as a number of microseconds, of which PostgreSQL 14 reads 32 bits only.
+// Interval formats a duration as an SQL interval. It avoids a plain microsecond count, which PostgreSQL 14
+// limits to 32 bits.
 func Interval(d time.Duration) string {
 	sign, us := "", d.Microseconds()
 	if us < 0 {

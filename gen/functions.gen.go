@@ -1481,13 +1481,14 @@ type DiagnoseParams struct {
 
 // Diagnose calls pgqueue.diagnose.
 //
-// Looks for what makes the queue stand still, slow or large, and says what to do about it: a row for each finding, the worst
-// first, and one with severity OK for each check that found nothing. It can run every minute: it reads indexes, statistics, the
-// catalog, and a bounded number of tasks.
+// Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe
+// first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of
+// tasks, so it can run every minute.
 //
-// thorough: check_invariants too, which reads every task several times, and a full search for stuck handlers; default false.
-// retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one.
-// namespace: only the checks of its tasks; default all, with those of the database and its server. Errors: 22023 bad argument.
+// thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default
+// false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured
+// one. namespace: check only this namespace's tasks; default all namespaces, plus the database and server. Errors: 22023 bad
+// argument.
 func Diagnose(ctx context.Context, db DB, p DiagnoseParams) ([]Finding, error) {
 	var a args
 	optional(&a, "thorough", "boolean", p.Thorough)

@@ -54,7 +54,7 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	waiting, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer stop()
 	_, err = client.Task(waiting, held)
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no connection came free in time, all 2 of the pool are in use") {
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "timed out waiting for a connection, all 2 of the pool are in use") {
 		t.Errorf("a call without a free connection: %v", err)
 	}
 

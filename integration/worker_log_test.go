@@ -43,14 +43,14 @@ func TestL16_OutageInLog(t *testing.T) {
 	wires.each(func(w *wire) { w.Close() })
 	close(finish) // so that an outcome waits to be written
 	// At once, or after ten seconds where a slow server has looked like an outage in the last minute.
-	log.await(t, "the database does not answer", strings.Count(before, "the database does not answer")+1)
+	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
 	eventually(t, patience, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)
 	h.awaitStatus(t, id, pgqueue.Successful)
 	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)
-	log.await(t, "answers again", strings.Count(before, "answers again")+1)
+	log.await(t, "database available again", strings.Count(before, "database available again")+1)
 	lines := regexp.MustCompile("(?m)^.*level=(INFO|WARN|ERROR).*$").FindAllString(log.String()[len(before):], -1)
-	if len(lines) != 2 || !strings.Contains(lines[0], "level=WARN msg=\"the database does not answer") || !strings.Contains(lines[1], "away=") {
+	if len(lines) != 2 || !strings.Contains(lines[0], "level=WARN msg=\"database unavailable") || !strings.Contains(lines[1], "away=") {
 		t.Errorf("the outage left %d lines:\n%s", len(lines), strings.Join(lines, "\n"))
 	}
 }
@@ -83,9 +83,9 @@ func TestL16_LevelsInLog(t *testing.T) {
 	stop := start(t, w)
 	want := map[pgqueue.TaskID]string{
 		h.enqueue(t, 0): "",
-		h.enqueue(t, 1): `level=INFO msg="task failed, it will be tried again"`,
-		h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)):                         `level=ERROR msg="task failed for good"`,
-		h.enqueue(t, 3, func(r *pgqueue.Request) { r.Backoff = time.Hour }): `level=ERROR msg="task failed, it will be tried again"`,
+		h.enqueue(t, 1): `level=INFO msg="task failed, will retry"`,
+		h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)):                         `level=ERROR msg="task failed permanently"`,
+		h.enqueue(t, 3, func(r *pgqueue.Request) { r.Backoff = time.Hour }): `level=ERROR msg="task failed, will retry"`,
 		h.enqueue(t, 4): `level=INFO msg="task discarded"`,
 	}
 	cancelled := h.enqueue(t, 5)

@@ -12,9 +12,12 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Await waits until a task has ended, and returns the value that its handler gave to SetResult. It works for every receipt, also one of a task that somebody
-// else had enqueued: a thousand callers of one key share one run. A task that was not successful is ErrUnsuccessful, with its last error; one that was pruned
-// is ErrUnknownTask, so awaited tasks need a retention above 0. The end of ctx ends the wait and not the task.
+// Await waits for a task to finish and returns the value that its handler passed to SetResult. It also works for
+// a deduplicated enqueue, so callers with the same key share one run. Cancelling ctx stops the wait, not the
+// task.
+//
+// It returns ErrUnsuccessful with the last error if the task did not succeed, and ErrUnknownTask if it was
+// pruned. Awaited tasks therefore need a retention above 0.
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	settled, err := c.Await(ctx, id)
 	if err != nil {
@@ -31,9 +34,10 @@ func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err erro
 	return result, nil
 }
 
-// Await waits until a task has ended, however it did. See the function of this name for its result as a Go value.
+// Await waits for a task to finish, whatever its outcome. Use the [Await] function to decode the result.
 //
-// All that a client awaits is asked for in one query, some 20 times a second, and no connection is held in between.
+// The client polls for all awaited tasks in one query, about 20 times a second, and holds no connection between
+// polls.
 func (c *Client) Await(ctx context.Context, id TaskID) (*SettledTask, error) {
 	return c.awaiter.await(ctx, id)
 }

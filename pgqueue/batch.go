@@ -10,31 +10,33 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// BatchOptions say how a batch is enqueued.
+// BatchOptions control how a batch is enqueued.
 type BatchOptions struct {
-	// ContinueOnConflict lets the rest go on when an item is refused; its outcome carries the error. Otherwise the first refusal
-	// fails the whole batch, and nothing is written.
+	// ContinueOnConflict reports a rejected item in its Outcome and enqueues the others. By default, the first
+	// rejection fails the batch and nothing is written.
 	ContinueOnConflict bool
-	// NoWait answers ErrRace at once where a key is held by a transaction that is not committed yet.
+	// NoWait returns ErrRace immediately if an uncommitted transaction holds one of the keys.
 	NoWait bool
 }
 
-// Outcome is what came of one item of a batch: a receipt, or the error with which it was refused.
+// Outcome is the result of one batch item: a receipt or an error.
 type Outcome struct {
 	Receipt
 
 	Err error
 }
 
-// EnqueueMany enqueues many tasks in one call and one transaction, as if one after another, and returns an outcome for each in
-// their order. An item whose key an earlier one took is REUSED with that one's task. A batch of more than 250,000 items is ErrInvalidArgument.
+// EnqueueMany enqueues a batch in one call and one transaction, and returns the outcomes in input order. The
+// results are the same as enqueuing one by one: an item with the same key as an earlier one gets that task as
+// REUSED. It returns ErrInvalidArgument for more than 250,000 items.
 func (c *Client) EnqueueMany(ctx context.Context, requests []Request, options BatchOptions) ([]Outcome, error) {
 	return c.enqueueMany(ctx, requests, options, func(ctx context.Context, p gen.EnqueueArraysParams) ([]gen.Receipt, error) {
 		return call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueArrays(ctx, db, p) })
 	})
 }
 
-// EnqueueManyTx is EnqueueMany in the caller's transaction. A refusal aborts the transaction, unless ContinueOnConflict is set.
+// EnqueueManyTx is EnqueueMany in the caller's transaction. A rejected item aborts the transaction unless
+// ContinueOnConflict is set.
 func (c *Client) EnqueueManyTx(ctx context.Context, tx DB, requests []Request, options BatchOptions) ([]Outcome, error) {
 	return c.enqueueMany(ctx, requests, options, func(ctx context.Context, p gen.EnqueueArraysParams) ([]gen.Receipt, error) {
 		receipts, err := gen.EnqueueArrays(ctx, tx, p)
@@ -111,8 +113,8 @@ func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {
 	return outcomes, nil
 }
 
-// EnqueueMany enqueues tasks in one call; see Client.EnqueueMany. The first refusal fails the whole batch. It returns a receipt for
-// each in their order.
+// EnqueueMany enqueues a batch and returns the receipts in input order. The first rejection fails the whole
+// batch. See [Client.EnqueueMany].
 func (t *TaskType[T]) EnqueueMany(ctx context.Context, c *Client, args []T, options ...EnqueueOption) ([]Receipt, error) {
 	return receiptsFrom(c.EnqueueMany(ctx, t.Requests(args, options...), BatchOptions{}))
 }
@@ -140,7 +142,7 @@ func batchGroup(requests []Request) (group *TaskID, err error) {
 		case first < 0:
 			first, group = i, optional(r.GroupID)
 		case r.GroupID != requests[first].GroupID:
-			return nil, invalidArgument("item %d: its GroupID is not that of item %d, and a batch joins one group", i+1, first+1)
+			return nil, invalidArgument("item %d: its GroupID differs from that of item %d, but a batch can join only one group", i+1, first+1)
 		}
 	}
 	return group, nil

@@ -25,7 +25,7 @@ func (w *Worker) chores() []chore {
 		all = append(all, chore{"prune", pruneInterval, w.prune})
 	}
 	if w.taskNames != nil {
-		all = append(all, chore{"look for tasks without a handler", w.config.ReapInterval, w.unhandled()})
+		all = append(all, chore{"list unhandled task types", w.config.ReapInterval, w.unhandled()})
 	}
 	return all
 }
@@ -73,7 +73,7 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	reaped, err := w.own.Reap(ctx)
 	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
 	if more {
-		w.log.Info("took back tasks of lost workers", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+		w.log.Info("reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
 		w.look.ring()
 	}
 	return next(more, w.config.ReapInterval), err

@@ -18,17 +18,17 @@ const serverState = "select pg_catalog.current_setting('default_transaction_isol
 // schemaNeeded is the oldest schema version that has all functions which this package calls.
 const schemaNeeded = 7
 
-// Config says how a client works. The zero value is right for most programs.
+// Config configures a [Client]. The zero value suits most applications.
 type Config struct {
-	// Namespace that all tasks of this client live in. Defaults to "default".
+	// Namespace is the namespace of the client's tasks. Defaults to "default".
 	Namespace string
-	// Middleware stands round the enqueues of the client and the handlers of its workers, the first outermost.
+	// Middleware wraps the client's enqueues and its workers' handlers. The first is outermost.
 	Middleware []Middleware
-	// NoCoalescing sends every Enqueue by itself. Otherwise those that come while others are on their way go together, in one call and
-	// one transaction, which multiplies what a busy program can enqueue. Each still gets its own answer. Set it where the pool
-	// gives a connection something of the caller's context, such as a role.
+	// NoCoalescing sends each Enqueue separately. By default, concurrent calls are batched into one transaction for
+	// higher throughput, and each still gets its own result. Set it if the pool configures connections from the
+	// caller's context, for example with a role.
 	NoCoalescing bool
-	// Logger for what has no caller to return to. Defaults to slog.Default().
+	// Logger receives background events and errors. Defaults to slog.Default().
 	Logger *slog.Logger
 	// Hooks for tracing and metrics.
 	//
@@ -36,7 +36,8 @@ type Config struct {
 	Hooks Hooks
 }
 
-// Client enqueues tasks and looks at them. It is safe for concurrent use. It opens connections of its own only to find and reach a new primary.
+// Client enqueues, inspects and manages tasks. It is safe for concurrent use. It opens its own connections only
+// to find and reach a new primary.
 type Client struct {
 	pool       *pgxpool.Pool
 	route      *route
@@ -55,8 +56,8 @@ type Client struct {
 	contact *contact
 }
 
-// NewClient makes a client on a pool, which stays the caller's to close. It looks at the server once, and refuses a standby
-// (ErrStandby), and a schema that is missing or older than this package (ErrSchema). Its errors say what to run.
+// NewClient creates a client. The caller remains responsible for closing the pool. It returns ErrStandby for a
+// standby server, and ErrSchema if the schema is missing or older than this package. Its errors include the fix.
 func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client, error) {
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")
@@ -78,7 +79,7 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 		return conn.QueryRow(ctx, serverState).Scan(&isolation, &standby, &c.role)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("pgqueue: look at the server: %w", err)
+		return nil, fmt.Errorf("pgqueue: check the server: %w", err)
 	}
 	if standby {
 		return nil, ErrStandby

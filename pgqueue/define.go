@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// TaskOptions are the defaults and the keys of a task type whose arguments are a T. The zero value is right for a type that is
-// not unique.
+// TaskOptions set the defaults and keys of a task type with arguments of type T. The zero value defines a type
+// without uniqueness.
 type TaskOptions[T any] struct {
 	// Queue defaults to "default".
 	Queue string
@@ -19,49 +19,51 @@ type TaskOptions[T any] struct {
 	Priority int
 	// MaxAttempts defaults to 10.
 	MaxAttempts int
-	// Backoff is the delay before the second attempt, doubled with each further one up to MaxBackoff. Default to 5 s and 1 h.
+	// Backoff is the delay before the first retry. It doubles with each retry, up to MaxBackoff. The defaults are 5
+	// s and 1 h.
 	Backoff, MaxBackoff time.Duration
-	// Timeout ends the context of an attempt. Defaults to none.
+	// Timeout limits each attempt by cancelling its context. Defaults to none.
 	Timeout time.Duration
-	// Lease is the least time that a silent worker keeps a task. Defaults to the worker's.
+	// Lease is the minimum time a worker keeps a task without a heartbeat. Defaults to the worker's lease.
 	Lease time.Duration
 
-	// UniqueWhileActive makes the active key: while a task of it waits or runs, an enqueue returns that task.
+	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
+	// that task.
 	UniqueWhileActive func(args T) string
 	// UniquePayload derives the active key from name, queue and payload. It excludes UniqueWhileActive. Arguments with invalid UTF-8
 	// are rejected, because JSON would make different strings equal.
 	UniquePayload bool
-	// UniqueRequest makes the window key: for Window after the first acceptance, the same request returns the same task, and
-	// another request with the key is refused with ErrConflict.
+	// UniqueRequest returns the window key, an idempotency key. For Window after the first accepted request,
+	// repeating it returns the same task, and a different request with that key fails with ErrConflict.
 	UniqueRequest func(args T) string
 	Window        time.Duration
-	// Latest is for work that must see the newest state: a task that waits takes over the payload of a new enqueue, and one that runs is followed by one
-	// more. It needs an active key.
+	// Latest is for work that must see the newest state. An enqueue replaces the payload of a waiting task, or adds
+	// one follower behind a running task. It requires an active key.
 	Latest bool
 	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no enqueue has come for
 	// Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
 	Delay, DelayAtMost time.Duration
 
-	// ResourceKeys name what the task uses, such as "tenant:42" and "api:acme", at most 16. It starts only when each of them has a place free:
-	// a key has one place, unless Client.DeclareScope says otherwise.
+	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
+	// starts only when each has a free slot. A key's concurrency limit is 1 unless Client.DeclareScope sets another.
 	ResourceKeys func(args T) []string
 }
 
-// TaskType is a kind of task with arguments of type T, which travel as JSON.
+// TaskType is a kind of task whose arguments, of type T, are encoded as JSON.
 type TaskType[T any] struct {
 	name    string
 	options TaskOptions[T]
 }
 
-// Define makes a task type. It panics on options that contradict each other: a type is defined once, at program start.
+// Define creates a task type. Call it once per type, at startup. It panics if the options conflict.
 func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	switch {
 	case name == "":
 		panic("pgqueue: Define: the name is empty")
 	case options.UniquePayload && options.UniqueWhileActive != nil:
-		panic(fmt.Sprintf("pgqueue: Define(%q): UniquePayload and UniqueWhileActive exclude each other", name))
+		panic(fmt.Sprintf("pgqueue: Define(%q): UniquePayload and UniqueWhileActive are mutually exclusive", name))
 	case (options.UniqueRequest != nil) != (options.Window > 0):
-		panic(fmt.Sprintf("pgqueue: Define(%q): UniqueRequest and a positive Window come together", name))
+		panic(fmt.Sprintf("pgqueue: Define(%q): UniqueRequest and a positive Window must be set together", name))
 	case options.Latest && !options.UniquePayload && options.UniqueWhileActive == nil:
 		panic(fmt.Sprintf("pgqueue: Define(%q): Latest needs UniqueWhileActive", name))
 	case options.DelayAtMost != 0 && (!options.Latest || options.Delay <= 0 || options.Delay > options.DelayAtMost):
@@ -81,7 +83,7 @@ func wholeMilliseconds(d time.Duration) time.Duration {
 	return max(d.Round(time.Millisecond), time.Millisecond)
 }
 
-// Name returns the name of the type, as it stands in the database.
+// Name returns the type's name in the database.
 func (t *TaskType[T]) Name() string { return t.name }
 
 // Enqueue enqueues a task and commits it.
@@ -89,12 +91,14 @@ func (t *TaskType[T]) Enqueue(ctx context.Context, c *Client, args T, options ..
 	return c.Enqueue(ctx, t.Request(args, options...))
 }
 
-// EnqueueTx enqueues a task in the caller's transaction: both commit or neither. A refusal leaves the transaction usable.
+// EnqueueTx enqueues a task in the caller's transaction, so they commit together. A rejection leaves the
+// transaction usable.
 func (t *TaskType[T]) EnqueueTx(ctx context.Context, c *Client, tx DB, args T, options ...EnqueueOption) (Receipt, error) {
 	return c.EnqueueTx(ctx, tx, t.Request(args, options...))
 }
 
-// Request returns what Enqueue sends. Arguments that make no request, because their key is empty for example, are an error of the call that sends it.
+// Request returns the request that Enqueue would send. Invalid arguments, such as those with an empty key, are
+// reported when it is sent.
 func (t *TaskType[T]) Request(args T, options ...EnqueueOption) Request {
 	var r Request
 	t.fill(&r, args, options)
@@ -139,7 +143,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	}
 }
 
-// Requests returns what EnqueueMany sends, for example for the members of a group.
+// Requests returns the requests that EnqueueMany would send, for example to use as group members.
 func (t *TaskType[T]) Requests(args []T, options ...EnqueueOption) []Request {
 	requests := make([]Request, len(args))
 	for i, a := range args {
@@ -149,10 +153,10 @@ func (t *TaskType[T]) Requests(args []T, options ...EnqueueOption) []Request {
 }
 
 func emptyKey(name, what string) error {
-	return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: the %s that task type %s made is empty", what, name), err: ErrInvalidKey}
+	return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: the %s computed by task type %s is empty", what, name), err: ErrInvalidKey}
 }
 
-// Definition is a task type of any arguments, for Client.Register.
+// Definition is a [TaskType] with any argument type, for [Client.Register].
 type Definition interface {
 	declaration() gen.DeclareTaskParams
 }
@@ -193,49 +197,51 @@ func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	return nil
 }
 
-// EnqueueOption changes one enqueue of a task type.
+// EnqueueOption customizes a single enqueue.
 type EnqueueOption func(*Request)
 
-// WithQueue puts the task into another queue than its type's.
+// WithQueue overrides the type's queue.
 func WithQueue(queue string) EnqueueOption { return func(r *Request) { r.Queue = queue } }
 
-// WithPriority gives the task another priority than its type's, from -100 to 100, higher first.
+// WithPriority overrides the type's priority. The range is -100 to 100, and higher runs first.
 func WithPriority(priority int) EnqueueOption { return func(r *Request) { r.Priority = &priority } }
 
-// WithRunAfter is the earliest start of the task.
+// WithRunAfter sets the task's earliest start time.
 func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAfter = t } }
 
-// WithDelay is the earliest start of the task, from the server's now on. A negative delay means now.
+// WithDelay delays the task, by the server's clock. A negative delay counts as zero.
 func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
 
-// WithDelayAtMost lets the task start no later than so long after the first of several enqueues that each put it off with WithDelay; see Request.Latest.
+// WithDelayAtMost bounds debouncing: repeated enqueues with WithDelay postpone the task to at most this long
+// after the first. See Request.Latest.
 func WithDelayAtMost(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.DelayAtMost = d }
 }
 
-// WithGroup lets the task join an open group; see Client.OpenGroup.
+// WithGroup adds the task to an open group; see [Client.OpenGroup].
 func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = id } }
 
-// WithActiveKey gives the active key of a type that makes none.
+// WithActiveKey sets the active key, for a type that does not compute one.
 func WithActiveKey(key string) EnqueueOption { return func(r *Request) { r.ActiveKey = key } }
 
-// WithWindowKey gives the window key of a type that makes none. The window is rounded to milliseconds.
+// WithWindowKey sets the window key, for a type that does not compute one. The window is rounded to
+// milliseconds.
 func WithWindowKey(key string, window time.Duration) EnqueueOption {
 	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
 }
 
-// WithResourceKeys gives the task more resource keys, besides those of its type.
+// WithResourceKeys adds resource keys to those of the type.
 func WithResourceKeys(keys ...string) EnqueueOption {
 	return func(r *Request) { r.ResourceKeys = slices.Concat(r.ResourceKeys, keys) }
 }
 
-// WithMaxAttempts gives the task another number of attempts than its type's.
+// WithMaxAttempts overrides the type's attempt limit.
 func WithMaxAttempts(n int) EnqueueOption { return func(r *Request) { r.MaxAttempts = n } }
 
-// WithMetadata stores a JSON value with the task. It is part of the request that a window key stands for.
+// WithMetadata stores a JSON value with the task. It counts when requests with the same window key are compared.
 func WithMetadata(metadata json.RawMessage) EnqueueOption {
 	return func(r *Request) { r.Metadata = metadata }
 }
 
-// WithNoWait answers ErrRace at once where the key is held by a transaction that is not committed yet.
+// WithNoWait returns ErrRace immediately if an uncommitted transaction holds the key.
 func WithNoWait() EnqueueOption { return func(r *Request) { r.NoWait = true } }

@@ -1,10 +1,11 @@
-// Package pgqueue is the Go client of a task queue that lives inside PostgreSQL. The database decides at enqueue time whether
-// a task already exists, so the promise holds for every language, process and isolation level.
+// Package pgqueue is the Go client for a task queue inside PostgreSQL. The database deduplicates tasks when they
+// are enqueued, so uniqueness holds across languages, processes and isolation levels.
+//
+// Install the schema with [github.com/pgqueue/pgqueue/sql.Migrate] or the command pgqueue migrate.
 //
 // # Tasks
 //
-// A task has a type and arguments, which travel as JSON. The type is defined once, with its defaults and the function that makes its
-// key:
+// A task has a type and JSON-encoded arguments. Define each type once, with its defaults and key function:
 //
 //	type SendInvoice struct {
 //		OrderID int64 `json:"order_id"`
@@ -15,28 +16,31 @@
 //		UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },
 //	})
 //
-// A producer enqueues, alone ([TaskType.Enqueue]), in its own transaction ([TaskType.EnqueueTx]) or many at once
-// ([TaskType.EnqueueMany]), and gets a [Receipt]: CREATED, or REUSED with the task that exists:
+// Enqueue a task on its own ([TaskType.Enqueue]), in your transaction ([TaskType.EnqueueTx]) or in a batch
+// ([TaskType.EnqueueMany]). The [Receipt] reports whether a task was CREATED or an existing one was REUSED:
 //
 //	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 //	receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42})
 //
-// Calls of Enqueue that come while another is on its way go to the server together, in one transaction, so a busy program enqueues many
-// times faster than its commits. Each gets its own answer; [Config].NoCoalescing keeps them apart.
+// Concurrent Enqueue calls are batched into one transaction, so throughput is not limited by the commit rate.
+// Each call gets its own result. [Config].NoCoalescing turns this off.
 //
 // # Keys
 //
-// An active key (UniqueWhileActive, UniquePayload) answers "is one of these already waiting or running?". It is free as soon as its
-// task has ended. A window key (UniqueRequest, Window) answers "did I already ask for exactly this?" for a fixed time, whatever became
-// of the task; another request under the same key is refused with [ErrConflict]. A type may have both.
+// An active key (UniqueWhileActive, UniquePayload) deduplicates against waiting and running tasks, and is
+// released when its task finishes. A window key (UniqueRequest, Window) is an idempotency key that lasts for a
+// fixed time, whatever happens to the task. Using it for a different request fails with [ErrConflict]. A type
+// can have both.
 //
-// A key deduplicates tasks that wait or run. It does not promise that two executions never overlap: a task whose worker fell silent
-// is given to another worker although the first may still be at it. Handlers must bear that. [Task.CompleteTx] puts what a handler
-// writes and the end of its task into one transaction, and [Task].LeaseNumber is a fencing token for other systems.
+// Delivery is at least once, so handlers must be idempotent. Keys do not prevent overlapping runs: when a worker
+// misses its heartbeats, its tasks are reclaimed even though their handlers may still be running.
+// [Task.CompleteTx] commits a handler's writes atomically with the task's completion. For external systems,
+// [Task].Fence is a fencing token across tasks that share a resource key. [Task].LeaseNumber only orders the
+// runs of a single task.
 //
 // # Workers
 //
-// A worker runs tasks until its context ends, and then drains:
+// A worker runs tasks until its context is cancelled, then performs a graceful shutdown:
 //
 //	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Queues: []string{"billing"}, Concurrency: 50})
 //	pgqueue.Handle(w, sendInvoice, func(ctx context.Context, t *pgqueue.Task[SendInvoice]) error {
@@ -44,15 +48,14 @@
 //	})
 //	err = w.Run(ctx)
 //
-// A handler that returns an error is tried again after a backoff, until the task's attempts are spent. [Snooze], [RetryAfter] and
-// [Discard] say it more exactly. Its context ends when the task is cancelled, timed out, or no longer the worker's.
+// If a handler returns an error, the task is retried with backoff until it runs out of attempts. Return
+// [Snooze], [RetryAfter] or [Discard] for finer control. The handler's context is cancelled when the task is
+// cancelled or times out, or the worker loses its lease.
 //
-// The worker's own calls have connections of their own. The client's pool is for the handlers: if they use it, give it at least as many
-// connections as Concurrency says (pool_max_conns in the connection string), or they wait for each other.
+// Workers open their own connections. If handlers use the client's pool, give it at least Concurrency
+// connections (pool_max_conns in the connection string), or they will wait for each other.
 //
 // # Errors
 //
-// A refusal is an [*Error] that wraps one of the Err values, for [errors.Is]. Nothing was written then.
-//
-// The schema is installed by package github.com/pgqueue/pgqueue/sql, or by the command pgqueue migrate.
+// A rejected call writes nothing and returns an [*Error]. Use [errors.Is] to compare it with the Err variables.
 package pgqueue

@@ -10,46 +10,49 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Request is an enqueue without a Go type behind it. Zero values take the defaults of the task's type in the database, or of
-// the queue.
+// Request describes an enqueue without a [TaskType]. Zero fields use the defaults of the type declared in the
+// database, or the built-in ones.
 type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
 	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a WindowKey.
 	Unique bool
-	// ActiveKey is unique while a task of it is READY or RUNNING: 1 to 512 bytes of UTF-8 without control characters.
+	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
+	// characters.
 	ActiveKey string
-	// WindowKey stands for this very request for Window, from the first acceptance on.
+	// WindowKey is an idempotency key that identifies this request for Window after it is first accepted.
 	WindowKey string
 	Window    time.Duration
-	// Latest is for work that must see the newest state, such as an index. While a task of the active key waits, it takes over this payload; while one
-	// runs, one more follows it. With Delay the task starts when no request has come for so long, but no later than DelayAtMost after the first.
+	// Latest is for work that must see the newest state, such as indexing. It replaces the payload of the active
+	// key's waiting task, or adds one follower behind its running task. With Delay it debounces: the task starts
+	// after that long without a request, but no later than DelayAtMost after the first.
 	Latest      bool
 	DelayAtMost time.Duration
-	// GroupID is an open group that the task joins, also one that exists already; see Client.OpenGroup.
+	// GroupID is an open group that the new or existing task joins; see Client.OpenGroup.
 	GroupID TaskID
 
 	// Queue defaults to "default".
 	Queue string
-	// Priority from -100 to 100, higher first. Nil takes 0.
+	// Priority ranges from -100 to 100, and higher runs first. Defaults to 0.
 	Priority *int
-	// RunAfter is the earliest start, Delay the same from the server's now on. At most one of them.
+	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
 	RunAfter time.Time
 	Delay    time.Duration
-	// ScheduledAt is the time that the task is for. Its worker gets it. Defaults to the start that is asked for.
+	// ScheduledAt is the task's logical time, passed to its handler. Defaults to the requested start.
 	ScheduledAt time.Time
 
 	// MaxAttempts defaults to 10, Backoff to 5 s (doubled with each attempt), MaxBackoff to 1 h, Timeout of an attempt to none.
 	MaxAttempts                  int
 	Backoff, MaxBackoff, Timeout time.Duration
-	// Lease is the least time that a silent worker keeps this task. Defaults to the worker's.
+	// Lease is the minimum time a worker keeps this task without a heartbeat. Defaults to the worker's lease.
 	Lease time.Duration
 
-	// ResourceKeys name what the task uses, at most 16. It starts only when each has a place free; see Client.DeclareScope.
+	// ResourceKeys name up to 16 resources that the task uses. It starts only when each has a free slot; see
+	// Client.DeclareScope.
 	ResourceKeys []string
 	Metadata     json.RawMessage
-	// NoWait answers ErrRace at once where the key is held by a transaction that is not committed yet.
+	// NoWait returns ErrRace immediately if an uncommitted transaction holds the key.
 	NoWait bool
 
 	err error // see TaskType.Request
@@ -57,7 +60,7 @@ type Request struct {
 	byPayload bool
 }
 
-// Enqueue enqueues one task and commits it, together with what others enqueue at the same moment; see Config.NoCoalescing.
+// Enqueue enqueues and commits one task. Concurrent calls may share a transaction; see Config.NoCoalescing.
 func (c *Client) Enqueue(ctx context.Context, r Request) (Receipt, error) {
 	return c.throughOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) { return finish(c.enqueue(ctx, r)) })
 }
@@ -77,8 +80,8 @@ func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
 	return call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.try(ctx, db, r) })
 }
 
-// EnqueueTx enqueues one task in the caller's transaction, a pgx.Tx or one of database/sql (see SQLTx): both commit or neither. A refusal, ErrRace too, leaves the transaction
-// usable.
+// EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so they commit
+// together. A rejection, including ErrRace, leaves the transaction usable.
 func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, error) {
 	return c.throughOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
 		if err := r.Check(); err != nil {
@@ -198,8 +201,8 @@ func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// Check finds what would not reach the database's own checks: text that PostgreSQL cannot take aborts the transaction before any
-// function sees it.
+// Check validates the request on the client. It catches values that PostgreSQL cannot represent, which would
+// abort the transaction before the server could validate them.
 func (r Request) Check() error {
 	if r.err != nil {
 		return r.err

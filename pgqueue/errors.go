@@ -12,9 +12,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// What went wrong, for errors.Is. The details are in *Error, for errors.As.
+// Sentinel errors for errors.Is. For details, use errors.As with [*Error].
 var (
-	// ErrConflict (PQ001): the window key stands for another request. Error.TaskID is the task it was accepted as.
+	// ErrConflict (PQ001): the window key was used for a different request, whose task is Error.TaskID.
 	ErrConflict = errors.New("uniqueness conflict")
 	// ErrCompositionConflict (PQ002): the window key points to Error.TaskID, while Error.HolderID holds the active key.
 	ErrCompositionConflict = errors.New("uniqueness composition conflict")
@@ -30,19 +30,19 @@ var (
 	ErrInvalidWindow = errors.New("invalid window")
 	// ErrUnknownTask (PQ008): there is no task with this id.
 	ErrUnknownTask = errors.New("unknown task")
-	// ErrUnsuccessful: the task that was awaited ended as FAILED, LOST or DISCARDED.
+	// ErrUnsuccessful: the awaited task finished as FAILED, LOST or DISCARDED.
 	ErrUnsuccessful = errors.New("the task was not successful")
-	// ErrInvalidState (PQ009): the task or lease is in another state than the call needs.
+	// ErrInvalidState (PQ009): the state of the task or lease does not allow the operation.
 	ErrInvalidState = errors.New("invalid state")
-	// ErrRace (40001, constraint unique_enqueue_race): another transaction was faster with the key, and this one cannot see what
-	// it did. Nothing was written. Run the transaction again.
+	// ErrRace (40001, constraint unique_enqueue_race): a concurrent transaction took or changed the key, and this
+	// one cannot see the change. Nothing was written. Retry the transaction.
 	ErrRace = errors.New("unique enqueue race")
-	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument breaks a rule.
+	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument is invalid.
 	ErrInvalidArgument = errors.New("invalid argument")
 	// ErrStandby (25006): the server is a standby, or the server or the transaction is read-only. Error.Message has the server's reason.
 	ErrStandby = errors.New("pgqueue: the server is a standby in recovery; connect to the primary")
-	// ErrSchema: the database has no schema of the queue, or one that is too old.
-	ErrSchema = errors.New("pgqueue: the database's schema does not fit")
+	// ErrSchema: the pgqueue schema is missing or outdated.
+	ErrSchema = errors.New("pgqueue: incompatible database schema")
 )
 
 const (
@@ -59,15 +59,15 @@ var sentinels = map[string]error{
 	codeReadOnly: ErrStandby,
 }
 
-// Error is a refusal by the queue's functions. It wraps one of the Err values above, and the server's error if there was one.
+// Error describes a rejected call. It wraps one of the Err variables and, if there is one, the server's error.
 type Error struct {
 	// Code is the SQLSTATE.
 	Code string
 	// Message, Detail and Hint are the server's.
 	Message, Detail, Hint string
-	// TaskID is the task that the window key points to, of ErrConflict and ErrCompositionConflict.
+	// TaskID is the window key's task, for ErrConflict and ErrCompositionConflict.
 	TaskID *TaskID
-	// HolderID is the pending task that holds the active key, of ErrCompositionConflict, and of ErrRace where it is known.
+	// HolderID is the pending task that holds the active key, for ErrCompositionConflict and, if known, ErrRace.
 	HolderID *TaskID
 	// Cause of ErrRace: key_taken, holder_changed, window_changed, lock_timeout or busy.
 	Cause string
@@ -78,7 +78,7 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("pgqueue: %s (%s)", e.Message, e.Code) }
 
-// Unwrap returns the kind of the error, and the server's error.
+// Unwrap returns the sentinel error and the server's error.
 func (e *Error) Unwrap() []error {
 	if e.server == nil {
 		return []error{e.err}
@@ -165,7 +165,7 @@ func advise(err error, role, grant string) error {
 	case "3F000", "42883", "42P01": // no such schema, function, table
 		return fmt.Errorf("%w: it is missing or incomplete, run pgqueue migrate: %w", ErrSchema, err)
 	case "42501":
-		return fmt.Errorf("pgqueue: role %s lacks a right, which the owner of the schema gives with: select pgqueue.%s('%s'): %w",
+		return fmt.Errorf("pgqueue: role %s lacks a privilege, which the schema owner can grant with: select pgqueue.%s('%s'): %w",
 			role, grant, strings.ReplaceAll(role, "'", "''"), err)
 	}
 	return err

@@ -90,7 +90,7 @@ func (w *Worker) finish(r *run) {
 	cause := context.Cause(r.handlerCtx)
 	if r.err != nil && interrupted(cause) {
 		// Not the task's fault. It is handed back when the lease is closed, or belongs to somebody else already.
-		w.log.Debug("task broken off", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
+		w.log.Debug("task interrupted", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
 		w.leases.forget(r)
 		return
 	}

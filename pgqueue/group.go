@@ -10,14 +10,15 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// GroupOptions say when the last task of a group may start.
+// GroupOptions control when a group's final task starts.
 type GroupOptions struct {
-	// NeedsSuccess discards the last task when a member ends in another way than SUCCESSFUL. A retry of that member lets it wait again. Otherwise it runs
-	// in any case, and reads with GroupResults what became of the members.
+	// NeedsSuccess discards the final task if a member does not succeed. Retrying that member makes it wait again.
+	// By default the final task always runs, and can read the outcomes with GroupResults.
 	NeedsSuccess bool
 }
 
-// EnqueueGroup enqueues tasks and one more that starts when all of them have ended. All are committed together. The id of the last one is that of the group.
+// EnqueueGroup atomically enqueues member tasks and a final task that starts when they have all finished. The
+// final task's ID is the group ID.
 func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Request, options GroupOptions) (receipt Receipt, err error) {
 	err = c.transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		receipt, err = c.EnqueueGroupTx(ctx, tx, last, members, options)
@@ -26,9 +27,9 @@ func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Reque
 	return receipt, err
 }
 
-// EnqueueGroupTx is EnqueueGroup in the caller's transaction. A refusal aborts it. Where last has an active key and its task exists already (REUSED), that task's group
-// stays as it is, and no member is enqueued. Members cannot have a GroupID of their own. For more members than
-// EnqueueMany takes, use OpenGroup and several batches.
+// EnqueueGroupTx is EnqueueGroup in the caller's transaction, which a rejection aborts. If the active key of
+// last matches an existing task (REUSED), its group is unchanged and no member is enqueued. Members cannot have
+// their own GroupID. For more members than EnqueueMany accepts, use OpenGroup and several batches.
 func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, members []Request, options GroupOptions) (Receipt, error) {
 	if err := checkBatchSize("members", len(members)); err != nil {
 		return Receipt{}, err
@@ -53,10 +54,11 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 	return group, c.SealGroupTx(ctx, tx, group.TaskID, options)
 }
 
-// OpenGroup enqueues a task that waits for a group of others. They join it by Request.GroupID or WithGroup, until SealGroup says that it is complete. Use it where
-// members come from several places; EnqueueGroup does all in one call. A group without members is an approval: its task starts when somebody seals it.
+// OpenGroup enqueues a task that waits for a group. Members join with Request.GroupID or WithGroup until
+// SealGroup is called. If all members are known up front, use EnqueueGroup. A group without members works as an
+// approval step: its task starts when it is sealed.
 //
-// With a GroupID, last also joins that group. A Replaced task keeps its members, and its group is open again.
+// If last has a GroupID, it also joins that group. A Replaced task keeps its members, and its group is reopened.
 func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
 	return c.throughOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		return finish(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))
@@ -79,8 +81,8 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 	return gen.OpenGroup(ctx, db, gen.OpenGroupParams{Task: task, GroupID: optional(last.GroupID), Wait: new(!last.NoWait), Namespace: &c.namespace})
 }
 
-// SealGroup says that a group has all its members. Its task starts when they have ended, which may be now. Errors: ErrInvalidState for a group that is sealed already or
-// unknown.
+// SealGroup closes a group to new members. Its task starts when they have all finished, which may be
+// immediately. It returns ErrInvalidState if the group is already sealed or unknown.
 func (c *Client) SealGroup(ctx context.Context, id TaskID, options GroupOptions) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, c.sealGroup(ctx, db, id, options) })
 	return err
@@ -95,16 +97,16 @@ func (c *Client) sealGroup(ctx context.Context, db gen.DB, id TaskID, options Gr
 	return gen.SealGroup(ctx, db, gen.SealGroupParams{GroupID: id, NeedsSuccess: &options.NeedsSuccess, Namespace: &c.namespace})
 }
 
-// GroupResults returns what became of the members of a group, in the order in which they joined. id is that of the task that waits for them. They are kept for as long
-// as it can run or be retried.
+// GroupResults returns the outcomes of a group's members in the order they joined. id is the waiting task's ID.
+// Outcomes are kept as long as that task can run or be retried.
 func (c *Client) GroupResults(ctx context.Context, id TaskID) ([]MemberResult, error) {
 	return call(ctx, c, func(db gen.DB) ([]MemberResult, error) {
 		return gen.GroupResults(ctx, db, gen.GroupResultsParams{GroupID: id, Namespace: &c.namespace})
 	})
 }
 
-// GroupResults returns the values that the members of a group gave to SetResult, for the handler of the task that waits for them. A member that was not
-// successful is ErrUnsuccessful; with GroupOptions.NeedsSuccess there is none.
+// GroupResults decodes the values that a group's members passed to SetResult. Call it from the waiting task's
+// handler. It returns ErrUnsuccessful if a member did not succeed, which GroupOptions.NeedsSuccess rules out.
 func GroupResults[R any](ctx context.Context, c *Client, id TaskID) ([]R, error) {
 	members, err := c.GroupResults(ctx, id)
 	if err != nil {

@@ -16,7 +16,8 @@ func (c *Client) Task(ctx context.Context, id TaskID) (*TaskInfo, error) {
 	return known(c, id, found, err)
 }
 
-// Result returns what has become of a task, without its payload, or ErrUnknownTask. Producers and workers may call it too.
+// Result returns a task's status and result without its payload, or ErrUnknownTask. Producer and worker roles
+// can call it.
 func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 	found, err := call(ctx, c, func(db gen.DB) ([]TaskResult, error) {
 		return gen.GetResult(ctx, db, gen.GetResultParams{TaskID: id, Namespace: &c.namespace})
@@ -55,38 +56,38 @@ func known[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
 	return &found[0], nil
 }
 
-// ExpandID returns the id of the task whose id ends with this, as people type it. It reads the id of every task.
+// ExpandID expands an ID suffix to the full task ID. It scans every task ID in the namespace.
 func (c *Client) ExpandID(ctx context.Context, ending string) (TaskID, error) {
 	return call(ctx, c, func(db gen.DB) (TaskID, error) {
 		return gen.ExpandID(ctx, db, gen.ExpandIDParams{Ending: ending, Namespace: &c.namespace})
 	})
 }
 
-// Attempts returns the attempts of a task that did not succeed, oldest first.
+// Attempts returns a task's unsuccessful attempts, oldest first.
 func (c *Client) Attempts(ctx context.Context, id TaskID) ([]Attempt, error) {
 	return call(ctx, c, func(db gen.DB) ([]Attempt, error) {
 		return gen.ListAttempts(ctx, db, gen.ListAttemptsParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
 
-// TaskFilter says which tasks to look for. The zero value means all.
+// TaskFilter selects tasks. The zero value matches all.
 type TaskFilter struct {
 	Statuses []TaskStatus
 	TaskName string
 	Queue    string
-	// ActiveKey that a task was enqueued with. ExplainKey is quicker to tell who holds a key now.
+	// ActiveKey matches the key that a task was enqueued with. ExplainKey finds the current holder faster.
 	ActiveKey string
-	// Error of the last attempt, as Errors has it, with # for numbers and ids.
+	// Error matches the last attempt's error as returned by Client.Errors, with # for numbers and IDs.
 	Error string
-	// Payload is a part of the payload's text.
+	// Payload matches a substring of the payload's text.
 	Payload string
-	// CreatedFrom is the first instant, CreatedBefore the first that does not count any more.
+	// CreatedFrom (inclusive) and CreatedBefore (exclusive) bound the creation time.
 	CreatedFrom   time.Time
 	CreatedBefore time.Time
 }
 
-// FindTasks looks for tasks, the newest first, and returns the ids of at most so many of them. One call looks at a bounded number of
-// tasks, so a page may have fewer, or none: go on with NextID as before until it is nil. before is nil for the first page.
+// FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
+// page can be short or empty. Pass nil as before for the first page, then each page's NextID until it is nil.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, before *TaskID) (TaskPage, error) {
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
@@ -100,14 +101,15 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 	return call(ctx, c, func(db gen.DB) (TaskPage, error) { return gen.FindTasks(ctx, db, p) })
 }
 
-// ListTasks returns the tasks with these ids in a line each, in the order given. Ids without a task are left out.
+// ListTasks returns a summary of each task in input order, skipping unknown IDs.
 func (c *Client) ListTasks(ctx context.Context, ids []TaskID) ([]TaskSummary, error) {
 	return call(ctx, c, func(db gen.DB) ([]TaskSummary, error) {
 		return gen.ListTasks(ctx, db, gen.ListTasksParams{TaskIDs: ids, Namespace: &c.namespace})
 	})
 }
 
-// ExplainKey tells who holds a key, since when, and what would free it: one answer for each of the two keys that is not empty.
+// ExplainKey reports which task holds a key, since when and what would release it. It returns one result per
+// non-empty key.
 func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey string) ([]KeyExplanation, error) {
 	return call(ctx, c, func(db gen.DB) ([]KeyExplanation, error) {
 		return gen.ExplainKey(ctx, db, gen.ExplainKeyParams{
@@ -116,14 +118,14 @@ func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey 
 	})
 }
 
-// Windows returns open window keys, those that end soonest first, of one task type or, with an empty name, of all.
+// Windows returns a task type's open window keys in order of expiry. An empty name selects all types.
 func (c *Client) Windows(ctx context.Context, taskName string, most int) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskName: optional(taskName), MaxWindows: &most, Namespace: &c.namespace})
 	})
 }
 
-// TaskWindows returns the open window keys that answer with a task. It reads all that are open.
+// TaskWindows returns the open window keys that refer to a task. It scans all open windows.
 func (c *Client) TaskWindows(ctx context.Context, id TaskID) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskID: &id, Namespace: &c.namespace})
@@ -137,8 +139,7 @@ func (c *Client) Stats(ctx context.Context) ([]QueueStat, error) {
 	})
 }
 
-// Retention returns how long tasks are kept after their end: first what holds in the whole namespace, then what is set for single queues
-// and task types.
+// Retention returns the retention periods: the namespace's first, then the overrides for queues and task types.
 func (c *Client) Retention(ctx context.Context) ([]RetentionRule, error) {
 	return call(ctx, c, func(db gen.DB) ([]RetentionRule, error) {
 		return gen.ListRetention(ctx, db, gen.ListRetentionParams{Namespace: &c.namespace})
@@ -161,15 +162,15 @@ func (c *Client) PreviewPrune(ctx context.Context, options PruneOptions) (counts
 	return call(ctx, c, func(db gen.DB) ([]Prunable, error) { return gen.PreviewPrune(ctx, db, p) })
 }
 
-// Workers returns the worker sessions with the number of tasks that run under each.
+// Workers returns the worker sessions and their running task counts.
 func (c *Client) Workers(ctx context.Context) ([]WorkerSession, error) {
 	return call(ctx, c, func(db gen.DB) ([]WorkerSession, error) {
 		return gen.ListWorkers(ctx, db, gen.ListWorkersParams{Namespace: &c.namespace})
 	})
 }
 
-// Errors tells why tasks are FAILED or LOST: a row for each error, the most frequent first, of the newest 10,000 tasks that have had a failure. Errors that differ in numbers and ids
-// alone are one. TaskFilter.Error finds the tasks of a row.
+// Errors groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. It
+// covers the newest 10,000 tasks that have had a failure. Use TaskFilter.Error to find a group's tasks.
 func (c *Client) Errors(ctx context.Context, options ErrorsOptions) (groups []ErrorGroup, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err
@@ -177,7 +178,8 @@ func (c *Client) Errors(ctx context.Context, options ErrorsOptions) (groups []Er
 	return call(ctx, c, func(db gen.DB) ([]ErrorGroup, error) { return gen.ListErrors(ctx, db, options) })
 }
 
-// Activity counts what happened, by queue, by type and by steps of time; see pgqueue.queue_activity. What is nil in the options takes its defaults: the last hour, by the minute.
+// Activity returns throughput and latency by queue, type and time bucket; see pgqueue.queue_activity. The
+// default is the last hour, by minute.
 func (c *Client) Activity(ctx context.Context, options ActivityOptions) (activity []Activity, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err
@@ -185,11 +187,12 @@ func (c *Client) Activity(ctx context.Context, options ActivityOptions) (activit
 	return call(ctx, c, func(db gen.DB) ([]Activity, error) { return gen.QueueActivity(ctx, db, options) })
 }
 
-// DiagnoseOptions say how far Diagnose looks; nil takes the defaults of pgqueue.diagnose. Unlike other calls it looks at all namespaces,
-// and at the database itself, unless Namespace names one.
+// DiagnoseOptions control Diagnose. Nil fields use the defaults of pgqueue.diagnose. Unlike other calls, it
+// checks all namespaces and the database itself unless Namespace is set.
 type DiagnoseOptions = gen.DiagnoseParams
 
-// Diagnose looks for what makes the queue stand still, slow or large. The answer has the worst first, and what was found to be fine.
+// Diagnose checks for problems that stall, slow down or bloat the queue. It returns findings most severe first,
+// including checks that passed.
 func (c *Client) Diagnose(ctx context.Context, options DiagnoseOptions) ([]Finding, error) {
 	return call(ctx, c, func(db gen.DB) ([]Finding, error) { return gen.Diagnose(ctx, db, options) })
 }

@@ -63,7 +63,7 @@ func (l *leases) open(ctx context.Context) error {
 	return nil
 }
 
-var errNotRenewed = errors.New("no renewal has come through")
+var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
 // left is how long tasks may run under a lease that was last asked for then. The server counts its length from a later moment, and the last
 // tenth is for handlers to stop.

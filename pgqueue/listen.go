@@ -41,7 +41,7 @@ func (w *Worker) joinListener() *listener {
 	l := w.link.listeners[w.config.ListenConfig]
 	if l == nil {
 		l = &listener{link: w.link, config: w.client.pool.Config(), interrupt: func() {}, notifications: &contact{
-			log: w.log, lost: "no connection for notifications, polling goes on", back: "notifications come again",
+			log: w.log, lost: "notification connection unavailable, falling back to polling", back: "notifications restored",
 		}}
 		if w.config.ListenConfig != nil {
 			l.config.ConnConfig = w.config.ListenConfig

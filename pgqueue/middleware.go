@@ -8,24 +8,25 @@ import (
 	"time"
 )
 
-// EnqueueFunc sends requests and returns an outcome for each, in their order. An error means that none was enqueued.
+// EnqueueFunc sends requests and returns their outcomes in input order. An error means that none was enqueued.
 type EnqueueFunc func(ctx context.Context, requests []Request) ([]Outcome, error)
 
 // HandlerFunc runs a task of any type.
 type HandlerFunc func(ctx context.Context, task *Task[json.RawMessage]) error
 
-// Middleware stands round the enqueues of a client and round the handlers of its workers. Enqueue and Handle get the next function and return one that calls it, or that
-// returns an error in its place. Nil members are left out. All are called from many goroutines at once. Package github.com/pgqueue/pgqueue/pgqueue/pgqueueotel
-// has one for OpenTelemetry.
+// Middleware wraps a client's enqueues and its workers' handlers. Enqueue and Handle take the next function in
+// the chain and return one that either calls it or returns an error. Nil fields are skipped. All functions must
+// be safe for concurrent use. For OpenTelemetry, see [github.com/pgqueue/pgqueue/pgqueue/pgqueueotel].
 type Middleware struct {
-	// Enqueue stands round every enqueue, of one request or of many. It may change the requests, but not their number. A single request that is refused is an error,
-	// one of many may be an Outcome with an Err.
+	// Enqueue wraps every single or batch enqueue. It may modify the requests, but not their number. A rejected
+	// single request is returned as an error; a rejected batch item may be returned in Outcome.Err.
 	Enqueue func(next EnqueueFunc) EnqueueFunc
-	// Handle stands round every handler. A panic of the handler is an error here. Task.StatusAfter tells what an error will mean for the task.
+	// Handle wraps every handler, and sees a handler's panic as an error. Task.StatusAfter reports an error's effect
+	// on the task.
 	Handle func(next HandlerFunc) HandlerFunc
-	// Claimed is called after each claim with the number of tasks that it gave. It must be quick.
+	// Claimed is called after each claim with the number of tasks claimed. It must not block.
 	Claimed func(ctx context.Context, worker string, tasks int, took time.Duration, err error)
-	// Written is called when the outcomes of handlers are in the database. It must be quick.
+	// Written is called after handler outcomes are written to the database. It must not block.
 	Written func(ctx context.Context, worker string, outcomes int, took time.Duration, err error)
 	// Stuck is called once for each handler that is logged as stuck, with the cause of its context. It must be quick.
 	Stuck func(ctx context.Context, id TaskID, name, queue string, cause error)
@@ -101,8 +102,9 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 	return next(ctx, newTask(c, r, r.Payload))
 }
 
-// SetTrace puts a trace context (traceparent, tracestate) into the metadata, where it is absent or an object. These members are no
-// part of the request that a window key stands for: a repeated request is another span.
+// SetTrace adds a trace context (traceparent, tracestate) to the metadata, if that is absent or an object. These
+// fields are ignored when requests with the same window key are compared, because a repeated request has a
+// different span.
 func (r *Request) SetTrace(members map[string]string) {
 	if len(members) == 0 {
 		return

@@ -6,8 +6,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Retry orders a FAILED, LOST or DISCARDED task to run again; see pgqueue.retry. The answer names the newer task that holds the
-// key meanwhile, if there is one. Errors: ErrUnknownTask, ErrInvalidState.
+// Retry runs a FAILED, LOST or DISCARDED task again; see pgqueue.retry. If a newer task now holds its key, the
+// result identifies it. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Retry(ctx context.Context, id TaskID) (Retried, error) {
 	return c.RetryWith(ctx, id, RetryOptions{})
 }
@@ -25,7 +25,7 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 	})
 }
 
-// Discard closes a READY, FAILED or LOST task. Errors: ErrUnknownTask, ErrInvalidState.
+// Discard marks a READY, FAILED or LOST task DISCARDED. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.Discard(ctx, db, gen.DiscardParams{TaskID: id, Namespace: &c.namespace})
@@ -33,15 +33,15 @@ func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	return err
 }
 
-// Cancel asks a RUNNING task to stop, its handler's context is cancelled at the worker's next renewal; a READY task is DISCARDED
-// at once. It returns the status after the call. Errors: ErrUnknownTask, ErrInvalidState.
+// Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context
+// is cancelled at its worker's next heartbeat. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Cancel(ctx context.Context, id TaskID) (TaskStatus, error) {
 	return call(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
 
-// PauseQueue stops claims from a queue; ResumeQueue lets them go on. Tasks that run are not touched.
+// PauseQueue stops claims from a queue until ResumeQueue. Running tasks continue.
 func (c *Client) PauseQueue(ctx context.Context, queue string) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.PauseQueue(ctx, db, gen.PauseQueueParams{Queue: queue, Namespace: &c.namespace})
@@ -49,7 +49,7 @@ func (c *Client) PauseQueue(ctx context.Context, queue string) error {
 	return err
 }
 
-// ResumeQueue ends a pause.
+// ResumeQueue resumes a paused queue.
 func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.ResumeQueue(ctx, db, gen.ResumeQueueParams{Queue: queue, Namespace: &c.namespace})
@@ -57,33 +57,35 @@ func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 	return err
 }
 
-// ForgetWindow ends a window early, and tells whether there was one.
+// ForgetWindow expires a window early and reports whether it existed.
 func (c *Client) ForgetWindow(ctx context.Context, taskName, windowKey string) (bool, error) {
 	return call(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.ForgetWindow(ctx, db, gen.ForgetWindowParams{TaskName: taskName, WindowKey: windowKey, Namespace: &c.namespace})
 	})
 }
 
-// AdoptPending takes active keys for the pending tasks of a declared type that have none; see pgqueue.adopt_pending.
+// AdoptPending assigns active keys to a declared type's pending tasks that have none; see pgqueue.adopt_pending.
 func (c *Client) AdoptPending(ctx context.Context, taskName string) ([]Adoption, error) {
 	return call(ctx, c, func(db gen.DB) ([]Adoption, error) {
 		return gen.AdoptPending(ctx, db, gen.AdoptPendingParams{TaskName: taskName, Namespace: &c.namespace})
 	})
 }
 
-// Reap takes back the tasks of workers whose lease has expired; see pgqueue.reap_lost. Every worker does it by itself.
+// Reap reclaims tasks from expired leases; see pgqueue.reap_lost. Workers do this automatically.
 func (c *Client) Reap(ctx context.Context) (Reaped, error) {
 	return call(ctx, c, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &c.namespace})
 	})
 }
 
-// RetentionOptions say for which tasks SetRetention is, and how long they are kept. Nil for Retention or FailedRetention takes a setting back.
+// RetentionOptions select tasks and set how long they are kept. A nil Retention or FailedRetention clears that
+// setting.
 // Fields of [gen.SetRetentionParams]: Retention, FailedRetention, TaskName, Queue, Namespace.
 type RetentionOptions = gen.SetRetentionParams
 
-// SetRetention says how long tasks are kept after their end: those of a type, of a queue, or all of the namespace; see pgqueue.set_retention.
-// Where nothing is set, SUCCESSFUL tasks are kept for 7 days and others for 30. A Retention of 0 deletes a task as it completes.
+// SetRetention sets how long finished tasks are kept, for a type, a queue or the namespace; see
+// pgqueue.set_retention. By default, SUCCESSFUL tasks are kept for 7 days and others for 30. A Retention of 0
+// deletes tasks on completion.
 func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
@@ -92,12 +94,13 @@ func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (er
 	return err
 }
 
-// PruneOptions say what Prune deletes; nil takes the defaults of pgqueue.prune, and of MaxTasks 1,000.
+// PruneOptions control Prune. Nil fields use the defaults of pgqueue.prune, except that MaxTasks defaults to
+// 1,000.
 // Fields of [gen.PruneParams]: Retention, FailedRetention, MaxTasks, After, Namespace, DiscardedRetention, LostRetention.
 type PruneOptions = gen.PruneParams
 
-// Prune deletes settled tasks past their retention in batches, each a transaction, until none is left; see pgqueue.prune. Workers do it by
-// themselves.
+// Prune deletes all finished tasks past their retention, one transaction per batch; see pgqueue.prune. Workers
+// do this automatically.
 func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned, err error) {
 	for more := true; more; {
 		var part Pruned
@@ -112,7 +115,7 @@ func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned,
 	return total, nil
 }
 
-// PruneBatch is one step of Prune. more tells that another step may find more.
+// PruneBatch runs one batch of Prune and reports whether more tasks may remain.
 func (c *Client) PruneBatch(ctx context.Context, options PruneOptions) (part Pruned, more bool, err error) {
 	batch := 1000
 	if options.MaxTasks != nil {

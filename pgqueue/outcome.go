@@ -122,7 +122,7 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 				lost = nil // an earlier try may have gone through although its answer was lost, and the tasks have ended by it
 			}
 			if len(lost) > 0 {
-				o.w.log.Warn("outcomes not written: their tasks were given to others, because the lease was lost, or were ended by force", "tasks", len(lost), "first", lost[0])
+				o.w.log.Warn("outcomes not written: their tasks were reclaimed after the lease was lost, or were ended by force", "tasks", len(lost), "first", lost[0])
 			}
 			o.observeBatch(batch, lost)
 			break
@@ -214,10 +214,10 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 // report logs a failure: as an error what somebody should look into, which a task that will be tried again or was to end is not.
 func (o *outcomes) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
-	level, what := slog.LevelInfo, "task failed, it will be tried again"
+	level, what := slog.LevelInfo, "task failed, will retry"
 	switch {
 	case f.Status == gen.TaskStatusFailed:
-		level, what = slog.LevelError, "task failed for good"
+		level, what = slog.LevelError, "task failed permanently"
 		o.w.failed.Add(1)
 	case f.Status == gen.TaskStatusDiscarded:
 		what = "task discarded"

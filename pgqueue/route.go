@@ -173,7 +173,7 @@ func (r *route) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn,
 			return conn, nil
 		}
 		if stat := from.Stat(); ctx.Err() != nil && stat.AcquiredConns() == stat.MaxConns() {
-			return nil, fmt.Errorf("pgqueue: no connection came free in time, all %d of the pool are in use: %w", stat.MaxConns(), err)
+			return nil, fmt.Errorf("pgqueue: timed out waiting for a connection, all %d of the pool are in use: %w", stat.MaxConns(), err)
 		}
 		if ctx.Err() != nil || rerouted.Err() == nil {
 			return nil, err

@@ -8,30 +8,34 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// ScheduleOptions say when a schedule enqueues its task: at the times of Cron, or at intervals.
+// ScheduleOptions set when a schedule runs, by cron expression or interval.
 type ScheduleOptions struct {
-	// Name is what the schedule is known by in its namespace.
+	// Name identifies the schedule within its namespace.
 	Name string
-	// Cron is an expression such as "0 9 * * mon-fri", in the time zone of a region such as "Europe/Berlin". Zone defaults to UTC.
+	// Cron is an expression such as "0 9 * * mon-fri". Zone is its IANA time zone, such as "Europe/Berlin", and
+	// defaults to UTC.
 	Cron, Zone string
-	// Every is a second or more, and counts elapsed time from the first declaration, in any Zone.
+	// Every is an interval of at least one second, in elapsed time from the first declaration, regardless of Zone.
 	Every time.Duration
-	// CatchUp is for times that passed while no worker ran. Nil makes up for the latest one, once; else for each that is no older than this.
+	// CatchUp handles runs missed while no worker was running. If nil, only the latest is enqueued. Otherwise every
+	// missed run within this duration is.
 	CatchUp *time.Duration
 }
 
-// Schedule enqueues a task again and again. TaskType.Schedule and Request.Schedule make one, Client.Schedule and Client.Schedules store them.
+// Schedule is a recurring task. Create one with [TaskType.Schedule] or [Request.Schedule], and store it with
+// [Client.Schedule] or [Client.Schedules].
 type Schedule struct {
 	options ScheduleOptions
 	task    Request
 }
 
-// Schedule makes a schedule for tasks with these arguments. A type with an active key skips a time while the task before it waits or runs.
+// Schedule creates a schedule for tasks with these arguments. If the type has an active key, a run is skipped
+// while the previous task is pending.
 func (t *TaskType[T]) Schedule(o ScheduleOptions, args T, options ...EnqueueOption) Schedule {
 	return t.Request(args, options...).Schedule(o)
 }
 
-// Schedule makes a schedule for this request.
+// Schedule creates a schedule for this request.
 func (r Request) Schedule(o ScheduleOptions) Schedule { return Schedule{options: o, task: r} }
 
 // item is the schedule's task as JSON. NoWait needs no member, because a scheduled enqueue never waits for a key.
@@ -42,7 +46,8 @@ func (s Schedule) item() (json.RawMessage, error) {
 	return s.task.itemJSON()
 }
 
-// Schedule stores a schedule and returns its next time. Storing the same again changes nothing. It goes on until Client.EndSchedule.
+// Schedule stores a schedule and returns its next run time. It is idempotent. The schedule runs until
+// [Client.EndSchedule].
 func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err error) {
 	task, err := s.item()
 	if err != nil {
@@ -56,8 +61,8 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	})
 }
 
-// Schedules stores all schedules of a program, for its start. Those that the owner has stored before and that are not among them end; the
-// schedules of others stay.
+// Schedules replaces all of an owner's schedules, typically at startup. Its earlier schedules that are not
+// listed are ended. Other owners are not affected.
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items := make([]map[string]any, len(all))
 	for i, s := range all {
@@ -83,7 +88,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 	return err
 }
 
-// EndSchedule ends a schedule. What it has enqueued stays.
+// EndSchedule ends a schedule. Tasks it has already enqueued are kept.
 func (c *Client) EndSchedule(ctx context.Context, name string) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.EndSchedule(ctx, db, gen.EndScheduleParams{Name: name, Namespace: &c.namespace})
@@ -91,14 +96,14 @@ func (c *Client) EndSchedule(ctx context.Context, name string) error {
 	return err
 }
 
-// ListSchedules returns all schedules of the namespace by name, with what came of their last times.
+// ListSchedules returns the namespace's schedules by name, with the results of their last runs.
 func (c *Client) ListSchedules(ctx context.Context) ([]ScheduleState, error) {
 	return call(ctx, c, func(db gen.DB) ([]ScheduleState, error) {
 		return gen.ListSchedules(ctx, db, gen.ListSchedulesParams{Namespace: &c.namespace})
 	})
 }
 
-// PauseSchedule lets a schedule enqueue nothing until ResumeSchedule, also when it is stored again.
+// PauseSchedule pauses a schedule until ResumeSchedule. Storing it again does not resume it.
 func (c *Client) PauseSchedule(ctx context.Context, name string) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.PauseSchedule(ctx, db, gen.PauseScheduleParams{Name: name, Namespace: &c.namespace})
@@ -106,14 +111,14 @@ func (c *Client) PauseSchedule(ctx context.Context, name string) error {
 	return err
 }
 
-// ResumeSchedule ends a pause, and returns the next time. What passed in the pause is not made up for.
+// ResumeSchedule resumes a schedule and returns its next run time. Runs missed during the pause are skipped.
 func (c *Client) ResumeSchedule(ctx context.Context, name string) (next time.Time, err error) {
 	return call(ctx, c, func(db gen.DB) (time.Time, error) {
 		return gen.ResumeSchedule(ctx, db, gen.ResumeScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 }
 
-// RunScheduleNow enqueues the task of a schedule at once. The next time stays.
+// RunScheduleNow enqueues a schedule's task immediately, without changing its next run.
 func (c *Client) RunScheduleNow(ctx context.Context, name string) (Receipt, error) {
 	return finish(call(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 		return gen.RunScheduleNow(ctx, db, gen.RunScheduleNowParams{Name: name, Namespace: &c.namespace})

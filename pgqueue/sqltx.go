@@ -13,17 +13,17 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DB is a transaction, or a connection, of the caller: a pgx.Tx, or what SQLTx returns.
+// DB is the caller's transaction or connection, such as a pgx.Tx or the result of [SQLTx].
 type DB = gen.DB
 
-// SQLConn is what a *sql.Tx has, and the transactions of libraries that stand on database/sql: the ConnPool of a GORM statement, the Tx of sqlx and ent. In a transaction of Bun it
-// is the field Tx.
+// SQLConn is implemented by *sql.Tx and by the transactions of libraries built on database/sql: a GORM
+// statement's ConnPool, the Tx of sqlx and ent, and the Tx field of a Bun transaction.
 type SQLConn interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
-// SQLTx lets a transaction of database/sql stand where a function asks for a DB:
+// SQLTx adapts a database/sql transaction to [DB]:
 //
 //	receipt, err := sendInvoice.EnqueueTx(ctx, client, pgqueue.SQLTx(tx), SendInvoice{OrderID: 42})
 //

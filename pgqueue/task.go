@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Task is a task as its handler gets it.
+// Task is the task passed to a handler.
 type Task[T any] struct {
 	// Args are the decoded payload.
 	Args T
@@ -21,18 +21,18 @@ type Task[T any] struct {
 	Queue    string
 	Payload  json.RawMessage
 	Metadata json.RawMessage
-	// ResourceKeys are those of the enqueue and of the task's type.
+	// ResourceKeys combine the keys of the request and of the task type.
 	ResourceKeys []string
 	Priority     int
 	// Attempt counts from 1 to MaxAttempts.
 	Attempt, MaxAttempts int
-	// LeaseNumber grows with every execution of the task: a fencing token for what the handler writes elsewhere.
+	// LeaseNumber increases with every run of this task. It is not comparable across tasks; use Fence for that.
 	LeaseNumber int
-	// Fence is higher than that of every earlier execution of any task with one of the resource keys, and 0 for a task without them. Another
-	// system that keeps the highest it has seen can refuse a handler that comes too late.
+	// Fence is a fencing token, higher than that of every earlier run of any task that shares a resource key, or 0
+	// without resource keys. An external system can reject stale handlers by tracking the highest value it has seen.
 	Fence     int64
 	CreatedAt time.Time
-	// ScheduledAt is the time that the task is for; nil where it was to start at once.
+	// ScheduledAt is the task's logical time, or nil if it was enqueued to start immediately.
 	ScheduledAt *time.Time
 	// Waited is the time from when the task was due to its claim, both by the server's clock.
 	Waited time.Duration
@@ -49,13 +49,14 @@ func (t *Task[T]) left() *run {
 	return t.run
 }
 
-// Result is what SetResult has stored so far, as JSON.
+// Result returns the last value passed to SetResult, as JSON.
 func (t *Task[T]) Result() json.RawMessage { return t.left().result }
 
-// Progress is what SetProgress has stored last, as JSON.
+// Progress returns the last value stored by SetProgress, as JSON.
 func (t *Task[T]) Progress() json.RawMessage { return t.left().progress }
 
-// StatusAfter tells what becomes of the task when its handler returns err: Successful, Ready when it runs again, Failed after the last attempt, or Discarded.
+// StatusAfter returns the task's status if its handler returns err: Successful, Ready if it will run again,
+// Failed after the last attempt, or Discarded.
 func (t *Task[T]) StatusAfter(err error) TaskStatus {
 	switch {
 	case err == nil:
@@ -72,7 +73,7 @@ func (t *Task[T]) StatusAfter(err error) TaskStatus {
 
 const mostResultBytes = 1 << 20
 
-// SetResult stores a value with the task when the handler returns nil. It may have 1 MiB as JSON.
+// SetResult sets the value to store with the task if the handler returns nil. The limit is 1 MiB of JSON.
 func (t *Task[T]) SetResult(v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -88,8 +89,8 @@ func (t *Task[T]) SetResult(v any) error {
 	return nil
 }
 
-// SetProgress stores how far the task is: any JSON value, for people to see. It writes the task's row, so it is not for a tight
-// loop. It returns ErrLeaseLost when the task is no longer this execution's.
+// SetProgress stores the task's progress as any JSON value. Each call writes the task's row, so avoid tight
+// loops. It returns ErrLeaseLost if this run no longer holds the task.
 func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -111,10 +112,9 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	return err
 }
 
-// Guard keeps what a handler writes to the queue's database apart from what other tasks with its resource keys write there, even if the
-// worker loses its lease. It is called in the transaction that writes. It returns ErrLeaseLost when the task is no longer this execution's;
-// the handler then rolls back. Otherwise the task can't be taken from it before the transaction ends. SetProgress and Client.Cancel wait as
-// long.
+// Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the
+// worker loses its lease. Call it in the writing transaction. If it returns ErrLeaseLost, roll back. Otherwise
+// the task cannot be reclaimed until the transaction ends, and SetProgress and Client.Cancel block until then.
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
@@ -125,10 +125,10 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	return t.client.trackTx(ctx, tx)
 }
 
-// CompleteTx makes the task SUCCESSFUL in the handler's own transaction, with the result of SetResult: what the handler writes there
-// and the end of the task commit together or not at all. The handler commits, and returns nil. It returns ErrLeaseLost when the task
-// is no longer this execution's; the handler then rolls back. A handler that returns nil without having committed has failed. Where the
-// task has resource keys it needs no Guard besides.
+// CompleteTx marks the task SUCCESSFUL in the handler's transaction, with the value from SetResult, so the
+// handler's writes and the completion commit atomically. The handler must then commit and return nil; returning
+// nil without committing fails the attempt. If CompleteTx returns ErrLeaseLost, roll back. No separate Guard
+// call is needed.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		t.left().completed = true
@@ -152,14 +152,14 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	return nil
 }
 
-// Causes of a handler's context, for context.Cause.
+// Reasons for cancelling a handler's context, as returned by context.Cause.
 var (
 	// ErrLeaseLost: the worker could not renew its lease in time; the task may already run elsewhere.
-	ErrLeaseLost = errors.New("pgqueue: the lease of the task is lost")
-	// ErrCancelled: an operator asked the task to stop.
-	ErrCancelled = errors.New("pgqueue: the task was asked to stop")
-	// ErrShutdown: the worker stops and could not wait longer; the task goes back to the queue.
-	ErrShutdown = errors.New("pgqueue: the worker stops")
+	ErrLeaseLost = errors.New("pgqueue: the task's lease was lost")
+	// ErrCancelled: the task was cancelled.
+	ErrCancelled = errors.New("pgqueue: the task was cancelled")
+	// ErrShutdown: the worker is shutting down and has stopped waiting for handlers. The task returns to the queue.
+	ErrShutdown = errors.New("pgqueue: the worker is shutting down")
 	// ErrTimeout: the attempt ran longer than its type allows.
 	ErrTimeout = errors.New("pgqueue: the attempt timed out")
 )
@@ -168,8 +168,8 @@ type snooze struct{ delay time.Duration }
 
 func (s snooze) Error() string { return fmt.Sprintf("snooze for %s", s.delay) }
 
-// Snooze is an error that a handler returns to run again later, without using up an attempt. Until then no other task with one of the
-// resource keys in closed starts either: for a system behind them that says "try again later".
+// Snooze returns an error that makes the task run again later without using up an attempt. Resource keys listed
+// in closed are blocked for the same time, for example when an upstream service asks clients to back off.
 func Snooze(delay time.Duration, closed ...string) error {
 	return closing(snooze{max(delay, 0)}, delay, closed)
 }
@@ -194,7 +194,7 @@ type discard struct{ err error }
 func (d discard) Error() string { return "discard: " + d.err.Error() }
 func (d discard) Unwrap() error { return d.err }
 
-// Discard is an error that a handler returns to end the task for good, although attempts are left. The reason may be nil.
+// Discard returns an error that ends the task without further retries. The reason may be nil.
 func Discard(reason error) error { return discard{cmp.Or(reason, errNoReason)} }
 
 type retryAfter struct {
@@ -205,8 +205,8 @@ type retryAfter struct {
 func (r retryAfter) Error() string { return r.err.Error() }
 func (r retryAfter) Unwrap() error { return r.err }
 
-// RetryAfter is an error that a handler returns to fail with a delay of its own in place of the backoff. Until then no other task with one
-// of the resource keys in closed starts either, as with Snooze.
+// RetryAfter returns an error that fails the attempt and replaces the backoff with the given delay. As with
+// Snooze, resource keys listed in closed are blocked for the same time.
 func RetryAfter(delay time.Duration, err error, closed ...string) error {
 	return closing(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
@@ -237,16 +237,16 @@ type registration struct {
 	queue string // where its tasks go unless an enqueue says otherwise
 }
 
-// Handle sets the handler of a task type. It must be called before Run.
+// Handle registers the handler for a task type. It must be called before Run.
 //
-// The handler's context ends when the attempt times out, an operator cancels the task, the lease is lost, or the worker cannot
-// wait longer at its end; context.Cause tells which. An error, or a panic, ends the attempt as failed: see Snooze, Discard and
-// RetryAfter.
+// The handler's context is cancelled on timeout, task cancellation, lease loss or the end of the shutdown grace
+// period; context.Cause reports which. An error or panic fails the attempt. See also [Snooze], [Discard] and
+// [RetryAfter].
 func Handle[T any](w *Worker, t *TaskType[T], f func(ctx context.Context, task *Task[T]) error) {
 	w.handle(t.name, registration{run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue)})
 }
 
-// HandleOther sets the handler for tasks of all names that have none of their own.
+// HandleOther registers a fallback handler for task types that have none.
 func HandleOther(w *Worker, f func(ctx context.Context, task *Task[json.RawMessage]) error) {
 	w.other = typed(w.client, f)
 }

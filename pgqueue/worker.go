@@ -20,43 +20,44 @@ import (
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
-// WorkerConfig says how a worker works.
+// WorkerConfig configures a [Worker].
 type WorkerConfig struct {
-	// Queues in the order in which they are served: the first that has due tasks goes first. "*" stands for every queue, each in its turn.
-	// Defaults to the queues of the task types that have a handler, each in its turn.
+	// Queues lists the queues to process, in priority order. "*" means all queues in rotation. Defaults to the
+	// queues of the task types that have a handler, in rotation.
 	Queues []string
-	// Concurrency is how many tasks run at once, at most 10,000. Defaults to 10. If handlers use the client's pool, give it as many
-	// connections (pool_max_conns). While tasks take next to no time, the worker claims up to 400 more, and these are RUNNING some milliseconds
-	// before their handlers start.
+	// Concurrency is the maximum number of concurrent handlers, up to 10,000. Defaults to 10. If handlers use the
+	// client's pool, give it as many connections (pool_max_conns). When tasks are very short, the worker prefetches
+	// up to 400 more, which are RUNNING for a few milliseconds before their handlers start.
 	Concurrency int
-	// Name for people, in the lease and in the records of failed attempts. Defaults to host name and process id.
+	// Name identifies the worker in leases and failed attempts. Defaults to the host name and process ID.
 	Name string
-	// Lease is how long the worker may be silent before its tasks are given to others. It is renewed at a third of it. Defaults to
-	// 30 s.
+	// Lease is how long the worker keeps its tasks without a heartbeat. The heartbeat interval is a third of it.
+	// Defaults to 30 s.
 	Lease time.Duration
-	// PollInterval is how often an idle worker looks for tasks that no notification told it of. Defaults to 2 s.
+	// PollInterval is how often an idle worker polls for tasks, in addition to notifications. Defaults to 2 s.
 	PollInterval time.Duration
-	// ReapInterval is how often the worker looks for tasks of others whose lease has expired. Defaults to 5 s.
+	// ReapInterval is how often the worker reclaims tasks from expired leases. Defaults to 5 s.
 	ReapInterval time.Duration
-	// NoPruning leaves it to others to delete tasks that are past their retention, such as pg_cron. Otherwise one worker at a time does it
-	// for its namespace; see Client.SetRetention.
+	// NoPruning disables pruning, for example when pg_cron does it. By default, one worker at a time deletes its
+	// namespace's tasks that are past their retention; see Client.SetRetention.
 	NoPruning bool
-	// DrainTimeout is how long Run waits for running tasks after its context has ended; then their contexts are cancelled with
-	// ErrShutdown, and what does not end in 5 s more goes back to the queue as it is. Defaults to 30 s.
+	// DrainTimeout is how long a graceful shutdown waits for running tasks. Their contexts are then cancelled with
+	// ErrShutdown, and tasks still running 5 s later return to the queue. Defaults to 30 s.
 	DrainTimeout time.Duration
 	// ForceAfter is the grace period for a handler whose context has ended. After it the worker fails the attempt and reuses the slot. Go cannot stop the
 	// goroutine, so it may then overlap with a retry or with other tasks of its resource keys, except in transactions that call Guard. The default, 0,
 	// waits forever and only reports the handler.
 	ForceAfter time.Duration
-	// ListenConfig is a direct connection for LISTEN, where the pool goes through a transaction pooler. Defaults to the pool's own.
+	// ListenConfig is a direct connection for LISTEN, needed if the pool uses a transaction pooler. Defaults to the
+	// pool's configuration.
 	ListenConfig *pgx.ConnConfig
-	// NoListen makes the worker live from polling alone.
+	// NoListen disables LISTEN, so the worker relies on polling.
 	NoListen bool
 	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but a crash then costs
 	// an attempt only of the tasks that were running.
 	NoPrefetch bool
-	// ExitWhenEmpty makes Run return when it finds no due task and runs none. One that waits for a resource key counts as due when the key has room
-	// within a second.
+	// ExitWhenEmpty makes Run return when no task is due or running. A task blocked by a resource key counts as due
+	// if the key will have free capacity within a second.
 	ExitWhenEmpty bool
 	// Logger defaults to the client's.
 	Logger *slog.Logger
@@ -69,7 +70,7 @@ const (
 	abandonTimeout = 5 * time.Second
 )
 
-// Worker runs tasks. Make it with NewWorker, give it handlers with Handle, and start it with Run.
+// Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] and start it with [Worker.Run].
 type Worker struct {
 	client   *Client
 	config   WorkerConfig
@@ -98,7 +99,7 @@ type Worker struct {
 	observer    observe.Observer // nil outside pgqueuetest
 }
 
-// NewWorker makes a worker. Its configuration is checked by Run.
+// NewWorker creates a worker. Run validates the configuration.
 func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.Concurrency = cmp.Or(config.Concurrency, 10)
 	if config.Name == "" {
@@ -120,7 +121,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 
 func (w *Worker) handle(name string, h registration) {
 	if _, ok := w.handlers[name]; ok {
-		panic(fmt.Sprintf("pgqueue: Handle: task type %q has a handler already", name))
+		panic(fmt.Sprintf("pgqueue: Handle: task type %q already has a handler", name))
 	}
 	w.handlers[name] = h
 }
@@ -161,11 +162,12 @@ func (w *Worker) details() json.RawMessage {
 	return text
 }
 
-// Abandon makes a draining Run wait no longer: contexts of running tasks are cancelled with ErrShutdown at once.
+// Abandon cuts a graceful shutdown short, immediately cancelling running tasks' contexts with ErrShutdown.
 func (w *Worker) Abandon() { w.abandon() }
 
-// Run works until ctx ends, and then drains: it claims no more tasks, waits for those that run, writes their outcomes, hands the
-// rest back, and closes its lease. It returns nil after a drain, and an error when it could not begin.
+// Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for
+// running tasks, writes their outcomes, returns the rest to the queue and closes its lease. It returns nil after
+// a shutdown, or an error if it could not start.
 func (w *Worker) Run(ctx context.Context) error { return w.work(ctx, false) }
 
 func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
@@ -173,7 +175,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		return err
 	}
 	if w.running.Swap(true) {
-		return errors.New("pgqueue: the worker runs already")
+		return errors.New("pgqueue: the worker is already running")
 	}
 	defer w.running.Store(false)
 	if untilEmpty && !w.config.ExitWhenEmpty {
@@ -198,7 +200,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	if err := w.leases.open(ctx); err != nil {
 		return advise(err, w.client.role, "grant_worker")
 	}
-	w.own.contact = &contact{log: w.log, lost: "the database does not answer, trying again", back: "the database answers again"}
+	w.own.contact = &contact{log: w.log, lost: "database unavailable, retrying", back: "database available again"}
 	types := any("all")
 	if w.taskNames != nil {
 		types = w.taskNames
@@ -236,7 +238,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	return err
 }
 
-// RunUntilEmpty is Run with ExitWhenEmpty for this call only, for tests and jobs that end.
+// RunUntilEmpty is Run with ExitWhenEmpty set for this call, for tests and batch jobs.
 func (w *Worker) RunUntilEmpty(ctx context.Context) error { return w.work(ctx, true) }
 
 // settle finds out what the worker serves.
@@ -281,7 +283,7 @@ func (w *Worker) drain() {
 	ending, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
 	if !w.slots.await(ending, w.config.Concurrency) {
-		w.log.Warn("tasks did not end in time and go back to the queue", "running", w.slots.taken())
+		w.log.Warn("tasks did not finish in time, returning them to the queue", "running", w.slots.taken())
 	}
 }
 

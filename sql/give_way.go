@@ -41,7 +41,7 @@ func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try 
 		if err != nil {
 			return err
 		}
-		blocked = "the schema cannot be changed while the queue's tables are in use: " + cmp.Or(who, "it cannot be seen by whom")
+		blocked = "the schema cannot be changed while the queue's tables are in use: " + cmp.Or(who, "the blocking session could not be identified")
 		notify(blocked)
 		for end, known := time.Now().Add(rest), who != ""; time.Now().Before(end) && (who != "" || !known); {
 			if who, err = inTheWay(ctx, conn); err != nil {
@@ -71,7 +71,7 @@ func inTheWay(ctx context.Context, conn *pgx.Conn) (who string, err error) {
 		return tx.QueryRow(ctx, "select coalesce(("+query+"), '')").Scan(&who)
 	})
 	if err != nil {
-		return "", fmt.Errorf("look who uses the queue's tables: %w", err)
+		return "", fmt.Errorf("find blocking sessions: %w", err)
 	}
 	return who, nil
 }

@@ -55,8 +55,8 @@ func (s script) render(name string) (string, error) {
 	return b.String(), nil
 }
 
-// Script returns the SQL that installs the schema in a database that has none: for psql, or any other client. It is one statement,
-// which refuses a database with a whole, half or newer installation.
+// Script returns SQL that installs the schema, for psql or any other client. It is one statement, which fails if
+// the database already has a complete, partial or newer installation.
 func Script() (string, error) {
 	loaded, err := load()
 	if err != nil {
@@ -65,8 +65,8 @@ func Script() (string, error) {
 	return renderScript(loaded, 0, "install.sql")
 }
 
-// UpgradeScript returns the SQL that brings a schema from an older version to this program's, as Migrate would: one statement, which
-// refuses a database with any other version.
+// UpgradeScript returns SQL that upgrades the schema from the given version to [Version]. It is one statement,
+// which fails if the database is at any other version.
 func UpgradeScript(from int) (string, error) {
 	loaded, err := load()
 	if err != nil {
@@ -80,15 +80,15 @@ func upgradeScript(loaded []migration, from int, name string) (string, error) {
 	case from < 1:
 		return "", fmt.Errorf("there is no schema version %d to upgrade: the first is 1", from)
 	case from == newest:
-		return "", fmt.Errorf("schema version %d is the newest that this program knows: there is nothing to upgrade", from)
+		return "", fmt.Errorf("schema version %d is the latest that this binary supports: there is nothing to upgrade", from)
 	case from > newest:
-		return "", fmt.Errorf("schema version %d is newer than this program's (%d)", from, newest)
+		return "", fmt.Errorf("schema version %d is newer than this binary's (%d)", from, newest)
 	}
 	return renderScript(loaded, from, name)
 }
 
-// Files returns by name the SQL files that a release publishes, for those who have no Go: scripts for psql that install, uninstall, and
-// upgrade from each version that was released, and the same as a PostgreSQL extension.
+// Files returns, by name, the SQL files for use without Go: the PostgreSQL extension, and psql scripts to
+// install, uninstall and upgrade from each released version.
 func Files() (map[string]string, error) {
 	loaded, err := load()
 	if err != nil {

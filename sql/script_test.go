@@ -180,7 +180,7 @@ func TestUpgradeScriptFromNowhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for from, want := range map[int]string{0: "the first is 1", -3: "the first is 1", newest: "nothing to upgrade", newest + 1: "newer than this program's"} {
+	for from, want := range map[int]string{0: "the first is 1", -3: "the first is 1", newest: "nothing to upgrade", newest + 1: "newer than this binary's"} {
 		if _, err := UpgradeScript(from); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("from %d: %v, want %q", from, err, want)
 		}

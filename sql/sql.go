@@ -1,5 +1,5 @@
-// Package sql carries the database side of the queue and installs it: numbered tern migrations, the last of which installs the
-// PL/pgSQL functions. It is apart from package pgqueue so that programs which only use the queue do not link the migrator.
+// Package sql embeds and installs the queue's schema: numbered tern migrations, the last of which installs the
+// PL/pgSQL functions. It is separate from package pgqueue so that clients need not link the migrator.
 package sql
 
 import (
@@ -22,7 +22,7 @@ import (
 var migrations embed.FS
 
 const (
-	// VersionTable holds the number of the newest migration that a database has.
+	// VersionTable is the table that records the latest applied migration.
 	VersionTable = "pgqueue.schema_migration"
 
 	// functionsHere stands in a migration where it installs the functions.
@@ -34,7 +34,7 @@ const (
 	pinned = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
 )
 
-// ErrSchemaTooNew is returned when the database was migrated by a newer release with which this one cannot work.
+// ErrSchemaTooNew is returned if the database was migrated by a newer, incompatible release.
 var ErrSchemaTooNew = errors.New("PQ010 schema too new")
 
 type migration struct {
@@ -78,22 +78,22 @@ func load() ([]migration, error) {
 	return loaded, loadAfterSteps(afterFiles, loaded)
 }
 
-// Version returns the number of the newest migration in this program.
+// Version returns the number of the latest embedded migration.
 func Version() (int, error) {
 	loaded, err := load()
 	return len(loaded), err
 }
 
-// Migrate brings the schema of a database to this program's version. Many may run at once, and again on a database that is up to
-// date. A database that is newer is left alone; ErrSchemaTooNew then tells that this program cannot work with it.
-// conn must be a direct connection, not one of a transaction pooler. It needs PostgreSQL 14 and encoding UTF8.
+// Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A
+// newer schema is left unchanged, and ErrSchemaTooNew is returned if it is incompatible. It requires PostgreSQL
+// 14 or newer, UTF8 encoding and a direct connection (no transaction pooler). The settings of conn are left
+// unchanged.
 //
-// It may run while the queue is in use. A transaction that has been open on the queue's tables for long can keep it from a lock: then it
-// tries again until ctx ends, so that enqueues and workers never wait for long, and logs with slog who that is.
-// It leaves the settings of conn unchanged.
+// The queue can stay in use. If a long transaction blocks it, Migrate backs off so that enqueues and workers are
+// not held up, logs the blocking session with slog and retries until ctx is done.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
-// MigrateNotify is Migrate with another place for its messages: who blocks it, and which settings an upgrade chose.
+// MigrateNotify is like Migrate, but sends messages about blocking sessions and upgrade settings to a callback.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	loaded, err := load()
 	if err != nil {
@@ -146,7 +146,7 @@ func checkServer(ctx context.Context, conn *pgx.Conn) error {
 		exists (select from pg_catalog.pg_extension e where e.extname operator(pg_catalog.=) 'pgqueue')`).
 		Scan(&s.number, &s.version, &s.encoding, &s.standby, &s.extension)
 	if err != nil {
-		return fmt.Errorf("look at the server: %w", err)
+		return fmt.Errorf("check the server: %w", err)
 	}
 	return s.check()
 }
@@ -160,7 +160,7 @@ func (s server) check() error {
 	case s.standby:
 		return errors.New("the server is a standby in recovery; migrate its primary")
 	case s.extension:
-		return errors.New("pgqueue is installed in this database as an extension: bring it up to date with \"alter extension pgqueue update\"")
+		return errors.New("pgqueue is installed in this database as an extension: upgrade it with \"alter extension pgqueue update\"")
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func checkOwner(ctx context.Context, conn *pgx.Conn) error {
 		return fmt.Errorf("read the owner of schema pgqueue: %w", err)
 	}
 	if owner != user {
-		return fmt.Errorf("schema pgqueue belongs to role %q, and this would make objects of role %q: migrate as the owner of the schema", owner, user)
+		return fmt.Errorf("schema pgqueue belongs to role %q, but this would create objects owned by role %q: migrate as the owner of the schema", owner, user)
 	}
 	return nil
 }

@@ -7,14 +7,15 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Contents is what an uninstallation would delete, in all namespaces.
+// Contents counts the tasks that Uninstall would delete, across all namespaces.
 type Contents struct {
 	Tasks   int64 // of any state
 	Pending int64 // READY or RUNNING
 	Running int64
 }
 
-// LookInside counts the tasks of a database. installed is false where there is no schema pgqueue; a half installed one is empty.
+// LookInside counts a database's tasks. installed is false if there is no pgqueue schema. A partial installation
+// counts as empty.
 func LookInside(ctx context.Context, conn *pgx.Conn) (found Contents, installed bool, err error) {
 	var table bool
 	err = conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass('pgqueue.task') is not null`).
@@ -27,12 +28,13 @@ func LookInside(ctx context.Context, conn *pgx.Conn) (found Contents, installed 
 	return found, installed, err
 }
 
-// UninstallScript returns the SQL that removes schema pgqueue, installed in whatever way, with all tasks. It is one statement, which
-// refuses while something else in the database is built on the schema.
+// UninstallScript returns SQL that removes the pgqueue schema and all tasks, however it was installed. It is one
+// statement, which fails if other objects depend on the schema.
 func UninstallScript() (string, error) { return script{}.render("uninstall.sql") }
 
-// Uninstall removes schema pgqueue with all tasks. left is what stays because its owner is another role. While the queue is in use it tries
-// again until ctx ends. notify is told who is in the way; nil logs it with slog.
+// Uninstall removes the pgqueue schema and all tasks. left lists objects that remain because another role owns
+// them. While the queue is in use, it retries until ctx is done and reports blocking sessions to notify, or to
+// slog if notify is nil.
 func Uninstall(ctx context.Context, conn *pgx.Conn, notify func(text string)) (left []string, err error) {
 	text, err := UninstallScript()
 	if err != nil {
@@ -47,7 +49,7 @@ func Uninstall(ctx context.Context, conn *pgx.Conn, notify func(text string)) (l
 	}
 	rows, err := conn.Query(ctx, `select s.srvname::text from pg_catalog.pg_foreign_server s where s.srvname = 'pgqueue_loopback'`)
 	if err != nil {
-		return nil, fmt.Errorf("look for what is left: %w", err)
+		return nil, fmt.Errorf("list remaining objects: %w", err)
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (string, error) {
 		var name string

@@ -103,7 +103,7 @@ func (r Reason) Describe(status gen.TaskStatus) string {
 	case r.Kind == None || status != gen.TaskStatusReady:
 		return ""
 	case r.Kind == GroupOpen:
-		return "waits until somebody seals its group"
+		return "waits until its group is sealed"
 	case r.Kind == GroupSuccess:
 		return "waits until all members of its group have succeeded"
 	case r.Kind == GroupEnd:

@@ -19,7 +19,7 @@ func TestParse(t *testing.T) {
 		{"key group a open", waits.Key, "waits for resource key group a open", ""},
 		{"task " + id, waits.Task, "waits for the end of older task " + id, ""},
 		{"member " + id, waits.Member, "waits for a retry of member " + id, "because " + id + " did not succeed"},
-		{"group " + id + " open", waits.GroupOpen, "waits until somebody seals its group", ""},
+		{"group " + id + " open", waits.GroupOpen, "waits until its group is sealed", ""},
 		{"group " + id + " success", waits.GroupSuccess, "waits until all members of its group have succeeded", ""},
 		{"group " + id + " end", waits.GroupEnd, "waits until all members of its group have ended", ""},
 		{"group " + id + " quorum", waits.Unknown, "waits for group " + id + " quorum", ""},

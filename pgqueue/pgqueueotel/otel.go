@@ -1,10 +1,10 @@
-// Package pgqueueotel gives a pgqueue client OpenTelemetry traces and metrics:
+// Package pgqueueotel adds OpenTelemetry traces and metrics to a pgqueue client:
 //
 //	telemetry, err := pgqueueotel.New(pgqueueotel.Config{})
 //	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Middleware: []pgqueue.Middleware{telemetry}})
 //
-// An enqueue is a producer span whose context travels in the task's metadata. An execution is a consumer span in a trace of its own,
-// linked to the enqueue: between them may lie days, and one enqueue may have many executions.
+// An enqueue is a producer span whose context is stored in the task's metadata. Each run is a consumer span in a
+// separate trace, linked to the enqueue, because a task can run days later and more than once.
 package pgqueueotel
 
 import (
@@ -25,11 +25,12 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Config says where traces and metrics go. The zero value takes OpenTelemetry's global providers.
+// Config selects the trace and metric providers. The zero value uses the global ones.
 type Config struct {
 	TracerProvider trace.TracerProvider
 	MeterProvider  metric.MeterProvider
-	// Propagator writes the trace context. Defaults to W3C Trace Context, whose members the queue leaves out when it compares requests.
+	// Propagator encodes the trace context. Defaults to W3C Trace Context, whose fields are ignored when requests
+	// are compared.
 	Propagator propagation.TextMapPropagator
 }
 
@@ -57,7 +58,7 @@ type telemetry struct {
 	write    metric.Float64Histogram
 }
 
-// New makes a middleware for pgqueue.Config. As the first one it sees the time of the others too.
+// New returns middleware for pgqueue.Config. List it first to include other middleware in its timings.
 func New(config Config) (pgqueue.Middleware, error) {
 	if config.TracerProvider == nil {
 		config.TracerProvider = otel.GetTracerProvider()
@@ -87,14 +88,14 @@ func (h *telemetry) instruments(m metric.Meter) error {
 		errs = append(errs, err)
 		return c
 	}
-	h.enqueued = counter("pgqueue.enqueued", "{task}", "Enqueues by task and outcome: CREATED, REUSED or the SQLSTATE of the refusal")
+	h.enqueued = counter("pgqueue.enqueued", "{task}", "Enqueues by task and outcome: CREATED, REUSED, REPLACED or the SQLSTATE of the rejection")
 	h.executed = counter("pgqueue.executed", "{execution}", "Executions by task and outcome: success, snooze, failure or broken_off")
 	h.claimed = counter("pgqueue.claimed", "{task}", "Tasks claimed")
 	h.stuck = counter("pgqueue.stuck", "{execution}", "Handlers that outlived their context")
-	h.waited = seconds("pgqueue.wait.duration", "From when a task was due to its claim, by the server's clock", taskBuckets)
-	h.took = seconds("pgqueue.execution.duration", "Of a handler", taskBuckets)
-	h.claim = seconds("pgqueue.claim.duration", "Of a claim", callBuckets)
-	h.write = seconds("pgqueue.write.duration", "Of writing outcomes", callBuckets)
+	h.waited = seconds("pgqueue.wait.duration", "Time from when a task was due to its claim, by the server's clock", taskBuckets)
+	h.took = seconds("pgqueue.execution.duration", "Handler duration", taskBuckets)
+	h.claim = seconds("pgqueue.claim.duration", "Claim duration", callBuckets)
+	h.write = seconds("pgqueue.write.duration", "Time spent writing outcomes", callBuckets)
 	return errors.Join(errs...)
 }
 

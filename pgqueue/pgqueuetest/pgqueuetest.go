@@ -1,4 +1,5 @@
-// Package pgqueuetest tests programs that use pgqueue: their handlers without a database, and all of it with one of the test's own.
+// Package pgqueuetest helps test applications that use pgqueue, either one handler without a database or end to
+// end with a database per test.
 //
 //	func TestMain(m *testing.M) { os.Exit(pgqueuetest.Main(m, pgqueuetest.Options{})) }
 //
@@ -14,11 +15,11 @@
 //		pgqueuetest.Drain(t, worker)
 //	}
 //
-// The databases are copies of one that is migrated once, so a test gets its own within milliseconds, and tests can run in parallel.
+// Each database is cloned from a migrated template in milliseconds, so tests can run in parallel.
 //
-// They are made on the server that the environment variable PGQUEUE_TEST_DATABASE_URL names. Without it, the first test that asks
-// starts a server from the PostgreSQL programs of this machine, which are fetched once where there are none. It listens on no port, and
-// Main removes it with all its data.
+// Databases are created on the server at PGQUEUE_TEST_DATABASE_URL. If that is not set, a temporary server
+// starts on first use from the local PostgreSQL binaries, which are downloaded once if none are installed. It
+// opens no TCP port, and Main removes it and its data.
 package pgqueuetest
 
 import (
@@ -37,21 +38,21 @@ import (
 // ServerEnv names the environment variable with the postgres:// URL of a server to use. Its role must be allowed to create databases.
 const ServerEnv = "PGQUEUE_TEST_DATABASE_URL"
 
-// Options tune the databases of a package's tests. The zero value is fine.
+// Options configure a package's test databases. The zero value is ready to use.
 type Options struct {
-	// Migrate prepares the database that New copies. The default is sql.Migrate, which installs pgqueue; call it in your own
-	// function to add your tables. What ALTER DATABASE sets does not reach the copies.
+	// Migrate prepares the template database. Defaults to sql.Migrate, which installs pgqueue; wrap it to add your
+	// own tables. ALTER DATABASE settings are not copied from the template.
 	Migrate func(ctx context.Context, conn *pgx.Conn) error
-	// URLEnv names an environment variable that holds the URL of one more migrated database while the tests run. It serves code that
-	// has no testing.TB, like examples. The default is none.
+	// URLEnv optionally names an environment variable to set to the URL of an extra migrated database, for code
+	// without a testing.TB, such as examples.
 	URLEnv string
-	// Nodes are the postgres:// URLs of more servers, on which every database is made too: the workers of a Citus cluster whose coordinator
-	// the tests use. Migrate then makes the cluster.
+	// Nodes lists the postgres:// URLs of Citus worker nodes, on which each database is also created. Migrate must
+	// then set up the cluster.
 	Nodes []string
 }
 
-// Main runs the tests of a package, removes what they made on the server, and returns the exit code for TestMain. That is not 0 when
-// a test or the removal failed. An interrupt removes everything too.
+// Main runs a package's tests, removes their databases, even after an interrupt, and returns the exit code for
+// TestMain. The code is nonzero if a test or the cleanup failed.
 func Main(m *testing.M, options Options) int { return run(m.Run, options) }
 
 func run(tests func() int, options Options) int {
@@ -87,8 +88,9 @@ func report(err error) bool {
 // toldNoServer makes the first test that finds no server fail for all.
 var toldNoServer atomic.Bool
 
-// New makes a migrated database and returns a pool of connections to it, as a superuser where the server is not given by URL. Both go
-// when the test ends. When there is no server, or the package has no TestMain that calls Main, the first test fails and others are skipped.
+// New creates a migrated database and returns a pool for it. Both are removed when the test ends. On the
+// temporary server, the pool connects as a superuser. If no server is available or TestMain does not call Main,
+// the first test fails and the rest are skipped.
 func New(t testing.TB) *pgxpool.Pool {
 	t.Helper()
 	pool, err := pgxpool.New(t.Context(), URL(t))
@@ -99,13 +101,13 @@ func New(t testing.TB) *pgxpool.Pool {
 	return pool
 }
 
-// URL is New for programs and libraries that connect by themselves: it returns the URL of the new database.
+// URL is like New but returns the database's URL, for code that opens its own connections.
 func URL(t testing.TB) string {
 	t.Helper()
 	return create(t, "")
 }
 
-// EmptyURL is URL without the migration: the database has no schema of pgqueue. It serves tests of migrations.
+// EmptyURL is like URL but does not migrate the database. Use it to test migrations.
 func EmptyURL(t testing.TB) string {
 	t.Helper()
 	return create(t, "template0")
@@ -116,7 +118,7 @@ func create(t testing.TB, template string) string {
 	s := current
 	if err := s.start(); err != nil {
 		if toldNoServer.Swap(true) {
-			t.Skip("pgqueuetest: there is no server, and another test has failed for that")
+			t.Skip("pgqueuetest: no server is available; see the first failed test")
 		}
 		t.Fatalf("pgqueuetest: %v", err)
 	}

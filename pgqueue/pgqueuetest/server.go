@@ -41,10 +41,9 @@ type server struct {
 	creating sync.Mutex
 }
 
-// Settings trade safety for speed, make waiting short, and let SQL read the server's log. They compile nothing, because tests seldom run
-// a statement often enough to gain by it. They keep autovacuum away: it comes at any
-// time and locks a table to cut off its empty end, and a statement with a short lock_timeout then fails. Give them to a server of your
-// own that tests use.
+// Settings are server settings for tests, which you can also apply to your own test server. They trade
+// durability for speed, shorten waits and make the server log readable from SQL. They disable JIT, which rarely
+// pays off in tests, and avoid autovacuum, whose truncation locks can fail statements with a short lock_timeout.
 func Settings() map[string]string {
 	return map[string]string{
 		"fsync":                     "off",

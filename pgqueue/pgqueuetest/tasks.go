@@ -17,13 +17,13 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Outcome is what a handler made of its task.
+// Outcome is the result of running a handler.
 type Outcome struct {
 	// Status is what the task would be: SUCCESSFUL, READY when it would run again, FAILED after the last attempt, or DISCARDED.
 	Status pgqueue.TaskStatus
 	// Err is what the handler returned.
 	Err error
-	// Result and Progress are what it gave to SetResult and to SetProgress last.
+	// Result and Progress are the last values passed to SetResult and SetProgress.
 	Result, Progress json.RawMessage
 	// Snoozed reports whether the handler returned Snooze.
 	Snoozed bool
@@ -36,8 +36,9 @@ type Outcome struct {
 	Stack string
 }
 
-// Run runs a handler once, as a worker would, but without a worker or a database: Guard and CompleteTx of its task do nothing and succeed. The arguments take the way through JSON. It is
-// the first of the type's attempts; pgqueue.WithMaxAttempts(1) makes it the last one too.
+// Run runs a handler once, without a worker or database. The arguments are round-tripped through JSON, and Guard
+// and CompleteTx are no-ops. The task is on its first attempt; pass pgqueue.WithMaxAttempts(1) to make that its
+// last.
 func Run[T any](
 	t testing.TB, taskType *pgqueue.TaskType[T], handler func(context.Context, *pgqueue.Task[T]) error, args T, options ...pgqueue.EnqueueOption,
 ) Outcome {
@@ -55,7 +56,7 @@ func Run[T any](
 		task.Priority = *r.Priority
 	}
 	if err := json.Unmarshal(r.Payload, &task.Args); err != nil {
-		t.Fatalf("pgqueuetest: the arguments can be written as JSON, and not read: %v", err)
+		t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
 	}
 	ctx := t.Context()
 	if r.Timeout > 0 {
@@ -70,7 +71,8 @@ func Run[T any](
 	}
 }
 
-// Drain lets a worker run until no task is due. It may be called again for the same worker. DrainWith also returns the outcomes and can run delayed tasks.
+// Drain runs a worker until no task is due. It can be called repeatedly. [DrainWith] also returns the outcomes
+// and can run delayed tasks.
 func Drain(t testing.TB, worker *pgqueue.Worker) {
 	t.Helper()
 	if err := worker.RunUntilEmpty(t.Context()); err != nil {
@@ -78,8 +80,8 @@ func Drain(t testing.TB, worker *pgqueue.Worker) {
 	}
 }
 
-// RequireEnqueued ends the test when there is no task of a type, in any state, in the namespace "default". With args it is one with these arguments. It returns
-// the newest that fits, so that the test can look at its queue or its time. db is the transaction that enqueues, or a pool.
+// RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state, with args
+// if given. It returns the newest match. db is a pool or the enqueuing transaction.
 func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) pgqueue.TaskInfo {
 	t.Helper()
 	found, others := find(t, db, taskType, args)

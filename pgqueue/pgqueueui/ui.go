@@ -1,10 +1,11 @@
-// Package pgqueueui is a page that shows a queue in a browser and, where that is allowed, lets an operator step in. It is an http.Handler for your own server, under any
-// path:
+// Package pgqueueui is the web UI for inspecting and managing a queue. It is an http.Handler that you can mount
+// at any path:
 //
-//	page := pgqueueui.New(client, pgqueueui.Options{})
-//	mux.Handle("/queue/", signedIn(http.StripPrefix("/queue", page)))
+//	ui := pgqueueui.New(client, pgqueueui.Options{})
+//	mux.Handle("/queue/", signedIn(http.StripPrefix("/queue", ui)))
 //
-// It asks nobody who they are: let only those through who may see what is in your tasks. The command pgqueue ui serves the same page.
+// It shows task payloads and has no authentication, so put it behind your own. The command pgqueue ui serves the
+// same UI.
 package pgqueueui
 
 import (
@@ -21,19 +22,19 @@ import (
 // requestTimeout ends what a page asks of the database.
 const requestTimeout = 10 * time.Second
 
-// Options say who may do what.
+// Options configure the web UI.
 type Options struct {
-	// AllowWrite lets the page retry, discard and cancel tasks, and change schedules.
+	// AllowWrite lets users retry, discard and cancel tasks, pause queues and change schedules.
 	AllowWrite bool
-	// SignOut is the path to which a button "Sign out" posts. There is none without it.
+	// SignOut is the path that the "Sign out" button posts to. If empty, the button is hidden.
 	SignOut string
-	// Explain finds plain words for an error of the database. Defaults to the error's own.
+	// Explain formats a database error for display. Defaults to the error's message.
 	Explain func(error) string
-	// Logger for errors that are ours and not the reader's. Defaults to slog.Default().
+	// Logger receives server-side errors. Defaults to slog.Default().
 	Logger *slog.Logger
 }
 
-// Handler is the page.
+// Handler serves the web UI.
 type Handler struct {
 	client  *pgqueue.Client
 	options Options
@@ -48,7 +49,7 @@ type Handler struct {
 	sweeps   map[string]*sweep
 }
 
-// New makes the page of a client's namespace.
+// New creates the web UI for a client's namespace.
 func New(client *pgqueue.Client, options Options) *Handler {
 	if options.Explain == nil {
 		options.Explain = error.Error
@@ -89,7 +90,7 @@ func New(client *pgqueue.Client, options Options) *Handler {
 
 func (s *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
 
-// Close ends its work in the background. Call it before the client's pool is closed.
+// Close stops background work. Call it before closing the client's pool.
 func (s *Handler) Close() { s.background.close() }
 
 // view is what a page shows.

@@ -1,8 +1,8 @@
-// Package devserver runs the PostgreSQL programs that are installed on this machine, or else fetches them.
+// Package devserver runs a local PostgreSQL server, downloading the binaries if none are installed.
 //
-// [StartTemporary] makes a server that lives as long as the calling process and leaves nothing behind; tests use it.
-// [Open] joins the development server of the command line: its data stays, and all commands of one user share it.
-// Neither ever listens beyond this machine, and neither needs a password: the private folder of the socket is the guard.
+// [StartTemporary] starts a disposable server for tests, which lasts as long as the calling process. [Open]
+// attaches to the CLI's persistent development server, which all of a user's commands share. Both accept only
+// local connections and need no password: the socket is protected by its private directory.
 package devserver
 
 import (
@@ -12,18 +12,18 @@ import (
 	"strings"
 )
 
-// DirEnv names the environment variable that moves the folder of the development server.
+// DirEnv names the environment variable that overrides the development server's directory.
 const DirEnv = "PGQUEUE_DEV_DIR"
 
 // superuser is the role that initdb creates and that all URLs name.
 const superuser = "postgres"
 
-// Options tune a server. The zero value is fine.
+// Options configure a server. The zero value is ready to use.
 type Options struct {
 	// Programs to run; the zero value means FindPrograms.
 	Programs Programs
-	// Dir is the folder to work in. StartTemporary makes its folder in it (default: the system's temporary folder),
-	// Open keeps its data in it (default: $PGQUEUE_DEV_DIR, else the user's cache).
+	// Dir is the parent directory for StartTemporary (default: the system's temporary directory), or where Open
+	// keeps its data (default: $PGQUEUE_DEV_DIR, or the user's cache directory).
 	Dir string
 	// Settings are server settings by name. Open applies them only when it has to start the server.
 	Settings map[string]string
@@ -33,7 +33,7 @@ type Options struct {
 	KeepRunning bool
 }
 
-// StopMode says how a server goes down.
+// StopMode is a PostgreSQL shutdown mode.
 type StopMode int
 
 const (

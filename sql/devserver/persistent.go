@@ -22,7 +22,7 @@ const (
 	startTimeout = 60 * time.Second
 )
 
-// Handle is one user of the development server. All handles of all processes share the server.
+// Handle is a reference to the development server, which is shared across processes.
 type Handle struct {
 	// URL connects by the private socket, as superuser, for pgx and psql alike.
 	URL string
@@ -59,8 +59,8 @@ func (d development) logFile() string { return filepath.Join(d.data(), logFromDa
 // quotes of a shell, and that is not enough for every name of a folder.
 const logFromData = "../log/postgres.log"
 
-// Open joins the development server, which it makes at the first use and starts when it is down. Close the handle
-// to leave; the last one to leave stops the server.
+// Open attaches to the development server, creating or starting it if needed. Closing the last handle stops the
+// server.
 func Open(ctx context.Context, options Options) (*Handle, error) {
 	programs, err := options.programs(ctx)
 	if err != nil {
@@ -99,7 +99,7 @@ func Open(ctx context.Context, options Options) (*Handle, error) {
 // PID is the process id of the postmaster, 0 when the server is down.
 func (h *Handle) PID() int { return readPidFile(h.DataDir).pid }
 
-// Close leaves the server and stops it when nobody else uses it. More calls return the same.
+// Close releases the handle, and stops the server if it was the last one. Later calls return the same result.
 func (h *Handle) Close() error {
 	h.closeOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
@@ -240,7 +240,7 @@ func (d development) ensureData(ctx context.Context) error {
 
 // ensureRunning reuses a server that answers, waits for one that is on its way up or down, and starts one otherwise.
 func (d development) ensureRunning(ctx context.Context, settings map[string]string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, errors.New("it neither answers nor ends"))
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, errors.New("it is not responding and has not exited"))
 	defer cancel()
 	for _, dir := range []string{d.socket, d.logDir()} {
 		if err := d.who.mkdir(dir); err != nil {

@@ -24,7 +24,7 @@ const (
 	portTries     = 5
 )
 
-// Server is a throwaway PostgreSQL. Its process ends with ours, on Linux even when ours is killed with SIGKILL.
+// Server is a temporary PostgreSQL server. It exits with the calling process, on Linux even after SIGKILL.
 type Server struct {
 	// URL connects by the private socket, as superuser, for pgx and psql alike.
 	URL string
@@ -43,8 +43,8 @@ type Server struct {
 	stopped bool
 }
 
-// StartTemporary makes a new server in a temporary folder and waits until it takes connections. ctx covers the start
-// only; Stop ends the server and removes the folder.
+// StartTemporary creates a server in a temporary directory and waits until it accepts connections. ctx applies
+// only to startup. Call Stop to remove it.
 func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 	programs, err := options.programs(ctx)
 	if err != nil {
@@ -147,7 +147,7 @@ func (s *Server) dataDir() string    { return filepath.Join(s.dir, "data") }
 func (s *Server) socketDir() string  { return filepath.Join(s.dir, "s") }
 func (s *Server) configFile() string { return filepath.Join(s.dir, "postgresql.conf") }
 
-// LogFile is where the server writes its log. It goes with the folder.
+// LogFile returns the path of the server log, which Stop removes.
 func (s *Server) LogFile() string { return filepath.Join(s.dir, "log") }
 
 // PID is the process id of the postmaster, 0 while the server is down.
@@ -160,7 +160,7 @@ func (s *Server) PID() int {
 	return s.process.cmd.Process.Pid
 }
 
-// Start starts a server that Halt took down and waits until it takes connections.
+// Start restarts a halted server and waits until it accepts connections.
 func (s *Server) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,7 +169,7 @@ func (s *Server) Start(ctx context.Context) error {
 
 func (s *Server) start(ctx context.Context) error {
 	if s.stopped {
-		return errors.New("start server: it was stopped for good")
+		return errors.New("start server: it was stopped permanently")
 	}
 	if s.process != nil && s.process.running() {
 		return nil
@@ -226,7 +226,8 @@ func (s *Server) Restart(ctx context.Context, mode StopMode) error {
 	return s.start(ctx)
 }
 
-// Stop ends the server and removes its folder. More calls do nothing. A ctx that is done only makes it less polite.
+// Stop shuts down the server and removes its directory. It is idempotent. If ctx is done, the shutdown is
+// forced.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,5 +1,7 @@
-// Package demo shows the queue at work on a real file: producers deliver its lines more than once and at the same time, worker
-// processes do the work, one of them is killed on the way, and in the end the receipts are compared with the database.
+// Package demo implements pgqueue demo. Concurrent producers enqueue the lines of a file, with duplicates, while worker
+// processes run them and one is killed. The receipts are then checked against the database.
+//
+// It is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
 package demo
 
 import (

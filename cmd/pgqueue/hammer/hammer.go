@@ -1,5 +1,7 @@
-// Package hammer beats on the gate of a queue: many sessions enqueue few keys at once while workers settle the tasks. In the end the
-// answers are compared with each other and with the database.
+// Package hammer implements the pgqueue hammer stress test. Many sessions enqueue a few keys concurrently while workers
+// finish the tasks. The results are then checked against each other and the database.
+//
+// It is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
 package hammer
 
 import (

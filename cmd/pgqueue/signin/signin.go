@@ -1,4 +1,6 @@
-// Package signin lets those through to the page of pgqueue ui who may see it.
+// Package signin implements token authentication for pgqueue ui.
+//
+// It is an implementation detail of the CLI, exported only for compatibility. Do not use it in new code.
 package signin
 
 import (

@@ -1,4 +1,7 @@
-// Package group says in words how the tasks stand that a task waits for, for the command and its page.
+// Package group formats the state of a task's group.
+//
+// It is an implementation detail of the CLI and web UI, exported only for compatibility. Do not use it in new
+// code.
 package group
 
 import (

@@ -1,4 +1,7 @@
-// Package resource says in words how a resource key stands, for the command and its page.
+// Package resource formats the state of a resource key.
+//
+// It is an implementation detail of the CLI and web UI, exported only for compatibility. Do not use it in new
+// code.
 package resource
 
 import (

@@ -1,4 +1,7 @@
-// Package schedule says in words what a schedule does, for the command and its page.
+// Package schedule formats the state of a schedule.
+//
+// It is an implementation detail of the CLI and web UI, exported only for compatibility. Do not use it in new
+// code.
 package schedule
 
 import (

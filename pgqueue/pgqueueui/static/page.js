@@ -24,7 +24,7 @@ function say(text) {
   trouble.hidden = text === "";
   if (trouble.textContent !== text) trouble.textContent = text;
 }
-document.addEventListener("htmx:error", () => say("pgqueue ui does not answer. The data may be out of date."));
+document.addEventListener("htmx:error", () => say("The server is not responding. The data may be out of date."));
 document.addEventListener("htmx:response:error", (event) => {
   say(event.detail.ctx.response.status === 401 ? "You are signed out. Reload the page." : "The last update failed. The data may be out of date.");
 });
