@@ -15,10 +15,10 @@ func nextRelease(t testing.TB, loaded []migration) []migration {
 	functions := next[installing].functions
 	next[installing].functions, next[installing].text = "", pinned+strings.ReplaceAll(next[installing].source, functionsHere, "")
 	const end = "\n-- PUBLIC has no right on anything"
-	if strings.Count(functions, end) != 1 || strings.Count(functions, "'Lets a role do all") != 1 {
+	if strings.Count(functions, end) != 1 || strings.Count(functions, "'Grants a role all") != 1 {
 		t.Fatal("install.sql has changed: this test puts a function before its end, and changes a comment")
 	}
-	functions = strings.Replace(functions, "'Lets a role do all", "'Changed. Lets a role do all", 1)
+	functions = strings.Replace(functions, "'Grants a role all", "'Changed. Grants a role all", 1)
 	functions = strings.Replace(functions, end, `
 create or replace function pgqueue.made_up() returns pgqueue.made_up_answer language sql security definer as 'select null::pgqueue.made_up_answer';`+end, 1)
 	tables := `create table pgqueue.made_up_table (namespace text collate "C" primary key);
@@ -50,7 +50,7 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 	}
 	want := migrated.dump(t, "--schema-only")
 	for _, part := range []string{"GRANT ALL ON FUNCTION pgqueue.made_up() TO shop", "REVOKE ALL ON FUNCTION pgqueue.made_up() FROM PUBLIC",
-		"REVOKE ALL ON TYPE pgqueue.made_up_answer FROM PUBLIC", "'Changed. Lets a role"} {
+		"REVOKE ALL ON TYPE pgqueue.made_up_answer FROM PUBLIC", "'Changed. Grants a role"} {
 		if !strings.Contains(want, part) {
 			t.Errorf("the upgrade made no %q", part)
 		}
