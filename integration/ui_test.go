@@ -119,7 +119,7 @@ func TestUI_Schedules(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	site.get(t, "/schedules", http.StatusOK, "No schedules.")
 	e.schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: ptr("0 9 * * *"), Zone: ptr("Europe/Berlin"), Owner: ptr("reports")})
-	site.get(t, "/schedules", http.StatusOK, "daily", "of reports", "0 9 * * * Europe/Berlin", "–")
+	site.get(t, "/schedules", http.StatusOK, "daily", "owned by reports", "0 9 * * * Europe/Berlin", "–")
 	change := func(do string) answered {
 		t.Helper()
 		return site.ask(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {do}}, nil)
