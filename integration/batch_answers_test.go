@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. On both paths:
@@ -96,6 +97,7 @@ func TestB1_EveryCreatedTaskIsClaimed(t *testing.T) {
 // B1, B2, Case47: of 1,000 inputs 3 are active already: 997 created and 3 reused, in order. A conflict at item 500 fails the
 // whole batch, with no row and no lock left; or it alone is refused and the rest go on.
 func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const n = 1000
@@ -164,6 +166,7 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 
 // B2: every kind of refusal fails the batch, or stays with its item, beside items of all kinds.
 func TestB2_Refusals(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	tooLong := strings.Repeat("k", 513)

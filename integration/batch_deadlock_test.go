@@ -12,11 +12,13 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // B4, Case45: sessions with batches of the same keys in opposite orders, set-based, through windows and of declared types, while
 // workers make the keys stale and free. A deadlock would surface as an error.
 func TestB4_Case45_OppositeOrders(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.declare_task('declared', active_key_selector => '$.id', namespace => $1::text)", e.ns)

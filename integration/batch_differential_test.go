@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // The kinds of items: fit for the fast paths; competing under LATEST; fit for the set-based path; almost so, or of declared types; everything, mistakes included.
@@ -232,6 +233,7 @@ const differentialTypes = `
 // B1, B2, B3: each enqueue path in one database, and _gate item by item in another, with the same clock and the same initial state,
 // return the same receipts and store the same rows, except for ids.
 func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, path := range map[string]enqueuePath{
 		"try_enqueue": {send: (*twin).singles}, "enqueue_many": {send: (*twin).many, atomic: true}, "enqueue_arrays": {send: (*twin).arrays, atomic: true},

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // B2: what is no batch at all is refused as a whole, with a message that says where the mistake is, before anything is written;
@@ -85,6 +86,7 @@ var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: d
 // B5: 10,000 items work in one call. The work grows with the number of items and not faster, on both paths, for new keys and for
 // duplicates: judged by the pages that a call touches, which are the same on every machine.
 func TestB5_GrowsLinearly(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it reads the plan of a statement with parameters")
 	t.Parallel()
 	e := newEnv(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // B1, A16: a batch waits for a key that another transaction holds uncommitted. Commit: REUSED; rollback: CREATED.
@@ -47,6 +48,7 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 // B2, A16: lock_timeout and wait => false bound a batch's waits for keys, single enqueues', other batches', and also where batches
 // wait for each other for the sake of their order. The race fails the batch with nothing written, or stays with the item.
 func TestB2_A16_BoundedWaits(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
 	e := newEnv(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -156,6 +157,7 @@ func (p *party) calls(f callable) (all []string) {
 // A21: whatever a transaction has called and not committed, every public function goes on at once in another namespace, and in the same one
 // for other keys, tasks and leases. Nobody waits for a stranger, and nobody is told that a stranger holds his key.
 func TestA21_Bystanders(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	functions := callables(t, e.pool)

@@ -127,14 +127,14 @@ func TestClaimUnderOldSnapshot(t *testing.T) {
 	// Time passes in looks from the beginning only.
 	clock.stop(t, noon)
 	exec(t, e.pool, "alter function pgqueue._claim_queue rename to _quick_claim_queue")
-	exec(t, e.pool, `create function pgqueue._claim_queue(p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_limit integer, p_now timestamptz,
+	exec(t, e.pool, `create function pgqueue._claim_queue(p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
 			p_priority integer default null, p_after timestamptz default null, p_after_id uuid default null, p_seen timestamptz default null)
 			returns pgqueue._claimed language plpgsql as $$
 		begin
 			if p_priority is null then
 				perform setval('pgqueue_test.ahead_by', pg_sequence_last_value('pgqueue_test.ahead_by') + 2000000);
 			end if;
-			return pgqueue._quick_claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_limit, p_now, p_priority, p_after, p_after_id, p_seen);
+			return pgqueue._quick_claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, p_priority, p_after, p_after_id, p_seen);
 		end $$`)
 	old := e.session(t, repeatableRead)
 	exec(t, old, "begin")

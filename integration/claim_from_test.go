@@ -9,11 +9,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // L13: tasks that a worker can't run stay as they are, for workers that can. However many stand at the head of its queue, and whatever their
 // priority, it walks over them once in a second at most.
 func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -63,6 +65,7 @@ func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 
 // L14: a claim from every queue gives each its turn, after those that are named. Paused ones give nothing.
 func TestL14_ClaimFromEveryQueue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, queue := range []string{"a", "b", "default", "paused", "urgent"} {

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
 // TestCommandLine runs the command as its users do: as processes.
 func TestCommandLine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	bin := cliBinary(t)
 	for name, test := range map[string]func(t *testing.T, bin string){

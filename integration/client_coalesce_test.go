@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -39,6 +40,7 @@ func many(callers int, f func(caller int)) {
 
 // A1, A9, A10, B3: enqueues that callers send at once go together, and each gets the answer that it would get alone.
 func TestA1_Coalesced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	pool := h.db.Pool(t)

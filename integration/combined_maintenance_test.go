@@ -10,10 +10,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // G13: an outcome discards only the start of a long chain or a wide fan-out. maintain_all finishes it, and a retry revives all of it.
 func TestG13_BoundedCascade(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const dependents = 450
 	cascade := func(after func(i int) int) func(*testing.T, *env) {
@@ -60,6 +62,7 @@ func TestG14_NoMaintenance(t *testing.T) {
 
 // G2, G13: the pages that calls on groups read do not grow with the tables, even with plans that were made for nearly empty ones.
 func TestG13_PagesDoNotGrow(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
 	e := newEnv(t)

@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Each rule of the contracts finds what it is there for.
 func TestContractsFindBreaches(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	const head = "create function pgqueue.careless(task_name text, namespace text default null) returns int language plpgsql volatile parallel unsafe " +

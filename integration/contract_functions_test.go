@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // breaches runs a query that names what breaks a rule: no row is what is wanted.
@@ -53,6 +54,7 @@ func TestR1_FunctionContract(t *testing.T) {
 
 // The rules for bodies, as far as their text shows them. The pinned path shows the rest at run time: what is not qualified is not found.
 func TestR2_BodyContract(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for rule, query := range bodyRules {

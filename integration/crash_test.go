@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -75,6 +76,7 @@ func TestL17_WorkerPrefetch(t *testing.T) {
 
 // L18: only the task that kills its worker is lost, wherever it is in the queue, and diagnose names it.
 func TestL18_PoisonTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cases := map[string]func(*testing.T, *env){}
 	for _, attempts := range []int{2, 3, 10} {

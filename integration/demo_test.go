@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 var demoLine = regexp.MustCompile(`(?m)^demo: offered \d+, created \d+, reused \d+ \(active \d+, window \d+, both \d+\), conflicts \d+, errors 0, retried \d+, reaped \d+, settled \d+: ok\n\z`)
@@ -28,6 +29,7 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 
 // The demo as people run it: on a server of its own, and on a database that was given.
 func TestDemoCommand(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	program := cliBinary(t)
 	t.Run("own server", func(t *testing.T) {

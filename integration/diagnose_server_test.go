@@ -13,10 +13,12 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // What concerns a whole server is tried on one of its own, one thing after the other.
 func TestDiagnose_Server(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	server, conn := ownServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 

@@ -10,11 +10,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // Each illness is found, alone, and goes away by the command that the finding names.
 func TestDiagnose_Illnesses(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
 	for name, sick := range illnesses {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // A10: uniqueness is the lock table's primary key.
@@ -80,6 +81,7 @@ func waitGone(t *testing.T, e *env, pid uint32) {
 // Case05, A1, A10: many sessions enqueue one key at the same moment: one CREATED, the others REUSED with its id, no other
 // answer. At the stricter levels the others may have lost a race, and a new try finds the task.
 func TestCase05_ManyRacersOneKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {

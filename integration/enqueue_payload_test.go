@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // P1, Case60: what jsonb cannot hold is refused with the server's own clear error, before anything is written, in payload and
@@ -106,6 +107,7 @@ func TestP1_Size(t *testing.T) {
 // P1: 71 kB of numbers that have more than a gigabyte when they are written out are refused, before anybody writes them: PostgreSQL can't, and
 // would say so with another error.
 func TestP1_NumbersWrittenOut(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.declare_task('whole', active_key_selector => '$', namespace => $1)", e.ns)

@@ -9,6 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/interleave"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // twoProducers is the same enqueue in two sessions; a's is in a transaction with a savepoint before it.
@@ -118,6 +119,7 @@ func TestA18_TwoTakeovers(t *testing.T) {
 // A16, Case07: lock_timeout bounds the wait; then the race error with the database's own error in it, and nothing was written.
 // A caller that does not want to wait gets it at once.
 func TestA16_BoundedWaits(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
 	e := newEnv(t)
@@ -263,6 +265,7 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 // A16: who does not want to wait is refused only while somebody else has his key. Sessions with keys that nobody else has are never refused,
 // however busy the server is.
 func TestA16_BusyMeansHeld(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const sessions = 8

@@ -17,10 +17,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // TestExamples runs the programs of examples/, each language's with what the others have produced.
 func TestExamples(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var spoken []language
 	switch wanted := os.Getenv(languagesEnv); wanted {

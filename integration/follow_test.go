@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -217,6 +218,7 @@ func TestF6_EveryWay(t *testing.T) {
 // F1, F3: callers change the same things all the time, while workers fail, die and are slow. No two tasks of a key run at once, no older payload of a caller
 // runs after a newer one, and the last one of all runs last. Any -long above 1 is the full size, and 16 take a minute.
 func TestF1_LastPayloadRunsLast(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	keys, callers, workers, busy := 8, 16, 6, 10*time.Millisecond
 	if *long > 1 {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -82,6 +83,7 @@ func (h *house) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, p
 // I4: a fresh read gives up in bounded time: when the pool has no connection left, and when a table lock is in the way, even one that
 // is queued behind the caller's own transaction.
 func TestFreshReadGivesUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	t.Run("pool exhausted", func(t *testing.T) {
 		t.Parallel()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // G6, G7, O25: a member has ended when it is settled or gone, however that came. What needs its success is discarded then, and names it; so is what waits for that. What does not
@@ -120,6 +121,7 @@ func TestG9_Results(t *testing.T) {
 
 // G2, O17, O18, O20: whoever ends the last member releases the task that waits, once, also where two do it at the same moment and neither sees the other's end.
 func TestG2_LastTwoAtOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	// In reality a call waits for the other one for a moment only, and the sweep does the rest.
@@ -182,6 +184,7 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 // G2, O18: the worker's connection is killed before and after each statement of the last member's outcome. The task that waits is released by the outcome that
 // is committed, once, and never without one.
 func TestG2_KilledAtEachStatement(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	e := newEnv(t)

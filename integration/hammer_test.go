@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/hammer"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // beat runs the hammer on a database of its own.
@@ -46,6 +47,7 @@ func TestA10_Case04_Hammer(t *testing.T) {
 // B4, Case45: batches in opposite orders, and single enqueues with both keys, while workers free their keys. The full size, 100,000
 // enqueues, is -long 42, or pgqueue hammer --batches.
 func TestB4_Case45_Hammer(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	out, err := beat(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: 25 * *long})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 200**long, 2400**long)) {
@@ -71,6 +73,7 @@ func TestB4_Case45_Hammer(t *testing.T) {
 // S1, S3, S4, S5, S9, S14: sessions claim tasks with hot and new resource keys, while others are killed, delete tasks and change limits. For an
 // hour: pgqueue hammer --limits --duration 1h.
 func TestS1_S5_HammerLimits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	out, err := beat(t, hammer.Options{Sessions: 16, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, ", deadlocks 0, ") {
@@ -80,6 +83,7 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 
 // A hammer that finds nothing must not be one that cannot: it sees each of these faults.
 func TestHammerFindsFaults(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	byKey := hammer.Options{Sessions: 8, Keys: 3, Workers: 4, Duration: time.Minute, FailFast: true}
 	batches := hammer.Options{Sessions: 8, Keys: 6, Workers: 4, Batches: true, Rounds: 3000, FailFast: true}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // stage is where one cell is played: our session at the cell's level, another at READ COMMITTED.
@@ -109,6 +110,7 @@ var situations = map[string]situation{
 
 // I1, I2, I3, I5, I6, Case02, Case03: every cell of the matrix, by the raising form and by the one that answers with values.
 func TestIsolation(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // stateOf drops the way from a situation's name.
@@ -57,6 +58,7 @@ var windowSituations = map[string]situation{
 // I8: a window row visible in the snapshot and open by the server's clock answers; one that another transaction wrote, took over
 // or removed after the snapshot is a race. Never a second task inside one window.
 func TestI8_Windows(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	runIsolation(t, e, clock, windowIsolationTable, windowSituations, func(e *env) request { return e.window("w", time.Hour) })

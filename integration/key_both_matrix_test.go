@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // compositionCell is one cell of C5. The window key points to task A, or pointed to it before it expired; B is another task.
@@ -151,6 +152,7 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 
 // C1, C2, C3, C4, C5, Case40: every cell alone, in the raising form and as a value.
 func TestC5_Alone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for _, c := range compositionCells {
@@ -178,6 +180,7 @@ func TestC5_Alone(t *testing.T) {
 
 // C5: every cell with two racing sessions. The first is in a transaction; where it writes, the second waits for its end.
 func TestC5_Racing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for _, level := range levels {

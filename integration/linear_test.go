@@ -19,6 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -28,6 +29,7 @@ var long = flag.Int("long", 1, "how many times longer those tests run that look 
 // their backends are killed. For every key there is an order of the calls that explains all answers: what one session after the other would
 // have been told.
 func TestLinearizable(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	pool := e.db.Pool(t, atLevel(readCommitted), bounded(), pgtest.MaxConns(linearSessions))
@@ -48,6 +50,7 @@ func TestLinearizable(t *testing.T) {
 // The same while the server goes down without a checkpoint and comes back. What was answered is still there, and what was not is there as a
 // whole or not at all.
 func TestLinearizable_Restarts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	server, conn := ownServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
 	if err := mutation.FromEnv(t.Context(), conn); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -38,6 +39,7 @@ func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 
 // Case59. Each migrator answers only when the schema is there.
 func TestCase59_ManyMigrators(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const migrators = 20
 	db := pgtest.Empty(t)
@@ -190,6 +192,7 @@ func runScript(t testing.TB, conn *pgx.Conn) error {
 }
 
 func TestMigrateScript(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := direct(t, pgtest.Empty(t).URL())
 	if err := runScript(t, conn); err != nil {

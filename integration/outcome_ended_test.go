@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // endings are all ways in which a claimed or waiting task ends, for the tests of what its end sets free.
@@ -114,6 +115,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 // L7: where nothing handed the key on, because the newer task was deleted by hand or somebody had locked the key when it
 // ended, the next enqueue does, and maintenance leaves the key to it.
 func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {

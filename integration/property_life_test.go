@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const (
@@ -354,6 +355,7 @@ func (l *life) agree(rt *rapid.T) {
 // A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: random lives of tasks of few keys. Every call must answer what the model says. A
 // sequence that fails is shrunk. More of them: -rapid.checks=2000 -rapid.steps=60.
 func TestA1_W1_C1_RandomLives(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	first, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -76,6 +77,7 @@ var requestSamples = map[string]pgqueue.Request{
 
 // Every field of Request has the same effect through every entry point, or is rejected by name.
 func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	paths := requestPaths(t.Context(), e)

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -49,6 +50,7 @@ func (e *env) pruneStep(t testing.TB, db gen.DB) int64 {
 
 // M1: a worker deletes old tasks without being asked.
 func TestM1_WorkerPrunes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	e := &env{db: h.db, pool: h.db.Pool(t), ns: "default"}
@@ -290,6 +292,7 @@ func TestM3_ResultSize(t *testing.T) {
 // M3: a worker that completes a task whose row then is gone is content, also when the handler did it in its own transaction, and when the
 // answer got lost and it completes the task again.
 func TestM3_Worker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	wired := h.wired(t, &wires{fatal: "pgqueue.complete_many", heard: true})

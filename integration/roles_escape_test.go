@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // escapee gives the role "bound" all rights in namespace "own", and functions that try to read a task of namespace "other" and to enqueue there. They
@@ -72,6 +74,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 
 // R3: nor does it when autovacuum comes by, which works with a superuser's session.
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	_, conn := ownServer(t, map[string]string{"autovacuum_naptime": "1s"})
 	exec(t, conn, `create role "bound"; create role "second"`)

@@ -10,10 +10,12 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // R2: SQL in any text argument of any function stays text, whoever calls.
 func TestR2_HostileText(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	admin := e.role(t, "admin")

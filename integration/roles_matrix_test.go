@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -47,6 +48,7 @@ var roleKinds = []struct {
 
 // R1: every function is called as every kind of role, which logs in or was set, under an owner that is a superuser or an ordinary role.
 func TestR1_FunctionsByRole(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	t.Run("superuser", func(t *testing.T) {
 		t.Parallel()

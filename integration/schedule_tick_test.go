@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // tickVector is an entry of testdata/next_tick_vectors.json, which other languages read too: when a cron expression is due, one time after the other.
@@ -66,6 +67,7 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 
 // T8, T9: next_tick and a second implementation agree around the changes of clocks in ten years. All expressions are tried at all changes with -long 2.
 func TestT9_ChangesOfClocks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	expressions := []string{
@@ -181,6 +183,7 @@ func names(field string, least, value int) bool {
 
 // T8: days of the month and of the week, over ten years.
 func TestT8_Days(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	from := time.Date(2020, 12, 31, 23, 59, 0, 0, time.UTC)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // S1: as many tasks run as the key has places, one where nobody declared it, and every other task runs.
@@ -40,6 +41,7 @@ func TestS1_Capacity(t *testing.T) {
 // S1, Case79, Case86: while one claim is not committed, another starts nothing above the capacity, and waits for it no longer than a moment.
 // When the first is gone, by a commit or because its connection is lost, what it left is found.
 func TestS1_ClaimBesideClaim(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, end := range map[string]struct {
@@ -112,6 +114,7 @@ func TestS1_OldSnapshot(t *testing.T) {
 // S1, Case87: many workers at once, with tasks of one and of several keys that end in all ways. At no instant do more run than the keys allow, and
 // in the end all have run.
 func TestS1_ManyWorkers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const workers, tasks = 6, 240

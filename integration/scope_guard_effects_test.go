@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // counting are handlers that read a row, wait, and write what they have read plus one, while the reaper takes their tasks away now and then.
@@ -24,6 +25,7 @@ type counting struct {
 // S13: two handlers of one resource key never lose each other's writes under guard, also when the reaper gives the task of one to the other.
 // The full size, 10,000 runs, is -long 40.
 func TestS13_NoLostUpdate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := counting{env: newEnv(t)}
 	runs := 250 * *long

@@ -8,11 +8,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // S14, Case92: with a backlog as many tasks start as the rate allows, at least 0.95 of them, and in no window more; whether workers look all the time or
 // only when the sweep says so. Tasks without the key start at once.
 func TestS14_Rate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	const rate, windows, per = 20, 8, time.Second

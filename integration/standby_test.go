@@ -13,6 +13,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -52,6 +53,7 @@ func ownServer(t *testing.T, settings map[string]string) (*devserver.Server, *pg
 // A server in recovery can answer from old rows only, so nobody enqueues there, not even what would be a duplicate. The server is
 // one of the local programs wherever the other tests have theirs: it must be stopped and started again as a standby.
 func TestStandby(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	server, conn := ownServer(t, nil)
 	held, fresh := request{TaskName: "send", ActiveKey: ptr("k")}, request{TaskName: "send", ActiveKey: ptr("new")}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -33,6 +34,7 @@ func refusedWith(r gen.Receipt, err error) string {
 
 // D1, B3: every way to enqueue a declared type goes through the gate: the selected keys hold, and what has no key is refused.
 func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, first := range ways() {
@@ -170,6 +172,7 @@ func TestD1_Defaults(t *testing.T) {
 
 // D1, P1: the type's own limit of the payload, smaller or larger than the usual one.
 func TestD1_P1_PayloadLimit(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "small", MaxPayloadBytes: ptr(10)})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // refusedEverywhere wants the same refusal from every way, before anything is written.
@@ -81,6 +82,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 
 // D3: a selector that finds nothing or null, that fails, or that finds more than one value: refused before anything is written.
 func TestD3_SelectorFindsNoKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for selector, payloads := range map[string]map[string]string{

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -213,6 +214,7 @@ func TestUI_Search(t *testing.T) {
 
 // Counting reads every task, so no page waits for it. A lock that only the counts need stands for a long one.
 func TestUI_CountsBeside(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.active("k"))

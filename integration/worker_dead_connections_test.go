@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -123,6 +124,7 @@ func (h *house) wired(t *testing.T, w *wires) *house {
 
 // A worker whose connections all die without a word goes on with new ones.
 func TestWorkerDeadConnections(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := &wires{}
@@ -151,6 +153,7 @@ func TestWorkerDeadConnections(t *testing.T) {
 
 // An outcome that is written onto a dead connection is written again, before the lease ends and the task would run once more.
 func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	wired := h.wired(t, &wires{fatal: "pgqueue.complete_many"})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -58,6 +59,7 @@ func TestL16_OutageInLog(t *testing.T) {
 // L16: errors in the worker's log are what somebody should look into: the last failure of a task, and a panic. Its beginning and its end are a
 // line each.
 func TestL16_LevelsInLog(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // A process serves many namespaces with a worker for each, and far fewer sessions than workers. Each is still told of its own tasks.
 func TestManyNamespaces(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "calls take longer, so more sessions are busy at once")
 	t.Parallel()
 	h := newHouse(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -234,6 +235,7 @@ func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 // S13: a task whose handler has called Guard can't be taken away before the transaction ends, and one that was taken away can't write any more. Nor can
 // it complete in that transaction when it was LOST, because its places may be others'. Each start has a higher fence.
 func TestS13_Guard(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it locks a row without naming its namespace")
 	t.Parallel()
 	const losing = 2
@@ -332,6 +334,7 @@ func TestS13_Guard(t *testing.T) {
 
 // S13: a handler's context ends before the database would give its task to others, also when the worker can't reach the database and nobody says so.
 func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	wires := &wires{}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -157,6 +158,7 @@ func TestWorkerCancel(t *testing.T) {
 
 // L13: in a rolling deployment, workers of the old release leave the new release's tasks to its workers, and say so once for each type.
 func TestL13_RollingDeployment(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -132,6 +133,7 @@ func TestWorkerLosesLease(t *testing.T) {
 
 // A claim whose answer is lost leaves tasks RUNNING that nobody runs, under a lease that is renewed. The worker gives them back.
 func TestWorkerLosesClaim(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"default", "other"} })
@@ -187,6 +189,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 
 // A handler that does not heed its context is left behind; its task goes back, and its late success is not written.
 func TestWorkerLeavesStubbornHandler(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
@@ -243,6 +246,7 @@ func (h *house) mustHaveNoLease(t *testing.T) {
 
 // A worker that claims short tasks ahead, and then meets a long one, gives back what waits behind it.
 func TestWorkerHandsBackWhatWaits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const long, tasks = 1000, 2000
 	var most atomic.Int64

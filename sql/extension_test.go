@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // offer puts the files of a release where the server looks for extensions.
@@ -78,6 +80,7 @@ func (s site) fill(t testing.TB) {
 // Everything that users put into a database with the extension survives pg_dump and a restore: the rows of all tables, and R1, the
 // rights of each role.
 func TestExtensionSurvivesDump(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
@@ -119,6 +122,7 @@ func wantRestored(t *testing.T, s site) {
 
 // Where the extension has the schema, nothing else changes it. Dropping it leaves the database as it was.
 func TestExtensionIsInCharge(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)
@@ -158,6 +162,7 @@ func hint(err error) string {
 
 // An update by another role than the owner would make functions that those of the owner cannot call.
 func TestExtensionUpdateByAnother(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // altered is a database in use, with a next release that changes the task table, and a transaction that has read this table.
@@ -54,6 +56,7 @@ func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
 // An upgrade changes the table of tasks while tasks are enqueued, and beside a transaction that never ends: no enqueue waits until that has
 // ended, and then the upgrade goes through.
 func TestU1_MigrateGivesWay(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	look, migrator := s.connect(t), s.connect(t)
@@ -128,6 +131,7 @@ func TestMigrateAfterDeadlock(t *testing.T) {
 
 // Whoever gives a migration a limit learns why it was not enough.
 func TestMigrateGivesUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -141,6 +145,7 @@ func TestMigrateGivesUp(t *testing.T) {
 
 // The scripts have no time to try again, and say who is in the way. So does an uninstallation, which goes on when that has ended.
 func TestScriptsGiveWay(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	for name, script := range map[string]string{
@@ -163,6 +168,7 @@ func TestScriptsGiveWay(t *testing.T) {
 }
 
 func TestExtensionUpdateGivesWay(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func mustLoad(t testing.TB) []migration {
@@ -61,6 +63,7 @@ func disruptiveRelease(t testing.TB) []migration {
 }
 
 func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
+	slow.Test(t)
 	next := disruptiveRelease(t)
 	next[len(next)-2].text += "do $$ begin " + pause + " end $$;"
 	published, err := files(next, nil)
@@ -141,6 +144,7 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 }
 
 func TestKilledMigrationRunsAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	next := disruptiveRelease(t)
 	fresh := newDatabase(t)
@@ -184,6 +188,7 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 }
 
 func TestFailedUpgradeChangesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	conn := s.connect(t)
@@ -198,6 +203,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 }
 
 func TestUnknownSchemaIsRejected(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for change, want := range map[string]string{
 		"alter table pgqueue.task drop grouped":                                       "different: task ",
@@ -271,6 +277,7 @@ language sql`)
 }
 
 func TestMigrateUnderAPublication(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for from := range 5 {
 		s := newDatabase(t)
@@ -300,6 +307,7 @@ func TestMigrateLeavesTheSessionAlone(t *testing.T) {
 
 // The documented recipes work for an administrator who has CREATEROLE but is not a superuser.
 func TestInstallAsAdministrator(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for page, owner := range map[string]string{"install": "queue_owner", "managed": "pgqueue_owner"} {
 		text, err := os.ReadFile("../docs/" + page + ".md")

@@ -8,11 +8,14 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // R1: a restore without ACLs leaves every function open to everybody who may use the schema. Whatever gives the roles their rights again, no producer
 // can make itself an admin, and renew_grants brings back the rights that there were.
 func TestR1_RestoreWithoutACLs(t *testing.T) {
+	slow.Test(t)
 	s := newDatabase(t)
 	if err := Migrate(t.Context(), s.connect(t)); err != nil {
 		t.Fatal(err)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // must takes the text of a script.
@@ -48,6 +50,7 @@ func differ(t testing.TB, what, got, want string) {
 
 // Whoever installs in whatever way, as an ordinary role: the dump of the database is the same.
 func TestEveryWayMakesTheSameSchema(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	migrated := newDatabase(t)
 	if err := Migrate(t.Context(), migrated.connect(t)); err != nil {
@@ -93,6 +96,7 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 
 // A script says what is wrong, once, and what to do.
 func TestScriptsRefuse(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	installed := func(then string) func(*testing.T, site) {
 		return func(t *testing.T, s site) {
@@ -148,6 +152,7 @@ func TestScriptsRefuse(t *testing.T) {
 
 // After a failure in the middle nothing is half installed, also where psql has no -1 and goes on after an error.
 func TestScriptFailsAsAWhole(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	execute(t, s.as("postgres").connect(t), `

@@ -4,10 +4,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Nothing that an installation made, or that its functions granted, stays in the database.
 func TestUninstall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	conn := s.connect(t)

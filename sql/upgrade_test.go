@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // nextRelease adds a table, a column and a function, and changes one.
@@ -31,6 +33,7 @@ alter table pgqueue.task add column made_up integer;`
 
 // The next release reaches a database in use by three ways, and makes the same of it: rows and R1, the rights of roles, included.
 func TestEveryWayUpgradesTheSame(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

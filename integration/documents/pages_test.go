@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const (
@@ -33,6 +34,7 @@ const (
 // TestPages does what the pages say: every block in sh, sql, or a whole Go program runs, in the order of the page, in a database with
 // the schema. CONTRIBUTING.md tells how a page is written.
 func TestPages(t *testing.T) {
+	slow.Test(t)
 	notRun := 0
 	for _, path := range markdownFiles(t) {
 		if !runnable(path) {

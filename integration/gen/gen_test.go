@@ -18,6 +18,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -369,6 +370,7 @@ func TestLongDurations(t *testing.T) {
 
 // Every server reads the text of every duration.
 func TestInterval(t *testing.T) {
+	slow.Test(t)
 	conn := pgtest.New(t).Conn(t)
 	for _, d := range []time.Duration{0, 1, 999, time.Microsecond, -time.Microsecond, time.Second - 1, time.Minute, 36 * time.Minute, 24 * time.Hour,
 		-90*time.Hour - time.Millisecond, 87600*time.Hour + 123456*time.Microsecond, math.MaxInt64, math.MinInt64} {

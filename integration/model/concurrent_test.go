@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // TestConcurrent interleaves autocommit calls with three sessions that keep transactions open at any isolation level.
 // The seed decides the interleaving: one call runs at a time, and when it waits for a lock its blockers end.
 func TestConcurrent(t *testing.T) {
+	slow.Test(t)
 	explore(t, newDatabase(t, 4), func(h *history) variant {
 		c := &concurrent{history: h, ledger: newLedger(h)}
 		for i, s := range h.db.others {

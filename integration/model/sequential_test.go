@@ -4,10 +4,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // TestSequential compares every answer, and all of task_view after every call, with the reference model.
 func TestSequential(t *testing.T) {
+	slow.Test(t)
 	explore(t, newDatabase(t, 0), func(h *history) variant {
 		return &sequential{h, newModel(h.reached, func(key scoped) string {
 			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})

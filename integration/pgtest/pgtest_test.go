@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
@@ -66,6 +67,7 @@ func TestSessionSettings(t *testing.T) {
 
 // Not parallel: it sets the environment.
 func TestEnvironment(t *testing.T) {
+	slow.Test(t)
 	t.Setenv(IsolationEnv, "repeatable read")
 	t.Setenv(ExecModeEnv, "simple_protocol")
 	conn := New(t).Conn(t)

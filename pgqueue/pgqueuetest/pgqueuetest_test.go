@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -133,6 +134,7 @@ func TestServerGivenByURL(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
+	slow.Test(t)
 	wants := func(s *server, words ...string) {
 		t.Helper()
 		err := s.start()

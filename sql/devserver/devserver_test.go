@@ -16,6 +16,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // helperEnv makes the test binary play a program that uses the package.
@@ -58,6 +60,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestTemporary(t *testing.T) {
+	slow.Test(t)
 	ctx := t.Context()
 	s, err := StartTemporary(ctx, Options{TCP: true, Settings: map[string]string{"application_name": `it's a \ test`}})
 	if err != nil {
@@ -106,6 +109,7 @@ func TestTemporary(t *testing.T) {
 }
 
 func TestRestart(t *testing.T) {
+	slow.Test(t)
 	ctx := t.Context()
 	s, err := StartTemporary(ctx, Options{})
 	if err != nil {
@@ -148,6 +152,7 @@ func TestRestart(t *testing.T) {
 }
 
 func TestStartFailures(t *testing.T) {
+	slow.Test(t)
 	dir := sharedDir(t)
 	_, err := StartTemporary(t.Context(), Options{Dir: dir, Settings: map[string]string{"max_connections": "many"}})
 	if err == nil || !strings.Contains(err.Error(), `invalid value for parameter "max_connections"`) {
@@ -177,6 +182,7 @@ func TestStartFailures(t *testing.T) {
 }
 
 func TestKilledOwnerLeavesNoServer(t *testing.T) {
+	slow.Test(t)
 	dir := sharedDir(t)
 	cmd, pid, folder := startHelper(t, "temporary", "TMPDIR="+dir)
 	if !alive(pid) {
@@ -199,6 +205,7 @@ func TestKilledOwnerLeavesNoServer(t *testing.T) {
 }
 
 func TestOpenSharesOneServer(t *testing.T) {
+	slow.Test(t)
 	dir := sharedDir(t)
 	first, err := Open(t.Context(), Options{Dir: dir})
 	if err != nil {
@@ -246,6 +253,7 @@ func TestOpenSharesOneServer(t *testing.T) {
 }
 
 func TestOpenRecovers(t *testing.T) {
+	slow.Test(t)
 	dir := sharedDir(t)
 	// What a killed initdb leaves behind.
 	programs, err := FindPrograms(t.Context())

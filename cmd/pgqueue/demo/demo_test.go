@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -67,6 +68,7 @@ func wantNobody(t *testing.T, db *pgtest.DB) {
 }
 
 func TestRun(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t)
 	var out strings.Builder
@@ -94,6 +96,7 @@ func TestRun(t *testing.T) {
 
 // A check that cannot fail is none: each of these must be found.
 func TestCheckFinds(t *testing.T) {
+	slow.Test(t)
 	const first = "(select namespace, id from pgqueue.task where namespace = $1 order by id limit 1)"
 	for _, c := range []struct{ name, tamper, want string }{
 		{"a lost task", "delete from pgqueue.task where (namespace, id) in " + first, "1 tasks that receipts name are not in the database"},

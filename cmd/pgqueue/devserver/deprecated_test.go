@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func TestStartsTheProgramsItFinds(t *testing.T) {
+	slow.Test(t)
 	programs, err := FindPrograms()
 	if err != nil {
 		t.Fatal(err)
