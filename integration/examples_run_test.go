@@ -49,7 +49,9 @@ func TestExamples(t *testing.T) {
 			t.Run("race", func(t *testing.T) { exampleRace(t, produced, l, 200+i) })
 			s := newShop(t, programs, pgtest.WithIsolation(serializable))
 			t.Run("drain", func(t *testing.T) { exampleDrain(t, s, l, spoken) })
-			if l.name != "go" { // the worker of package pgqueue has tests of its own
+			if l.conforms {
+				t.Run("signals", func(t *testing.T) { exampleSignals(t, s, l) })
+			} else {
 				t.Run("stop", func(t *testing.T) { exampleStop(t, s, l) })
 				t.Run("ctrl-c", func(t *testing.T) { exampleCtrlC(t, s, l) })
 				t.Run("lost lease", func(t *testing.T) { exampleLostLease(t, s, l) })
@@ -150,6 +152,19 @@ func exampleDrain(t *testing.T, s shop, l language, spoken []language) {
 	text := value[string](t, s.pool, "select string_agg(concat_ws(' ', outcome, error_type, error), '; ') from pgqueue.attempt where task_id = $1", failing)
 	if !strings.HasPrefix(text, strings.TrimSpace("FAILED "+l.failure)+" ") || !strings.Contains(text, "shop_invoice_order_id_fkey") {
 		t.Errorf("the failed attempt is %q", text)
+	}
+}
+
+// exampleSignals: SIGINT and SIGTERM shut the worker down cleanly.
+func exampleSignals(t *testing.T, s shop, l language) {
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+		w := s.example(t, l.consume)
+		order := 300 + int(signal)
+		exec(t, s.pool, "insert into public.shop_order (id) values ($1)", order)
+		wantCreated(t, enqueue(t, s.pool, invoiceOf(order)))
+		s.await(t, w, "write the invoice", "public.shop_invoice where order_id = $1", order)
+		w.signal(t, signal)
+		s.stopped(t, w, l, signal)
 	}
 }
 

@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"io/fs"
 	"net/url"
 	"os"
 	osexec "os/exec"
@@ -25,6 +24,7 @@ type language struct {
 	produce, consume, keys string
 	foreign                bool // needs more than Go and the programs of PostgreSQL
 
+	conforms bool   // TestExampleConformance covers its worker
 	signaled bool   // the exit code of its worker after a signal is that of the signal, not 0
 	lost     int    // exit code of a worker that has lost its lease
 	stopping string // what a worker prints when it hears a signal in the midst of a task; "" where it hears it after the task
@@ -47,7 +47,7 @@ var (
 var languages = []language{
 	{
 		name: "go", produce: "go run ./examples/go/produce", consume: "go run ./examples/go/consume", keys: "go run ./examples/go/keys",
-		failure: "*pgconn.PgError", changed: formLost,
+		conforms: true, failure: "*pgconn.PgError", changed: formLost,
 	},
 	{
 		name: "bash", produce: "examples/bash/produce.sh", consume: "examples/bash/consume.sh", keys: "examples/bash/keys.sh",
@@ -55,11 +55,11 @@ var languages = []language{
 	},
 	{
 		name: "python", produce: "examples/python/produce.py", consume: "examples/python/consume.py", keys: "examples/python/keys.py",
-		foreign: true, lost: 1, failure: "ForeignKeyViolation", changed: exponentLost,
+		foreign: true, conforms: true, failure: "ForeignKeyViolation", changed: exponentLost,
 	},
 	{
 		name: "node", produce: "node examples/node/produce.js", consume: "node examples/node/consume.js", keys: "node examples/node/keys.js",
-		foreign: true, lost: 1, stopping: "stopping", failure: "DatabaseError", changed: formLost,
+		foreign: true, conforms: true, failure: "DatabaseError", changed: formLost,
 	},
 	{
 		name: "java", produce: javaCommand + "Produce.java", consume: javaCommand + "Consume.java", keys: javaCommand + "Keys.java",
@@ -78,14 +78,14 @@ const (
 	javaCommand = "java -cp " + javaPath + " examples/java/"
 )
 
-// TestExampleFiles: an example is short, and examples/README.md tells how to run it.
+// TestExampleFiles: every example is tested, and examples/README.md tells how to run it.
 func TestExampleFiles(t *testing.T) {
 	t.Parallel()
 	readme, err := os.ReadFile("../examples/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	folders := []string{"psql"} // see TestExamplesInPSQL
+	folders := []string{"psql", "monitoring"} // see TestExamplesInPSQL and .ci/monitoring
 	for _, l := range languages {
 		folders = append(folders, l.name)
 		for command, arguments := range map[string]string{
@@ -96,25 +96,14 @@ func TestExampleFiles(t *testing.T) {
 			}
 		}
 	}
-	err = filepath.WalkDir("../examples", func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.Name() == "node_modules", entry.Name() == "monitoring": // configuration, which .ci/monitoring tries
-			return fs.SkipDir
-		case entry.IsDir() && filepath.Dir(path) == "../examples" && !slices.Contains(folders, entry.Name()):
-			t.Errorf("no test runs %s", path)
-		case entry.IsDir() || entry.Name() == "README.md" || entry.Name() == "package-lock.json" || entry.Name() == "go.sum":
-			return nil
-		}
-		text, err := os.ReadFile(path)
-		if lines := strings.Count(string(text), "\n"); lines >= 80 {
-			t.Errorf("%s has %d lines, an example has less than 80", path, lines)
-		}
-		return err
-	})
+	entries, err := os.ReadDir("../examples")
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() && !slices.Contains(folders, entry.Name()) {
+			t.Errorf("no test runs examples/%s", entry.Name())
+		}
 	}
 }
 

@@ -1,0 +1,75 @@
+// The lease under which a worker holds its tasks.
+import { hostname } from 'node:os';
+import { interval, now } from './time.js';
+
+/** @import { Database } from './database.js' */
+/**
+ * @typedef {{id: string, name: string, payload: any, metadata: any, attempt: number, lease_number: number,
+ *   fence: string | null, timeout: number | null}} Claimed
+ */
+const COLUMNS = 'id, name, payload, metadata, attempt, lease_number, fence, extract(epoch from timeout)::float8 as timeout';
+
+export class Lease {
+  #db;
+  #expiresAt = 0;
+  renewAt = 0;
+  uncertain = false; // the server may hold tasks under this lease that the worker never received
+
+  /** @param {Database} db @param {string[]} taskNames */
+  static async open(db, taskNames) {
+    const sent = now();
+    const [{ r: id }] = await db.call('open_lease', {
+      worker: `${hostname()}:${process.pid}`, length: interval(db.config.lease), queues: db.config.queues, task_names: taskNames,
+    });
+    return new Lease(db, id, sent);
+  }
+
+  /** @param {Database} db @param {string} id @param {number} sent */
+  constructor(db, id, sent) {
+    this.#db = db;
+    this.id = id;
+    this.#extend(sent);
+  }
+
+  /** @param {number} sent */
+  #extend(sent) {
+    this.renewAt = sent + this.#db.config.lease / 3;
+    this.#expiresAt = sent + 0.9 * this.#db.config.lease; // handlers stop before the server reclaims their tasks
+  }
+
+  /** Once false it stays false, even if a late heartbeat succeeds. */
+  held() {
+    return now() < this.#expiresAt;
+  }
+
+  /**
+   * Sends a heartbeat.
+   * @returns {Promise<string[]>} the ids of cancelled tasks
+   */
+  async renew() {
+    const sent = now();
+    const [{ renewed, cancelled }] = await this.#db.call('renew_lease', { lease_id: this.id });
+    if (renewed && this.held()) this.#extend(sent);
+    else this.#expiresAt = 0;
+    return cancelled;
+  }
+
+  /** @param {number} count @returns {Promise<Claimed[]>} */
+  async claim(count) {
+    try {
+      return await this.#db.call('claim', { lease_id: this.id, max_tasks: count, wait_for: interval(3 * this.#db.config.poll) }, COLUMNS);
+    } catch (error) {
+      this.uncertain = true;
+      this.renewAt = 0;
+      throw error;
+    }
+  }
+
+  /**
+   * Returns all other tasks to the queue. The lease stays open while a kept task is running.
+   * @param {string[]} keep
+   */
+  async close(keep) {
+    await this.#db.call('close_lease', { lease_id: this.id, keep });
+  }
+}

@@ -1,0 +1,151 @@
+// Claims tasks, runs them concurrently and enforces deadlines.
+// A handler that blocks the event loop also blocks heartbeats: move CPU-bound work to a worker thread.
+import { listen, maintain, MAINTENANCE } from './background.js';
+import { configure } from './config.js';
+import { Database } from './database.js';
+import { Lease } from './lease.js';
+import { Cancelled, LeaseLost, Shutdown, Task, Timeout } from './task.js';
+import { now, pause } from './time.js';
+
+export class Worker {
+  #config;
+  #handlers;
+  #db;
+  /** @type {Lease | undefined} */
+  #lease;
+  /** @type {Set<Task>} until their outcome is recorded */
+  #tasks = new Set();
+  /** @type {Set<string>} */
+  #stuck = new Set();
+  #wake = new AbortController();
+  #done = new AbortController();
+  #shutdownAt = Infinity;
+  #claimAt = 0;
+  #emptyClaims = 0;
+
+  /** @param {import('./config.js').Options} options @param {Record<string, import('./task.js').Handler>} handlers */
+  constructor(options, handlers) {
+    this.#config = configure(options);
+    this.#handlers = { ...handlers };
+    this.#db = new Database(this.#config);
+  }
+
+  /** Starts a graceful shutdown. */
+  stop() {
+    this.#shutdownAt = Math.min(this.#shutdownAt, now() + this.#config.shutdown);
+  }
+
+  /** Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler. */
+  async run() {
+    this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers)); // fails fast on bad settings
+    void this.#dispatch();
+    void listen(this.#db, () => this.#wake.abort(), this.#done.signal);
+    for (const name of Object.keys(MAINTENANCE)) void maintain(this.#db, name, this.#done.signal);
+    while (this.#supervise()) await pause(0.05);
+    this.#done.abort();
+    this.#wake.abort();
+    // A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
+    if (this.#lease?.held()) await this.#lease.close([...this.#stuck]);
+    this.#db.closeIdle();
+    if (this.#stuck.size) throw new Error(`stuck handlers: tasks ${[...this.#stuck].join(', ')}`);
+  }
+
+  /** Enforces deadlines without touching the database. Returns false when the worker is done. */
+  #supervise() {
+    const { grace } = this.#config;
+    let busy = false;
+    for (const task of this.#tasks) {
+      if (!task.lease.held()) task.stop(new LeaseLost('the lease is lost'));
+      else if (now() >= task.deadline) task.stop(new Timeout('the attempt timed out'));
+      else if (now() >= this.#shutdownAt) task.stop(new Shutdown('the worker is shutting down'));
+
+      if (task.returned || now() < task.stoppedAt + grace) busy = true;
+      else if (!(task.signal.reason instanceof Shutdown)) this.#giveUp(task);
+    }
+    return this.#shutdownAt === Infinity || (busy && now() < this.#shutdownAt + grace);
+  }
+
+  /** @param {Task} task */
+  #giveUp(task) {
+    if (!this.#stuck.has(task.id)) console.error(`task ${task.id} (${task.name}) is stuck, shutting down: ${task.signal.reason}`);
+    this.#stuck.add(task.id);
+    this.stop();
+    // It may be running elsewhere, so do not wait for other tasks to finish.
+    if (!task.lease.held()) this.#shutdownAt = Math.min(this.#shutdownAt, now());
+  }
+
+  /** Makes all calls on the lease in sequence, so that close(keep) cannot race with a claim. */
+  async #dispatch() {
+    while (!this.#done.signal.aborted) {
+      try {
+        await pause(await this.#step() - now(), this.#wake.signal);
+      } catch (error) {
+        console.warn(`retrying: ${error}`);
+        await pause((1 + Math.random()) / 2 * Math.min(1, this.#config.lease / 10), this.#done.signal);
+        this.#wake.abort();
+      }
+      if (this.#wake.signal.aborted) {
+        this.#wake = new AbortController();
+        this.#claimAt = 0;
+        this.#emptyClaims = 0;
+      }
+    }
+  }
+
+  /** Does what is due and returns the time of the next step. */
+  async #step() {
+    const lease = this.#lease;
+    const stopping = this.#shutdownAt < Infinity;
+    if (!lease) {
+      if (stopping) return now() + this.#config.poll;
+      this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers));
+      this.#wake.abort();
+    } else if (!lease.held()) {
+      console.error(`lease ${lease.id} is lost`);
+      this.#lease = undefined;
+    } else if (now() >= lease.renewAt) {
+      await this.#heartbeat(lease);
+    } else if (stopping || this.#tasks.size >= this.#config.concurrency) {
+      return lease.renewAt;
+    } else if (now() < this.#claimAt) {
+      return Math.min(lease.renewAt, this.#claimAt);
+    } else {
+      await this.#claim(lease);
+    }
+    return now();
+  }
+
+  /** @param {Lease} lease */
+  async #heartbeat(lease) {
+    const cancelled = await lease.renew();
+    const tasks = [...this.#tasks].filter((task) => task.lease === lease);
+    for (const task of tasks) {
+      if (cancelled.includes(task.id)) task.stop(new Cancelled('the task was cancelled'));
+    }
+    if (lease.uncertain && lease.held()) { // on every heartbeat: a delayed claim may still reach the server
+      await lease.close(tasks.map((task) => task.id));
+      if (!tasks.length) this.#lease = undefined;
+    }
+  }
+
+  /** @param {Lease} lease */
+  async #claim(lease) {
+    const running = this.#tasks.size;
+    const rows = await lease.claim(this.#config.concurrency - running);
+    if (this.#done.signal.aborted || !lease.held()) return;
+    for (const row of rows) void this.#execute(new Task(this.#db, lease, row));
+    // The first empty claim turns notifications on; the second finds what was enqueued before that.
+    this.#emptyClaims = rows.length ? 0 : this.#emptyClaims + 1;
+    if (this.#emptyClaims < 2) return;
+    if (this.#config.exitWhenEmpty && !running) this.stop();
+    else this.#claimAt = now() + this.#config.poll;
+  }
+
+  /** @param {Task} task */
+  async #execute(task) {
+    this.#tasks.add(task);
+    await task.run(this.#handlers[task.name]);
+    this.#tasks.delete(task);
+    this.#wake.abort();
+  }
+}

@@ -1,0 +1,60 @@
+"""The lease under which a worker holds its tasks."""
+
+import os
+import socket
+from time import monotonic
+from typing import Any
+
+from .database import Database, interval
+
+# JSON arrives as text, so that a payload Python cannot parse fails its own task instead of the claim.
+COLUMNS = """id::text, name, payload::text, metadata::text, attempt, lease_number, fence,
+    extract(epoch from timeout)::float8 as timeout"""
+
+
+class Lease:
+    def __init__(self, db: Database, task_names: list[str]) -> None:
+        self._db = db
+        self._lost = False
+        self.uncertain = False  # the server may hold tasks under this lease that the worker never received
+        sent = monotonic()
+        args: dict[str, object] = {
+            "worker": f"{socket.gethostname()}:{os.getpid()}",
+            "length": interval(db.config.lease),
+            "queues": db.config.queues,
+            "task_names": task_names,
+        }
+        self.id: str = db.call("open_lease", args)[0].r
+        self._extend(sent)
+
+    def _extend(self, sent: float) -> None:
+        self.renew_at = sent + self._db.config.lease / 3
+        self._expires_at = sent + 0.9 * self._db.config.lease  # handlers stop before the server reclaims their tasks
+
+    def held(self) -> bool:
+        """Once false it stays false, even if a late heartbeat succeeds."""
+        if monotonic() >= self._expires_at:
+            self._lost = True
+        return not self._lost
+
+    def renew(self) -> list[str]:
+        """Sends a heartbeat and returns the ids of cancelled tasks."""
+        sent = monotonic()
+        [row] = self._db.call("renew_lease", {"lease_id": self.id}, "renewed, cancelled::text[]")
+        if row.renewed:
+            self._extend(sent)
+        else:
+            self._lost = True
+        return list(row.cancelled)
+
+    def claim(self, count: int) -> list[Any]:
+        args = {"lease_id": self.id, "max_tasks": count, "wait_for": interval(3 * self._db.config.poll)}
+        try:
+            return self._db.call("claim", args, COLUMNS)
+        except Exception:
+            self.uncertain, self.renew_at = True, monotonic()
+            raise
+
+    def close(self, keep: list[str]) -> None:
+        """Returns all other tasks to the queue. The lease stays open while a kept task is running."""
+        self._db.call("close_lease", {"lease_id": self.id, "keep": "{" + ",".join(keep) + "}"})

@@ -1,0 +1,168 @@
+"""Claims tasks, runs each in a thread and enforces deadlines."""
+
+import logging
+import math
+import random
+import threading
+from collections.abc import Callable, Mapping
+from time import monotonic, sleep
+
+from .background import MAINTENANCE, listen, maintain
+from .config import Config
+from .database import Database
+from .lease import Lease
+from .task import Cancelled, Handler, LeaseLost, Shutdown, Task, Timeout
+
+log = logging.getLogger("pgqueue")
+
+
+def spawn(target: Callable[..., None], *args: object) -> None:
+    threading.Thread(target=target, args=args, daemon=True).start()  # a stuck handler must not block exit
+
+
+class Worker:
+    def __init__(self, config: Config, handlers: Mapping[str, Handler]) -> None:
+        self._config, self._handlers = config, dict(handlers)
+        self._db = Database(config)
+        self._lease: Lease | None = None
+        self._tasks: set[Task] = set()  # until their outcome is recorded
+        self._lock = threading.RLock()
+        self._wake, self._done = threading.Event(), threading.Event()
+        self._shutdown_at = math.inf
+        self._claim_at = -math.inf
+        self._empty_claims = 0
+        self._stuck: set[str] = set()
+
+    def stop(self) -> None:
+        """Starts a graceful shutdown. Takes no lock, so a signal handler may call it."""
+        self._shutdown_at = min(self._shutdown_at, monotonic() + self._config.shutdown)
+
+    def run(self) -> None:
+        """Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler."""
+        self._lease = Lease(self._db, list(self._handlers))  # fails fast on bad settings
+        try:
+            spawn(self._dispatch)
+            spawn(listen, self._db, self._wake, self._done)
+            for function in MAINTENANCE:
+                spawn(maintain, self._db, function, self._done)
+            while self._supervise():
+                sleep(0.05)
+            if (lease := self._lease) and lease.held():
+                # A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
+                lease.close(keep=list(self._stuck))
+        finally:
+            self._done.set()
+            self._wake.set()
+            self._db.close_idle()
+        if self._stuck:
+            raise RuntimeError(f"stuck handlers: tasks {', '.join(self._stuck)}")
+
+    def _running(self) -> list[Task]:
+        with self._lock:
+            return list(self._tasks)
+
+    def _supervise(self) -> bool:
+        """Enforces deadlines without touching the database. Returns false when the worker is done."""
+        with self._lock:
+            now, busy = monotonic(), False
+            for task in self._tasks:
+                if not task.lease.held():
+                    task.stop(LeaseLost("the lease is lost"))
+                elif now >= task.deadline:
+                    task.stop(Timeout("the attempt timed out"))
+                elif now >= self._shutdown_at:
+                    task.stop(Shutdown("the worker is shutting down"))
+                if task.returned or now < task.stopped_at + self._config.grace:
+                    busy = True
+                elif not isinstance(task.reason, Shutdown):
+                    self._give_up(task)
+            if self._shutdown_at < math.inf and (not busy or now >= self._shutdown_at + self._config.grace):
+                self._done.set()
+            return not self._done.is_set()
+
+    def _give_up(self, task: Task) -> None:
+        if task.id not in self._stuck:
+            log.error("task %s (%s) is stuck, shutting down: %s", task.id, task.name, task.reason)
+            self._stuck.add(task.id)
+        self.stop()
+        if not task.lease.held():  # it may be running elsewhere, so do not wait for other tasks to finish
+            self._shutdown_at = min(self._shutdown_at, monotonic())
+
+    def _dispatch(self) -> None:
+        """Makes all calls on the lease in sequence, so that close(keep) cannot race with a claim."""
+        while not self._done.is_set():
+            try:
+                woken = self._wake.wait(max(0, self._step() - monotonic()))
+            except Exception as error:
+                log.warning("retrying: %s", error)
+                self._done.wait(random.uniform(0.5, 1) * min(1, self._config.lease / 10))
+                woken = True
+            if woken:
+                self._wake.clear()
+                self._claim_at, self._empty_claims = -math.inf, 0
+
+    def _step(self) -> float:
+        """Does what is due and returns the time of the next step."""
+        lease, stopping = self._lease, self._shutdown_at < math.inf
+        if lease is None:
+            if stopping:
+                return monotonic() + self._config.poll
+            self._lease = Lease(self._db, list(self._handlers))
+            self._wake.set()
+        elif not lease.held():
+            log.error("lease %s is lost", lease.id)
+            self._lease = None
+        elif monotonic() >= lease.renew_at:
+            self._heartbeat(lease)
+        elif stopping or len(self._running()) >= self._config.concurrency:
+            return lease.renew_at
+        elif monotonic() < self._claim_at:
+            return min(lease.renew_at, self._claim_at)
+        else:
+            self._claim(lease)
+        return monotonic()
+
+    def _heartbeat(self, lease: Lease) -> None:
+        cancelled = lease.renew()
+        tasks = [task for task in self._running() if task.lease is lease]
+        for task in tasks:
+            if task.id in cancelled:
+                task.stop(Cancelled("the task was cancelled"))
+        if lease.uncertain and lease.held():  # on every heartbeat: a delayed claim may still reach the server
+            lease.close(keep=[task.id for task in tasks])
+            if not tasks:
+                self._lease = None
+
+    def _claim(self, lease: Lease) -> None:
+        running = len(self._running())
+        rows = lease.claim(self._config.concurrency - running)
+        with self._lock:
+            if self._done.is_set() or not lease.held():
+                return
+            for row in rows:
+                task = Task(self._db, lease, row)
+                try:
+                    spawn(self._execute, task)
+                except RuntimeError:  # out of threads: the next heartbeat returns the remaining tasks
+                    lease.uncertain = True
+                    raise
+                self._tasks.add(task)
+        # The first empty claim turns notifications on; the second finds what was enqueued before that.
+        self._empty_claims = 0 if rows else self._empty_claims + 1
+        if self._empty_claims < 2:
+            return
+        if self._config.exit_when_empty and not running:
+            self.stop()
+        else:
+            self._claim_at = monotonic() + self._config.poll
+
+    def _execute(self, task: Task) -> None:
+        try:
+            task.run(self._handlers[task.name])
+        except BaseException:
+            task.lease.uncertain = True  # no outcome was recorded
+            raise
+        finally:
+            with self._lock:
+                self._tasks.remove(task)
+            self._wake.set()

@@ -1,0 +1,118 @@
+// Command conformance is the Go worker of TestExampleConformance. To be tested, a worker in another language serves queue "default",
+// reads the same environment variables, prints "stopping" on SIGTERM and has these handlers. Every payload is a JSON string.
+//
+//   - echo returns its payload.
+//   - end ends as its payload says: oversized (result), snooze, discard, panic or error.
+//   - wait prints "started PAYLOAD", waits until it is stopped or the file $GATES/PAYLOAD exists, and prints "ended PAYLOAD".
+//   - write inserts an invoice and completes the task in one guarded transaction.
+//   - hang prints "started PAYLOAD" and ignores requests to stop.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+type task = pgqueue.Task[string]
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, func() { fmt.Println("stopping") })
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		return err
+	}
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: os.Getenv("PGQUEUE_NAMESPACE")})
+	if err != nil {
+		return err
+	}
+	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
+		Concurrency:  setting("CONCURRENCY"),
+		Lease:        time.Duration(setting("LEASE_SECONDS")) * time.Second,
+		PollInterval: time.Duration(setting("POLL_SECONDS")) * time.Second,
+		DrainTimeout: time.Duration(setting("SHUTDOWN_SECONDS")) * time.Second,
+	})
+	for name, handler := range map[string]func(context.Context, *task) error{
+		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang,
+	} {
+		pgqueue.Handle(worker, pgqueue.Define(name, pgqueue.TaskOptions[string]{}), handler)
+	}
+	return worker.Run(ctx)
+}
+
+func setting(name string) int {
+	n, err := strconv.Atoi(os.Getenv(name))
+	if err != nil {
+		log.Fatalf("%s must be an integer", name)
+	}
+	return n
+}
+
+func echo(_ context.Context, t *task) error { return t.SetResult(t.Args) }
+
+func end(_ context.Context, t *task) error {
+	switch t.Args {
+	case "oversized":
+		return t.SetResult(strings.Repeat("x", 2<<20))
+	case "snooze":
+		return pgqueue.Snooze(time.Hour)
+	case "discard":
+		return pgqueue.Discard(errors.New("boom"))
+	case "panic":
+		panic("boom")
+	}
+	return errors.New("boom '\\\x00")
+}
+
+func wait(ctx context.Context, t *task) error {
+	fmt.Println("started", t.Args)
+	defer fmt.Println("ended", t.Args)
+	for ctx.Err() == nil {
+		if _, err := os.Stat(filepath.Join(os.Getenv("GATES"), t.Args)); err == nil {
+			return nil
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return context.Cause(ctx)
+}
+
+func write(pool *pgxpool.Pool) func(context.Context, *task) error {
+	return func(ctx context.Context, t *task) error {
+		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+			if err := t.Guard(ctx, tx); err != nil {
+				return err
+			}
+			if _, err := tx.Exec(ctx, "insert into shop_invoice values (1, 1)"); err != nil {
+				return err
+			}
+			return t.CompleteTx(ctx, tx)
+		})
+	}
+}
+
+func hang(_ context.Context, t *task) error {
+	fmt.Println("started", t.Args)
+	time.Sleep(time.Hour)
+	return nil
+}

@@ -1,0 +1,311 @@
+package integration_test
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	osexec "os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// TestExampleConformance checks the worker duties of docs/clients.md. conformance/main.go specifies the handlers.
+func TestExampleConformance(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(languagesEnv) != "all" {
+		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
+	}
+	programs := t.TempDir()
+	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-o", programs, "./conformance").CombinedOutput(); err != nil {
+		t.Fatalf("build: %v\n%s", err, out)
+	}
+	const shortLease = "LEASE_SECONDS=6" // for scenarios that wait for a heartbeat
+	scenarios := []struct {
+		name string
+		run  func(*candidate, *testing.T)
+		env  []string
+	}{
+		{"outcomes", (*candidate).outcomes, []string{"POLL_SECONDS=1"}},
+		{"namespace", (*candidate).namespace, []string{"PGQUEUE_NAMESPACE=Other"}},
+		{"concurrency", (*candidate).concurrency, nil},
+		{"timeout", (*candidate).timeout, nil},
+		{"cancel", (*candidate).cancellation, []string{shortLease}},
+		{"reconnect", (*candidate).reconnect, nil},
+		{"lost claim reply", (*candidate).lostClaimReply, nil},
+		{"lost lease", (*candidate).lostLease, []string{shortLease, "POLL_SECONDS=1"}},
+		{"silent server", (*candidate).silentServer, []string{shortLease, "POLL_SECONDS=1"}},
+		{"shutdown", (*candidate).shutdown, []string{shortLease}},
+		{"shutdown deadline", (*candidate).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
+		{"stuck", (*candidate).stuck, []string{"GRACE_SECONDS=0.1"}},
+		{"maintenance", (*candidate).maintenance, nil},
+	}
+	for language, command := range map[string]string{
+		"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
+	} {
+		for _, scenario := range scenarios {
+			if language == "go" && scenario.name == "stuck" {
+				continue // the Go worker does not exit over a stuck handler
+			}
+			t.Run(language+"/"+scenario.name, func(t *testing.T) {
+				t.Parallel()
+				scenario.run(newCandidate(t, programs, command, scenario.env), t)
+			})
+		}
+	}
+}
+
+// candidate is a worker under test. It has only a worker's privileges, on a database that defaults to SERIALIZABLE.
+type candidate struct {
+	shop
+
+	command, role, gates string
+	proxy                *faultProxy
+	p                    *process
+}
+
+func newCandidate(t *testing.T, programs, command string, settings []string) *candidate {
+	t.Helper()
+	c := &candidate{shop: newShop(t, programs, pgtest.WithIsolation(serializable)), command: command, gates: t.TempDir()}
+	c.role = (&env{pool: c.pool}).role(t, "worker")
+	exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
+	exec(t, c.pool, "grant insert on public.shop_invoice to "+quoted(c.role))
+	server := &c.pool.Config().ConnConfig.Config
+	c.proxy = newFaultProxy(t, server)
+	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, rolePassword), Host: c.proxy.address, Path: server.Database}
+	// Polling is too slow to hide a missed wake-up.
+	c.env = append(c.env, "DATABASE_URL="+address.String()+"?sslmode=disable", "GATES="+c.gates,
+		"CONCURRENCY=2", "LEASE_SECONDS=30", "POLL_SECONDS=600", "SHUTDOWN_SECONDS=600", "GRACE_SECONDS=600")
+	c.env = append(c.env, settings...)
+	return c
+}
+
+// launch starts the worker and waits until it is idle.
+func (c *candidate) launch(t *testing.T) {
+	t.Helper()
+	c.p = c.example(t, c.command)
+	t.Cleanup(func() {
+		if c.p.cmd.ProcessState == nil {
+			c.p.wait(t) // killed by the end of the test's context
+		}
+		if t.Failed() {
+			t.Logf("worker output:\n%s%s", &c.p.stdout, &c.p.stderr)
+		}
+	})
+	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiting_until > now()")
+}
+
+// add enqueues a task. The payload also identifies it in the other helpers.
+func (c *candidate) add(t *testing.T, name, payload string, options ...string) {
+	t.Helper()
+	args := append([]string{"$1", "to_jsonb($2::text)"}, options...)
+	exec(t, c.pool, "select pgqueue.enqueue("+strings.Join(args, ", ")+")", name, payload)
+}
+
+// begin enqueues a task and waits for its handler to start.
+func (c *candidate) begin(t *testing.T, name, payload string, options ...string) {
+	t.Helper()
+	c.add(t, name, payload, options...)
+	c.p.stdout.await(t, "started "+payload, 1)
+}
+
+func (c *candidate) release(t *testing.T, payload string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(c.gates, payload), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// reaches waits until the task's "STATUS attempt result errors" matches a LIKE pattern.
+func (c *candidate) reaches(t *testing.T, payload, pattern string) {
+	t.Helper()
+	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
+		from pgqueue.task t where payload = to_jsonb($1::text))`
+	eventually(t, patience, func() bool { return value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
+		return fmt.Sprintf("task %q is %q, want %q", payload, value[string](t, c.pool, "select "+state, payload), pattern)
+	})
+}
+
+func (c *candidate) outcomes(t *testing.T) {
+	c.launch(t)
+	c.add(t, "unknown", "unhandled")
+	const text = `'); \' "é" %s $1`
+	c.add(t, "echo", text)
+	c.reaches(t, text, "SUCCESSFUL 1 "+text)
+	for payload, want := range map[string]string{
+		"error": `FAILED 2 boom '\%`, "panic": "FAILED 2 %boom%", "discard": "DISCARDED 1 %boom%", "oversized": "FAILED 2 %result%",
+	} {
+		c.add(t, "end", payload, "max_attempts => 2", "backoff => '100 ms'")
+		c.reaches(t, payload, want)
+	}
+	c.add(t, "end", "snooze")
+	c.await(t, c.p, "snooze", "pgqueue.task where status = 'READY' and attempt = 0 and run_after > now() + interval '50 minutes'")
+	c.reaches(t, "unhandled", "READY 0")
+}
+
+func (c *candidate) namespace(t *testing.T) {
+	c.launch(t)
+	c.add(t, "echo", "outside")
+	c.add(t, "echo", "inside", "namespace => 'Other'")
+	c.reaches(t, "inside", "SUCCESSFUL 1 inside")
+	c.reaches(t, "outside", "READY 0")
+}
+
+func (c *candidate) concurrency(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"')`)
+	c.p.stdout.await(t, "started b", 1)
+	c.release(t, "a")
+	c.p.stdout.await(t, "started c", 1)
+	if before, _, _ := strings.Cut(c.p.stdout.String(), "started c"); !strings.Contains(before, "ended a") {
+		t.Error("three tasks ran in two slots")
+	}
+}
+
+// A timeout also aborts a guarded transaction that is waiting for a lock.
+func (c *candidate) timeout(t *testing.T) {
+	c.launch(t)
+	locked := c.lockedOrder(t, 1)
+	c.add(t, "wait", "slow", "timeout => '100 ms'", "max_attempts => 1")
+	c.add(t, "write", "blocked", "timeout => '1 s'", "max_attempts => 1")
+	c.reaches(t, "slow", "FAILED 1 %timed out%")
+	c.reaches(t, "blocked", "FAILED 1 %timed out%")
+	c.add(t, "write", "next")
+	c.awaitBlocked(t, locked.PgConn().PID(), c.p)
+	if c.rows(t, "(select from pgqueue.task where status = 'RUNNING' for update skip locked) t") != 0 {
+		t.Error("the transaction is not guarded")
+	}
+	exec(t, locked, "rollback")
+	c.reaches(t, "next", "SUCCESSFUL 1") // a unique violation if the aborted insert had committed
+	if c.rows(t, "public.shop_invoice") != 1 {
+		t.Error("the invoice was not committed")
+	}
+}
+
+func (c *candidate) cancellation(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	c.begin(t, "wait", "b")
+	exec(t, c.pool, `select pgqueue.cancel(id) from pgqueue.task where payload = '"a"'`)
+	c.reaches(t, "a", "DISCARDED 1%")
+	c.release(t, "b")
+	c.reaches(t, "b", "SUCCESSFUL 1")
+}
+
+// Dropped connections neither interrupt a handler nor lose its outcome.
+func (c *candidate) reconnect(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	exec(t, c.pool, "select pg_terminate_backend(pid) from pg_stat_activity where usename = $1", c.role)
+	c.add(t, "echo", "b")
+	c.reaches(t, "b", "SUCCESSFUL 1 b")
+	c.proxy.dropRequest.Store(ptr("marker"))
+	c.add(t, "echo", "marker")
+	c.reaches(t, "marker", "SUCCESSFUL 1 marker")
+	c.release(t, "a")
+	c.reaches(t, "a", "SUCCESSFUL 1")
+	if c.proxy.dropRequest.Load() != nil || strings.Count(c.p.stdout.String(), "started a") != 1 {
+		t.Error("want one dropped outcome and one run of task a")
+	}
+}
+
+func (c *candidate) lostClaimReply(t *testing.T) {
+	c.launch(t)
+	lose := func(payload string) {
+		c.proxy.dropReply.Store(&payload)
+		c.add(t, "echo", payload, "max_attempts => 1")
+		c.reaches(t, payload, "SUCCESSFUL 1 "+payload)
+		if c.proxy.dropReply.Load() != nil {
+			t.Error("no reply was dropped")
+		}
+	}
+	lose("while idle")
+	c.begin(t, "wait", "a")
+	lose("while busy")
+	c.release(t, "a")
+	c.reaches(t, "a", "SUCCESSFUL 1")
+	if n := strings.Count(c.p.stdout.String(), "started a"); n != 1 {
+		t.Errorf("the running task started %d times", n)
+	}
+}
+
+func (c *candidate) lostLease(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	exec(t, c.pool, "select pgqueue.close_lease(id) from pgqueue.lease")
+	c.p.stdout.await(t, "ended a", 1)
+	c.p.stdout.await(t, "started a", 2)
+	c.release(t, "a")
+	c.reaches(t, "a", "SUCCESSFUL 1")
+}
+
+// The worker stops its handlers by its own clock, and abandons connections that never reply.
+func (c *candidate) silentServer(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	c.proxy.silent.Store(true)
+	c.p.stdout.await(t, "ended a", 1)
+	c.release(t, "a")
+	c.proxy.silent.Store(false)
+	c.reaches(t, "a", "SUCCESSFUL%")
+}
+
+func (c *candidate) shutdown(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	c.begin(t, "wait", "b")
+	c.p.signal(t, syscall.SIGTERM)
+	c.p.stdout.await(t, "stopping", 1)
+	c.add(t, "echo", "late")
+	c.release(t, "a")
+	c.await(t, c.p, "send heartbeats during shutdown", "pgqueue.lease where renewed_at > (select max(finished_at) from pgqueue.task)")
+	c.release(t, "b")
+	c.stopped(t, c.p, language{}, syscall.SIGTERM)
+	c.reaches(t, "a", "SUCCESSFUL 1")
+	c.reaches(t, "b", "SUCCESSFUL 1")
+	c.reaches(t, "late", "READY 0")
+}
+
+func (c *candidate) shutdownDeadline(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	c.begin(t, "hang", "b")
+	c.p.signal(t, syscall.SIGTERM)
+	c.stopped(t, c.p, language{}, syscall.SIGTERM)
+	c.p.stdout.await(t, "ended a", 1)
+	c.reaches(t, "a", "READY 0")
+	c.reaches(t, "b", "READY 0")
+}
+
+// A handler that ignores its timeout ends the process, after other tasks have finished, and uses an attempt.
+func (c *candidate) stuck(t *testing.T) {
+	c.launch(t)
+	c.begin(t, "wait", "a")
+	c.begin(t, "hang", "b", "timeout => '1 s'")
+	c.p.stderr.await(t, "is stuck", 1)
+	c.release(t, "a")
+	if code := c.p.wait(t); code != 1 {
+		t.Errorf("exit code %d, want 1", code)
+	}
+	c.reaches(t, "a", "SUCCESSFUL 1")
+	c.reaches(t, "b", "RUNNING 1") // until the lease expires
+}
+
+func (c *candidate) maintenance(t *testing.T) {
+	c.add(t, "expired", "old")
+	exec(t, c.pool, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('dead'))")
+	exec(t, c.pool, "select pgqueue.set_retention('1 ms', task_name => 'expired')")
+	c.add(t, "unknown", "orphan")
+	exec(t, c.pool, "select from pgqueue.claim(pgqueue.open_lease('dead'))")
+	exec(t, c.pool, "update pgqueue.lease set expires_at = now()")
+	c.launch(t)
+	exec(t, c.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "echo", "payload": "tick"}', every => '1 s')`)
+	c.reaches(t, "orphan", "READY%")
+	c.await(t, c.p, "run schedules", "pgqueue.task where name = 'echo' and status = 'SUCCESSFUL'")
+	c.await(t, c.p, "wake blocked tasks", "pgqueue.chore where name = 'wake'")
+	c.await(t, c.p, "prune", "(select) t where not exists (select from pgqueue.task where name = 'expired')")
+}
