@@ -31,6 +31,7 @@ func TestExampleConformance(t *testing.T) {
 	}{
 		{"outcomes", (*candidate).outcomes, []string{"POLL_SECONDS=1"}},
 		{"namespace", (*candidate).namespace, []string{"PGQUEUE_NAMESPACE=Other"}},
+		{"timer", (*candidate).timer, nil},
 		{"concurrency", (*candidate).concurrency, nil},
 		{"timeout", (*candidate).timeout, nil},
 		{"cancel", (*candidate).cancellation, []string{shortLease}},
@@ -152,6 +153,12 @@ func (c *candidate) namespace(t *testing.T) {
 	c.add(t, "echo", "inside", "namespace => 'Other'")
 	c.reaches(t, "inside", "SUCCESSFUL 1 inside")
 	c.reaches(t, "outside", "READY 0")
+}
+
+func (c *candidate) timer(t *testing.T) {
+	c.launch(t)
+	c.add(t, "echo", "later", "delay => '2 s'")
+	c.reaches(t, "later", "SUCCESSFUL 1 later")
 }
 
 func (c *candidate) concurrency(t *testing.T) {

@@ -8,6 +8,7 @@ import { interval, now } from './time.js';
  *   fence: string | null, timeout: number | null}} Claimed
  */
 const COLUMNS = 'id, name, payload, metadata, attempt, lease_number, fence, extract(epoch from timeout)::float8 as timeout';
+const LATENCY = 0.02; // allowance for a call to reach the server
 
 export class Lease {
   #db;
@@ -63,6 +64,16 @@ export class Lease {
       this.renewAt = 0;
       throw error;
     }
+  }
+
+  /**
+   * Returns the seconds until a task is due; 0 if one became due since the last claim.
+   * @param {number} claimedAt @returns {Promise<number>}
+   */
+  async nextDue(claimedAt) {
+    const args = { lease_id: this.id, since: interval(now() - claimedAt + LATENCY) };
+    const [{ seconds }] = await this.#db.call('next_due', args, 'extract(epoch from r)::float8 as seconds');
+    return seconds;
   }
 
   /**

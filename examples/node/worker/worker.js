@@ -131,6 +131,7 @@ export class Worker {
   /** @param {Lease} lease */
   async #claim(lease) {
     const running = this.#tasks.size;
+    const sent = now();
     const rows = await lease.claim(this.#config.concurrency - running);
     if (this.#done.signal.aborted || !lease.held()) return;
     for (const row of rows) void this.#execute(new Task(this.#db, lease, row));
@@ -138,7 +139,7 @@ export class Worker {
     this.#emptyClaims = rows.length ? 0 : this.#emptyClaims + 1;
     if (this.#emptyClaims < 2) return;
     if (this.#config.exitWhenEmpty && !running) this.stop();
-    else this.#claimAt = now() + this.#config.poll;
+    else this.#claimAt = Math.min(await lease.nextDue(sent), this.#config.poll) + now();
   }
 
   /** @param {Task} task */

@@ -10,6 +10,7 @@ from .database import Database, interval
 # JSON arrives as text, so that a payload Python cannot parse fails its own task instead of the claim.
 COLUMNS = """id::text, name, payload::text, metadata::text, attempt, lease_number, fence,
     extract(epoch from timeout)::float8 as timeout"""
+LATENCY = 0.02  # allowance for a call to reach the server
 
 
 class Lease:
@@ -54,6 +55,11 @@ class Lease:
         except Exception:
             self.uncertain, self.renew_at = True, monotonic()
             raise
+
+    def next_due(self, claimed_at: float) -> float:
+        """Returns the seconds until a task is due; 0 if one became due since the last claim."""
+        args: dict[str, object] = {"lease_id": self.id, "since": interval(monotonic() - claimed_at + LATENCY)}
+        return float(self._db.call("next_due", args, "extract(epoch from r) as seconds")[0].seconds)
 
     def close(self, keep: list[str]) -> None:
         """Returns all other tasks to the queue. The lease stays open while a kept task is running."""

@@ -134,7 +134,7 @@ class Worker:
                 self._lease = None
 
     def _claim(self, lease: Lease) -> None:
-        running = len(self._running())
+        running, sent = len(self._running()), monotonic()
         rows = lease.claim(self._config.concurrency - running)
         with self._lock:
             if self._done.is_set() or not lease.held():
@@ -154,7 +154,7 @@ class Worker:
         if self._config.exit_when_empty and not running:
             self.stop()
         else:
-            self._claim_at = monotonic() + self._config.poll
+            self._claim_at = min(lease.next_due(sent), self._config.poll) + monotonic()
 
     def _execute(self, task: Task) -> None:
         try:
