@@ -26,10 +26,11 @@ type StuckHandler struct {
 	Since time.Time
 }
 
-// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. It reads every task that live workers have run.
+// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. Its cost is bounded, so it can miss those of non-Go workers
+// that do not call pgqueue.report_stuck.
 func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.StuckHandler, error) {
-		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Thorough: new(true), Namespace: &c.namespace})
+		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Namespace: &c.namespace})
 	})
 	var stuck []StuckHandler
 	for _, row := range rows {

@@ -25,7 +25,7 @@ groups:
           severity: warning
         annotations:
           summary: "Stuck handlers: {{ $value }}"
-          description: "pgqueue doctor --thorough names the tasks. The log of a Go worker has their stacks."
+          description: "pgqueue doctor names the tasks. The log of a Go worker has their stacks."
 
       # How long a task may wait, and how many may fail, is yours to say.
       - alert: PgqueueTasksWait

@@ -94,7 +94,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "Stuck handlers: 3"
-              description: "pgqueue doctor --thorough names the tasks. The log of a Go worker has their stacks."
+              description: "pgqueue doctor names the tasks. The log of a Go worker has their stacks."
 
   - name: silence
     interval: 1m

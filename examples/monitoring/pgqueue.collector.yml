@@ -26,4 +26,4 @@ queries:
   - query_name: diagnose
     query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
   - query_name: stuck
-    query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)
+    query: select count(*) as handlers from pgqueue.list_stuck_handlers()

@@ -32,7 +32,7 @@ pgqueue_diagnose:
     - findings: {usage: GAUGE, description: 'What pgqueue.diagnose found, by check and severity'}
 
 pgqueue_stuck:
-  query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)
+  query: select count(*) as handlers from pgqueue.list_stuck_handlers()
   master: true
   cache_seconds: 55
   metrics:

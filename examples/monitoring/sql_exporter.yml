@@ -35,4 +35,4 @@ jobs:
       - name: pgqueue_stuck
         help: Tasks still running after their timeout or cancellation
         values: [handlers]
-        query: select count(*) as handlers from pgqueue.list_stuck_handlers(thorough => true)
+        query: select count(*) as handlers from pgqueue.list_stuck_handlers()
