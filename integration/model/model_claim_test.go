@@ -113,7 +113,9 @@ func (m *model) claim(a args, claimed []row) {
 	}
 	for _, t := range m.where(wanted) {
 		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && claimOrder(t, m.byID[r.ID]) < 0 })
-		if len(t.resources) == 0 && !m.mayBeIsolated(t) && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
+		// A claim isolates tasks before it checks resource keys, so the one that it preferred may not have started.
+		displaced := t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && wanted(u) && len(u.resources) > 0 })
+		if len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
 			differ("L1 claim skipped a task", "%s", t.id)
 		}
 	}
