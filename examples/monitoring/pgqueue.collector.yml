@@ -10,14 +10,14 @@ metrics:
   - {metric_name: pgqueue_running_tasks, type: gauge, help: 'Tasks that a worker has', key_labels: [namespace, queue], values: [running_tasks], query_ref: metrics}
   - {metric_name: pgqueue_successful_tasks, type: gauge, help: 'Tasks that succeeded and are still kept', key_labels: [namespace, queue], values: [successful_tasks], query_ref: metrics}
   - {metric_name: pgqueue_failed_tasks, type: gauge, help: 'Tasks that failed on their last attempt and are still kept', key_labels: [namespace, queue], values: [failed_tasks], query_ref: metrics}
-  - {metric_name: pgqueue_lost_tasks, type: gauge, help: 'Tasks whose worker fell silent on the last attempt, and that are still kept', key_labels: [namespace, queue], values: [lost_tasks], query_ref: metrics}
+  - {metric_name: pgqueue_lost_tasks, type: gauge, help: 'Tasks whose lease expired on the last attempt, and that are still kept', key_labels: [namespace, queue], values: [lost_tasks], query_ref: metrics}
   - {metric_name: pgqueue_discarded_tasks, type: gauge, help: 'Tasks that were discarded and are still kept', key_labels: [namespace, queue], values: [discarded_tasks], query_ref: metrics}
   - {metric_name: pgqueue_settled_last_minute, type: gauge, help: 'Tasks that ended in the last minute', key_labels: [namespace, queue], values: [settled_last_minute], query_ref: metrics}
   - {metric_name: pgqueue_failed_last_minute, type: gauge, help: 'Those of them that FAILED or were LOST', key_labels: [namespace, queue], values: [failed_last_minute], query_ref: metrics}
   - {metric_name: pgqueue_oldest_ready_seconds, type: gauge, help: 'How long the longest waiting task has been due, without those that wait for a resource key', key_labels: [namespace, queue], values: [oldest_ready_seconds], query_ref: metrics}
   - {metric_name: pgqueue_paused, type: gauge, help: '1 while the queue is paused', key_labels: [namespace, queue], values: [paused], query_ref: metrics}
   - {metric_name: pgqueue_workers, type: gauge, help: 'Worker sessions of the namespace', key_labels: [namespace, queue], values: [workers], query_ref: metrics}
-  - {metric_name: pgqueue_expired_leases, type: gauge, help: 'Worker sessions of the namespace that fell silent and still have their tasks', key_labels: [namespace, queue], values: [expired_leases], query_ref: metrics}
+  - {metric_name: pgqueue_expired_leases, type: gauge, help: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed', key_labels: [namespace, queue], values: [expired_leases], query_ref: metrics}
   - {metric_name: pgqueue_diagnose_findings, type: gauge, help: 'What pgqueue.diagnose found, by check and severity', key_labels: [check_name, severity], values: [findings], query_ref: diagnose}
   - {metric_name: pgqueue_stuck_handlers, type: gauge, help: 'Tasks still running after their timeout or cancellation', values: [handlers], query_ref: stuck}
 queries:

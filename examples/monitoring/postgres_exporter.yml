@@ -13,14 +13,14 @@ pgqueue:
     - running_tasks: {usage: GAUGE, description: 'Tasks that a worker has'}
     - successful_tasks: {usage: GAUGE, description: 'Tasks that succeeded and are still kept'}
     - failed_tasks: {usage: GAUGE, description: 'Tasks that failed on their last attempt and are still kept'}
-    - lost_tasks: {usage: GAUGE, description: 'Tasks whose worker fell silent on the last attempt, and that are still kept'}
+    - lost_tasks: {usage: GAUGE, description: 'Tasks whose lease expired on the last attempt, and that are still kept'}
     - discarded_tasks: {usage: GAUGE, description: 'Tasks that were discarded and are still kept'}
     - settled_last_minute: {usage: GAUGE, description: 'Tasks that ended in the last minute'}
     - failed_last_minute: {usage: GAUGE, description: 'Those of them that FAILED or were LOST'}
     - oldest_ready_seconds: {usage: GAUGE, description: 'How long the longest waiting task has been due, without those that wait for a resource key'}
     - paused: {usage: GAUGE, description: '1 while the queue is paused'}
     - workers: {usage: GAUGE, description: 'Worker sessions of the namespace'}
-    - expired_leases: {usage: GAUGE, description: 'Worker sessions of the namespace that fell silent and still have their tasks'}
+    - expired_leases: {usage: GAUGE, description: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed'}
 
 pgqueue_diagnose:
   query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
