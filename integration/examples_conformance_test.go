@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // TestExampleConformance checks the worker duties of docs/clients.md. conformance/main.go specifies the handlers.
 func TestExampleConformance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	if os.Getenv(languagesEnv) != "all" {
 		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
@@ -164,8 +166,11 @@ func (c *candidate) timer(t *testing.T) {
 func (c *candidate) concurrency(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
-	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"')`)
+	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
 	c.p.stdout.await(t, "started b", 1)
+	if n := c.rows(t, "pgqueue.task where status = 'RUNNING'"); n != 2 { // a last attempt is never prefetched
+		t.Errorf("%d tasks are claimed for two slots", n)
+	}
 	c.release(t, "a")
 	c.p.stdout.await(t, "started c", 1)
 	if before, _, _ := strings.Cut(c.p.stdout.String(), "started c"); !strings.Contains(before, "ended a") {
