@@ -38,7 +38,8 @@ func newFaultProxy(t *testing.T, server *pgconn.Config) *faultProxy {
 			if err != nil {
 				return
 			}
-			backend, err := net.Dial(pgconn.NetworkAddress(server.Host, server.Port))
+			network, address := pgconn.NetworkAddress(server.Host, server.Port)
+			backend, err := net.Dial(network, address)
 			if err != nil {
 				t.Errorf("proxy: %v", err)
 				client.Close()
