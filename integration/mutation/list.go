@@ -1,7 +1,7 @@
 package mutation
 
 // All slips, each of which somebody could make in one line of a function.
-var All = []Mutation{
+var All = append([]Mutation{
 	{
 		Name: "takeover without a look at the holder's status",
 		Edits: []Edit{
@@ -408,4 +408,4 @@ var All = []Mutation{
 		Edits: []Edit{{"_expired", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}
+}, combined...)

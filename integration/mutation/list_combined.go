@@ -1,0 +1,70 @@
+package mutation
+
+// combined are the faults where features meet, and in crash recovery.
+var combined = []Mutation{
+	{
+		Name:  "replacement that drops the request's group",
+		Edits: []Edit{{"_supersede", "v_waits || pgqueue._group_wait(p_holder_id, r.awaits)", "v_waits"}},
+		Tests: "TestF7_",
+	},
+	{
+		Name:  "superseded member that counts as failed",
+		Edits: []Edit{{"_end_tasks", "superseded_by = i.follower", "superseded_by = null"}},
+		Tests: "TestF2_Superseded",
+	},
+	{
+		Name:  "revival that erases the start time",
+		Edits: []Edit{{"_revive", "coalesce(v_due, t.run_after)", "v_now"}},
+		Tests: "TestG12_",
+	},
+	{
+		Name:  "reused member that can be deleted during the join",
+		Edits: []Edit{{"_pin_tasks", " for key share", ""}},
+		Tests: "TestG9_Outcomes",
+	},
+	{
+		Name:  "release from the snapshot of the seal",
+		Edits: []Edit{{"seal_group", "'on', true", "'off', true"}},
+		Tests: "TestG2_EveryJoin",
+	},
+	{
+		Name:  "cycle through untracked members not seen",
+		Edits: []Edit{{"_wait_cycles", "('PENDING', 'UNTRACKED')", "('PENDING')"}},
+		Tests: "TestG14_Cycles",
+	},
+	{
+		Name:  "maintain that wakes nothing",
+		Edits: []Edit{{"maintain", "pgqueue.wake_step(n, v_steps) = interval '0'", "false"}},
+		Tests: "TestG14_NoMaintenance",
+	},
+	{
+		Name:  "cascade without a budget",
+		Edits: []Edit{{"_ended", "200 + 2 *", "20000 + 2 *"}},
+		Tests: "TestG13_Bounded",
+	},
+	{
+		Name:  "starts dated by an earlier period",
+		Edits: []Edit{{"_starts", "least(s.started_at, s.last_at)", "s.started_at"}},
+		Tests: "TestS14_Shortened",
+	},
+	{
+		Name:  "last attempt that is prefetched",
+		Edits: []Edit{{"_unsafe_to_prefetch", "c.attempt >= c.max_attempts", "false"}},
+		Tests: "TestL17_Prefetch",
+	},
+	{
+		Name:  "suspects that run together",
+		Edits: []Edit{{"_reap_lease", "p_crash_limits => v_limits", "p_crash_limits => null"}},
+		Tests: "TestL18_",
+	},
+	{
+		Name:  "timer that ignores low priorities",
+		Edits: []Edit{{"next_due", "generate_series(-100, 100)", "generate_series(1, 100)"}},
+		Tests: "TestL19_NextDue",
+	},
+	{
+		Name:  "lease number without the timeline",
+		Edits: []Edit{{"_next_lease_number", " + p_timeline % 8", ""}},
+		Tests: "TestL20_",
+	},
+}
