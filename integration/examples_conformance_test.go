@@ -39,7 +39,7 @@ func TestExampleConformance(t *testing.T) {
 		{"cancel", (*candidate).cancellation, []string{shortLease}},
 		{"reconnect", (*candidate).reconnect, nil},
 		{"lost claim reply", (*candidate).lostClaimReply, nil},
-		{"lost lease", (*candidate).lostLease, []string{shortLease, "POLL_SECONDS=1"}},
+		{"lost lease", (*candidate).lostLease, []string{shortLease}},
 		{"silent server", (*candidate).silentServer, []string{shortLease, "POLL_SECONDS=1"}},
 		{"shutdown", (*candidate).shutdown, []string{shortLease}},
 		{"shutdown deadline", (*candidate).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
@@ -127,7 +127,7 @@ func (c *candidate) reaches(t *testing.T, payload, pattern string) {
 	t.Helper()
 	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
 		from pgqueue.task t where payload = to_jsonb($1::text))`
-	eventually(t, patience, func() bool { return value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
+	eventually(t, func() bool { return value[bool](t, c.pool, "select "+state+" like $2 escape ''", payload, pattern) }, func() string {
 		return fmt.Sprintf("task %q is %q, want %q", payload, value[string](t, c.pool, "select "+state, payload), pattern)
 	})
 }

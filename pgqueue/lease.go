@@ -60,6 +60,7 @@ func (l *leases) open(ctx context.Context) error {
 	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry = time.AfterFunc(l.left(asked), func() { l.lose(one, errNotRenewed) })
 	l.current, l.all = one, append(l.all, one)
+	l.w.look.ring() // the tasks of a previous lease may be claimable again
 	return nil
 }
 
@@ -89,6 +90,9 @@ func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (hande
 	})
 	if err != nil {
 		err = fmt.Errorf("close lease: %w", err)
+	}
+	if handedBack > 0 {
+		l.w.look.ring()
 	}
 	return handedBack, err
 }
