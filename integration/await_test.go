@@ -92,7 +92,7 @@ func TestV3_OneQueryForAll(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, patience, func() bool { return pool.Stat().AcquireCount() >= before+4 }, func() string { return "the client does not poll" })
+	eventually(t, func() bool { return pool.Stat().AcquireCount() >= before+4 }, func() string { return "the client does not poll" })
 	h.exec(t, "select pgqueue.discard(id) from pgqueue.task")
 	awaiting.Wait()
 	if asked, most := pool.Stat().AcquireCount()-before, int64(time.Since(began)/(50*time.Millisecond))+1; asked > most {

@@ -270,7 +270,7 @@ func cliCompletion(t *testing.T, bin string) {
 	} {
 		// On a busy machine the database may take longer than somebody at a shell would wait, and then there is nothing to choose from.
 		out := ""
-		eventually(t, time.Minute, func() bool {
+		eventually(t, func() bool {
 			out = s.run(t, "", append([]string{"__complete"}, strings.Split(args, " ")...)...)
 			return strings.HasPrefix(out, want)
 		}, func() string { return fmt.Sprintf("%sTAB offers %q, want %q", args, out, want) })

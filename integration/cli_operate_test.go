@@ -117,7 +117,7 @@ func (s site) heldUp(t *testing.T, e *env, task string, args ...string) (*proces
 	}
 	exec(t, tx, "select from pgqueue.task where "+task+" for update")
 	p := s.start(t, "", args...)
-	eventually(t, 30*time.Second, func() bool {
+	eventually(t, func() bool {
 		return value[bool](t, e.pool, "select exists (select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock')")
 	}, func() string { return "the command does not wait: " + p.stdout.String() + p.stderr.String() })
 	return p, tx

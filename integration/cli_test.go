@@ -177,15 +177,15 @@ func (w *watched) String() string {
 // await waits until the output has the text so many times.
 func (w *watched) await(t *testing.T, text string, times int) {
 	t.Helper()
-	eventually(t, patience, func() bool { return strings.Count(w.String(), text) >= times }, func() string {
+	eventually(t, func() bool { return strings.Count(w.String(), text) >= times }, func() string {
 		return "the output has no " + text + ":\n" + w.String()
 	})
 }
 
-// eventually waits at least as long as patience: a shorter limit is for an idle machine.
-func eventually(t *testing.T, limit time.Duration, reached func() bool, otherwise func() string) {
+// eventually polls until the condition holds, for at most patience.
+func eventually(t *testing.T, reached func() bool, otherwise func() string) {
 	t.Helper()
-	for deadline := time.Now().Add(max(limit, patience)); !reached(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); !reached(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal(otherwise())
 		}

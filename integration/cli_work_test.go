@@ -47,7 +47,7 @@ func cliKilledWorker(t *testing.T, bin string) {
 		}
 		exec(t, db, endLeases)
 		rescuer := s.start(t, "", "work", "--exec", "cat >/dev/null", "--concurrency", "20", "--reap", "100ms")
-		eventually(t, patience, func() bool { return s.count(t, "successful") == tasks }, func() string {
+		eventually(t, func() bool { return s.count(t, "successful") == tasks }, func() string {
 			return fmt.Sprintf("%v of %d tasks are SUCCESSFUL\n%s", s.count(t, "successful"), tasks, &rescuer.stderr)
 		})
 		reapsOften(t, db)
@@ -108,10 +108,10 @@ func reapsOften(t *testing.T, db *pgx.Conn) {
 	t.Helper()
 	exec(t, db, "select pgqueue.enqueue('lost', queue => 'probe', max_attempts => 1000)")
 	var last time.Time
-	eventually(t, patience, func() bool {
+	eventually(t, func() bool {
 		exec(t, db, "with dead as materialized (select pgqueue.open_lease('dead') as id) select pgqueue.claim(id, array['probe']) from dead")
 		exec(t, db, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
-		eventually(t, patience, func() bool {
+		eventually(t, func() bool {
 			return value[bool](t, db, "select status = 'READY' from pgqueue.task where queue = 'probe'")
 		}, func() string { return "the reaper does not look again" })
 		before := last
@@ -128,7 +128,7 @@ func awaitEnd(t *testing.T, pid string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, patience, func() bool {
+	eventually(t, func() bool {
 		if signalPID(n, 0) != nil {
 			return true
 		}

@@ -221,14 +221,14 @@ func TestCoalescedContext(t *testing.T) {
 			where datname = current_database() and wait_event = 'PgSleep' and query like $1::text`, "%"+query+"%")
 	}
 	close(start)
-	eventually(t, time.Minute, func() bool { return sleeping("enqueue_arrays") > 0 }, func() string { return "no batch is on its way" })
+	eventually(t, func() bool { return sleeping("enqueue_arrays") > 0 }, func() string { return "no batch is on its way" })
 	cancel()
 	for range cap(errs) {
 		if err := wait(t, errs); !errors.Is(err, context.Canceled) {
 			t.Errorf("the error is %v", err)
 		}
 	}
-	eventually(t, time.Minute, func() bool { return sleeping("") == 0 }, func() string { return "the server goes on" })
+	eventually(t, func() bool { return sleeping("") == 0 }, func() string { return "the server goes on" })
 	if n := value[int](t, pool, "select count(*) from pgqueue.task"); n != 0 {
 		t.Errorf("%d tasks", n)
 	}

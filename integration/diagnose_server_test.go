@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,7 +24,7 @@ func TestDiagnose_Server(t *testing.T) {
 	// The only worker has a table that takes it minutes.
 	exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
 	exec(t, conn, "delete from slow where i % 2 = 0")
-	eventually(t, 30*time.Second, func() bool {
+	eventually(t, func() bool {
 		return value[bool](t, conn, "select exists (select from pg_stat_progress_vacuum where relid = 'slow'::regclass)")
 	}, func() string { return "autovacuum does not come to the slow table" })
 	burst := direct(t, server.URL)
@@ -45,7 +44,7 @@ func TestDiagnose_Server(t *testing.T) {
 	exec(t, conn, "select pg_notify('other', i || repeat('x', 7900)) from generate_series(1, 12000) i")
 	awaitedOne(t, conn, "notify_queue", "notification queue is 1")
 	exec(t, listener, "rollback")
-	eventually(t, 20*time.Second, func() bool { return len(problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
+	eventually(t, func() bool { return len(problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the queue of notifications stays full"
 	})
 
@@ -56,7 +55,7 @@ func TestDiagnose_Server(t *testing.T) {
 	feedback = standbyFeedback(t, server.URL, "replica")
 	awaitedOne(t, conn, "old_snapshots", "Replication slot replica, in use, holds a snapshot that is 1500")
 	closeConn(t, feedback)
-	eventually(t, 20*time.Second, func() bool {
+	eventually(t, func() bool {
 		return !value[bool](t, conn, "select active from pg_replication_slots")
 	}, func() string { return "the slot stays in use" })
 	healed(t, server.URL, "old_snapshots", "Replication slot replica, not in use, holds a snapshot that is 1500")
@@ -87,7 +86,7 @@ func healed(t *testing.T, url, check, words string) {
 	t.Helper()
 	found := awaitedOne(t, direct(t, url), check, words)
 	heal(t, direct(t, url), *found.Remedy)
-	eventually(t, 20*time.Second, func() bool { return len(problems(t, direct(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
+	eventually(t, func() bool { return len(problems(t, direct(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the remedy does not help: " + *found.Remedy
 	})
 }

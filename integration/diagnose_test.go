@@ -45,7 +45,7 @@ func TestDiagnose_Illnesses(t *testing.T) {
 			}
 			heal(t, e.session(t, readCommitted), *found.Remedy)
 			var left []gen.Finding
-			eventually(t, 20*time.Second, func() bool {
+			eventually(t, func() bool {
 				left = slices.DeleteFunc(problems(t, e.pool, gen.DiagnoseParams{Thorough: ptr(true)}), func(f gen.Finding) bool {
 					return f.CheckName != sick.check
 				})
@@ -93,7 +93,7 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 // awaited waits for a finding: the server's statistics come a moment after what they tell of.
 func awaited(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 	t.Helper()
-	eventually(t, 20*time.Second, func() bool {
+	eventually(t, func() bool {
 		found = problems(t, db, gen.DiagnoseParams{Thorough: ptr(true)})
 		for _, f := range found {
 			if f.CheckName == check {

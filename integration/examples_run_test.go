@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -259,7 +258,7 @@ func exampleLostLease(t *testing.T, s shop, l language) {
 	if code := w.wait(t); code != l.lost || !strings.Contains(w.stderr.String(), "the lease is lost") {
 		t.Errorf("exit code %d, want %d\n%s%s", code, l.lost, &w.stdout, &w.stderr)
 	}
-	eventually(t, patience, func() bool { return s.rows(t, "pg_stat_activity where application_name = 'example'") == 0 },
+	eventually(t, func() bool { return s.rows(t, "pg_stat_activity where application_name = 'example'") == 0 },
 		func() string { return "sessions of the worker are left\n" + pgtest.Activity(t.Context(), s.pool) })
 	if s.rows(t, "public.shop_invoice where order_id = 201") != 0 {
 		t.Error("what was broken off is not undone")
@@ -321,7 +320,7 @@ func (s shop) rows(t *testing.T, from string, args ...any) int {
 
 func (s shop) await(t *testing.T, p *process, what, from string, args ...any) {
 	t.Helper()
-	eventually(t, time.Minute, func() bool { return s.rows(t, from, args...) > 0 }, func() string {
+	eventually(t, func() bool { return s.rows(t, from, args...) > 0 }, func() string {
 		return fmt.Sprintf("%v does not %s\n%s%s%s", p.cmd.Args, what, &p.stdout, &p.stderr, pgtest.Activity(t.Context(), s.pool))
 	})
 }
@@ -376,7 +375,7 @@ func exampleService(t *testing.T, s shop) {
 		defer response.Body.Close()
 		return response.StatusCode
 	}
-	eventually(t, time.Minute, func() bool { return place(`{"order_id": 777}`) == http.StatusOK }, func() string { return "no answer\n" + p.stderr.String() })
+	eventually(t, func() bool { return place(`{"order_id": 777}`) == http.StatusOK }, func() string { return "no answer\n" + p.stderr.String() })
 	if status := place("an order"); status != http.StatusBadRequest {
 		t.Errorf("a request that is no order: %d", status)
 	}

@@ -102,9 +102,9 @@ func TestUI_RetryGraph(t *testing.T) {
 		chain = e.failedChain(t, "all "+ignore)
 		path := site.ask(t, http.MethodGet, "/sweeps?do=retry", nil, nil).leadsTo(t)
 		page := func() string { return site.get(t, path, http.StatusOK) }
-		eventually(t, patience, func() bool { return strings.Contains(page(), "2 tasks will wait for a group") }, page)
+		eventually(t, func() bool { return strings.Contains(page(), "2 tasks will wait for a group") }, page)
 		site.ask(t, http.MethodPost, path, url.Values{"ignore_members": {ignore}}, nil)
-		eventually(t, patience, func() bool { return strings.Contains(page(), "Done: 3 changed") }, page)
+		eventually(t, func() bool { return strings.Contains(page(), "Done: 3 changed") }, page)
 		e.wantUnblocked(t, chain, unblocked)
 	}
 	chain := e.failedChain(t, "last")

@@ -3,7 +3,6 @@ package integration_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -82,7 +81,7 @@ func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	exec(t, conn, "insert into escapee.indexed select 2")
 	exec(t, conn, "truncate escapee.note")
 	var got string
-	eventually(t, time.Minute, func() bool {
+	eventually(t, func() bool {
 		got = value[string](t, conn, "select text from escapee.result")
 		return got != ""
 	}, func() string { return "autovacuum has not come by" })

@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
@@ -220,7 +219,7 @@ func TestUI_Reader(t *testing.T) {
 	for _, path := range []string{"/tasks", "/tasks/" + id.String(), "/keys?name=send&active=k", "/operate?do=discard&id=" + id.String()} {
 		site.get(t, path, http.StatusOK, id.String())
 	}
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
+	eventually(t, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
 	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "0 done, 1 rejected") || !strings.Contains(got.body, "permission denied") {
 		t.Errorf("%s\n%s", got.Status, got.body)
 	}

@@ -62,7 +62,7 @@ func TestUI_Escapes(t *testing.T) {
 		"/tasks?status=" + url.QueryEscape(evil):  {"There is no status"},
 		"/tasks/" + url.PathEscape(evil):          {"is not a task"},
 	} {
-		eventually(t, 10*time.Second, func() bool {
+		eventually(t, func() bool {
 			return !strings.Contains(site.ask(t, http.MethodGet, path, nil, nil).body, "Counting…")
 		}, func() string { return "the counts of " + path + " do not come" })
 		body := site.ask(t, http.MethodGet, path, nil, nil).body
@@ -229,11 +229,11 @@ func TestUI_CountsBeside(t *testing.T) {
 		site.get(t, path, http.StatusOK, id.String())
 	}
 	exec(t, slow, "rollback")
-	eventually(t, 10*time.Second, func() bool {
+	eventually(t, func() bool {
 		return strings.Contains(site.get(t, "/", http.StatusOK), `<a href="tasks?queue=default&amp;status=READY">1</a>`)
 	}, func() string { return "the counts do not come:\n" + site.get(t, "/", http.StatusOK) })
 	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
-	eventually(t, 10*time.Second, func() bool {
+	eventually(t, func() bool {
 		body := site.get(t, "/", http.StatusOK)
 		return strings.Contains(body, "Counting failed") && strings.Contains(body, `status=READY">1</a>`)
 	}, func() string { return "no word of the error beside the old counts" })
@@ -292,7 +292,7 @@ func TestUI_Rates(t *testing.T) {
 			select $1::text, pgqueue._new_id(at), 'send', 'mail', 'SUCCESSFUL', false, 0, 1, at, at, at + interval '2 seconds', at + interval '5 seconds', '1'
 			from (select date_trunc('minute', now()) - n % 5 * interval '1 minute' - interval '50 seconds' as at from generate_series(1, 600) n) x`, e.ns)
 		site := e.ui(t, pgqueueui.Options{})
-		eventually(t, 10*time.Second, func() bool { return !strings.Contains(site.get(t, "/?queue=mail", http.StatusOK), "Counting…") }, func() string { return "no counts" })
+		eventually(t, func() bool { return !strings.Contains(site.get(t, "/?queue=mail", http.StatusOK), "Counting…") }, func() string { return "no counts" })
 		body = site.get(t, "/?queue=mail", http.StatusOK)
 	}
 	for words, times := range map[string]int{
@@ -333,7 +333,7 @@ func TestUI_Errors(t *testing.T) {
 		}
 	}
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(site.get(t, "/errors", http.StatusOK), "Retry these") }, func() string { return "no errors" })
+	eventually(t, func() bool { return strings.Contains(site.get(t, "/errors", http.StatusOK), "Retry these") }, func() string { return "no errors" })
 	body := site.get(t, "/errors", http.StatusOK, "dial tcp #.#.#.#:#: refused", "order #: no such customer #", "card declined")
 	retry := regexp.MustCompile(`href="(sweeps[^"]*refused[^"]*)"`).FindStringSubmatch(body)
 	if len(retry) == 0 || strings.Count(body, "Retry these") != len(causes) {
@@ -342,7 +342,7 @@ func TestUI_Errors(t *testing.T) {
 	path := site.ask(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).leadsTo(t)
 	ask := func(words string) {
 		t.Helper()
-		eventually(t, 10*time.Second, func() bool { return strings.Contains(site.get(t, path, http.StatusOK), words) },
+		eventually(t, func() bool { return strings.Contains(site.get(t, path, http.StatusOK), words) },
 			func() string { return "not " + words + " in\n" + site.get(t, path, http.StatusOK) })
 	}
 	ask("Retry 20 tasks</button>")
@@ -371,7 +371,7 @@ func TestUI_Errors(t *testing.T) {
 	site.get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")
 	reading := e.ui(t, pgqueueui.Options{})
 	reading.get(t, "/sweeps?do=retry", http.StatusForbidden, "The web UI is read-only")
-	eventually(t, 10*time.Second, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card declined") }, func() string { return "no errors" })
+	eventually(t, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card declined") }, func() string { return "no errors" })
 	if body := reading.get(t, "/errors", http.StatusOK); strings.Contains(body, "sweeps") {
 		t.Error("a page that only reads offers a retry")
 	}
@@ -386,7 +386,7 @@ func TestUI_Queues(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	shows := func(path string, words ...string) {
 		t.Helper()
-		eventually(t, 20*time.Second, func() bool {
+		eventually(t, func() bool {
 			body := site.get(t, path, http.StatusOK)
 			return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(body, w) })
 		}, func() string {

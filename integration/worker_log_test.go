@@ -45,7 +45,7 @@ func TestL16_OutageInLog(t *testing.T) {
 	close(finish) // so that an outcome waits to be written
 	// At once, or after ten seconds where a slow server has looked like an outage in the last minute.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
-	eventually(t, patience, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
+	eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)
 	h.awaitStatus(t, id, pgqueue.Successful)
 	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)

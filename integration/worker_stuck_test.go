@@ -30,7 +30,7 @@ func forcing(c *pgqueue.WorkerConfig) { c.ForceAfter = 100 * time.Millisecond }
 
 func awaitHealth(t *testing.T, w *pgqueue.Worker, is func(pgqueue.Health) bool) {
 	t.Helper()
-	eventually(t, patience, func() bool { return is(w.Health()) }, func() string { return "health: " + show(w.Health()) })
+	eventually(t, func() bool { return is(w.Health()) }, func() string { return "health: " + show(w.Health()) })
 }
 
 func TestL23_L24_StuckHandlerIsReportedAndCancelled(t *testing.T) {
