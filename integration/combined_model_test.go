@@ -69,3 +69,14 @@ func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 		},
 	})
 }
+
+// S3: a task no longer uses a resource key that LATEST has replaced.
+func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	id := e.flow(t, `[{`+latestItem+`, "resource_keys": ["old"]}]`)[0]
+	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", id, e.wantDue(t, id)[0].LeaseNumber, e.ns)
+	e.flow(t, `[{`+latestItem+`, "resource_keys": ["new"]}]`)
+	e.wantDue(t, id)
+	e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["old"]}]`)...)
+}

@@ -17,8 +17,8 @@ cross join lateral (
 	select array(
 		select i.id
 		from (select unnest(s.holders) except select unnest(p_asking)) i (id)
-		cross join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1) t
-		where t.status = 'RUNNING')
+		cross join lateral (select t.status, t.resource_keys from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1) t
+		where t.status = 'RUNNING' and p_key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
 	offset 0 -- without it, the server would evaluate this at each place where it is used
 ) h (holders)
 left join lateral (
