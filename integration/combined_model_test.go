@@ -80,3 +80,24 @@ func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
 	e.wantDue(t, id)
 	e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["old"]}]`)...)
 }
+
+// S8, S9: a task with several keys loses its precedence when it no longer competes for them.
+func TestS9_PrecedenceEndsWithTheWait(t *testing.T) {
+	t.Parallel()
+	const both = latestItem + `, "priority": 1, "resource_keys": ["a", "b"]`
+	replacedBy := func(items string) func(*testing.T, *env) {
+		return func(t *testing.T, e *env) {
+			e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["a"]}]`)...)
+			e.flow(t, `[{`+both+`, "run_after": "2000-01-01T00:00:00Z"}]`)
+			e.wantDue(t)
+			e.flow(t, items)
+			e.wantDue(t)
+			e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["b"]}]`)...)
+		}
+	}
+	scenarios(t, map[string]func(*testing.T, *env){
+		"delayed":    replacedBy(`[{` + both + `, "delay": "1 day"}]`),
+		"other keys": replacedBy(`[{` + latestItem + `, "resource_keys": ["a"]}]`),
+		"dependency": replacedBy(`[{"task_name": "extract", "delay": "1 day"}, {` + both + `, "after": [1]}]`),
+	})
+}

@@ -22,8 +22,10 @@ cross join lateral (
 	offset 0 -- without it, the server would evaluate this at each place where it is used
 ) h (holders)
 left join lateral (
-	select t.id, t.priority::integer, t.run_after, t.status from pgqueue.task t where t.namespace = p_namespace and t.id = s.first_id limit 1
+	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for from pgqueue.task t where t.namespace = p_namespace and t.id = s.first_id limit 1
 ) f on (f.status = 'READY' or f.id = any (p_asking)) and s.first_until > p_now
+	-- It loses its precedence if it has since been delayed, or given other keys or dependencies.
+	and f.run_after <= p_now and p_key = any (f.resource_keys) and pgqueue._is_wait(f.waits_for, 'key') is not false
 left join lateral (
 	select t.waits_for
 	from pgqueue.task t
