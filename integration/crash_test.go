@@ -187,3 +187,18 @@ func TestL20_LeaseNumbersAcrossTimelines(t *testing.T) {
 		exec(t, conn, "rollback")
 	}
 }
+
+// L18: a task that has reported an outcome no longer counts as a suspect when it runs again under the same lease.
+func TestL18_FormerSuspect(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	ids := e.flow(t, `[{"task_name": "a", "priority": 1}, {"task_name": "b"}, {"task_name": "last attempt", "max_attempts": 2}]`)
+	e.wantDue(t, ids...)
+	e.crash(t)
+	lease := e.lease(t, time.Hour)
+	running := e.starts(t, e.pool, lease, ids[0], ids[1])
+	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", ids[0], running[0].LeaseNumber, e.ns)
+	e.starts(t, e.pool, lease, ids[0])
+	e.complete(t, e.pool, running[1])
+	e.starts(t, e.pool, lease, ids[2])
+}

@@ -27,7 +27,7 @@ comment on column pgqueue.group_member.status is 'Copied from the task when that
 
 alter table pgqueue.lease add column suspects uuid[];
 comment on column pgqueue.lease.suspects is 'The tasks with a crash_limit that were started under this lease. Those that are still RUNNING count.';
-alter type pgqueue._claimed add attribute suspects boolean;
+alter type pgqueue._claimed add attribute suspects boolean, add attribute last_attempts boolean;
 
 alter table pgqueue.unique_window add column task_status pgqueue.task_status;
 comment on column pgqueue.unique_window.task_status is 'The final status of the task, set when it is deleted.';

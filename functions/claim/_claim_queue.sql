@@ -56,7 +56,8 @@ begin
 	)
 	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
 			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task
-		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null)
+		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null),
+		bool_or(c.attempt >= c.max_attempts)
 	into v_claimed
 	from claimed c;
 	return v_claimed;

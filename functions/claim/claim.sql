@@ -63,7 +63,7 @@ begin
 			exit when v_left = 0 or v_unsafe is not null and v_left <= claim.prefetch;
 			v_found := pgqueue._claim_from(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now);
 			v_tasks := v_found.tasks;
-			if claim.prefetch > 0 then
+			if claim.prefetch > 0 and (v_found.limited or v_found.suspects or v_found.last_attempts) then
 				v_unsafe := pgqueue._unsafe_to_prefetch(v_namespace, v_found, v_left - claim.prefetch);
 				if v_unsafe is not null then
 					v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_unsafe);

@@ -58,6 +58,11 @@ var combined = []Mutation{
 		Tests: "TestL18_",
 	},
 	{
+		Name:  "former suspect that still counts",
+		Edits: []Edit{{"_running_suspects", " and t.crash_limit is not null", ""}},
+		Tests: "TestL18_Former",
+	},
+	{
 		Name:  "timer that ignores low priorities",
 		Edits: []Edit{{"next_due", "generate_series(-100, 100)", "generate_series(1, 100)"}},
 		Tests: "TestL19_NextDue",
