@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"runtime"
+	"strconv"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -19,6 +21,10 @@ import (
 // Case53: .ci/pooler runs all tests of this package behind PgBouncer too.
 func TestMain(m *testing.M) {
 	if err := flag.Set("rapid.seed", "1"); err != nil { // -rapid.seed=0 picks a random one
+		panic(err)
+	}
+	// Many tests wait for leases and timeouts, which would leave a small machine idle.
+	if err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
 	pgtest.Failed = printPromises
