@@ -149,6 +149,7 @@
 {{ template "group/_add_earlier.sql" . }}
 {{ template "group/_pending_members.sql" . }}
 {{ template "group/_sweep_groups.sql" . }}
+{{ template "group/_never_joined.sql" . }}
 {{ template "group/seal_group.sql" . }}
 {{ template "group/group_results.sql" . }}
 {{ template "group/_advance_groups.sql" . }}

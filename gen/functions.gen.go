@@ -3072,8 +3072,8 @@ type SealGroupParams struct {
 // SealGroup calls pgqueue.seal_group.
 //
 // Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ
-// COMMITTED, maintenance releases the task after the commit (see wake_step). For an approval step, open a group without members
-// and seal it to approve.
+// COMMITTED, maintenance releases a non-empty group after the commit (see wake_step). For an approval step, open a group
+// without members and seal it to approve.
 //
 // needs_success: if true, the task is discarded when a member does not succeed, and names that member. Retrying the member
 // makes the task wait again. If false (default), the task always runs and can read the outcomes with group_results. namespace:

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // graph enqueues tasks t1, t2 and so on, of which some wait for earlier ones.
@@ -184,7 +186,7 @@ func TestG5_OlderMember(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED, a seal or an outcome leaves that to it.
+// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED an outcome leaves that to it, but an approval does not.
 func TestG4_Isolation(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -195,7 +197,7 @@ func TestG4_Isolation(t *testing.T) {
 		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		if level != readCommitted {
+		if os.Getenv(pgtest.CitusURLEnv) != "" { // see _never_joined
 			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
 		}
 		if free := e.free(t); free != "approved" {

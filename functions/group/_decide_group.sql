@@ -1,4 +1,4 @@
--- Decides from its members whether a group's task is released, discarded, revived or keeps waiting. Nothing else makes that decision.
+-- Decides from its members whether a group's task is released, discarded, revived or keeps waiting.
 --
 -- p_near: the group, and a member that just changed. p_caller, p_patience: see _advance_groups and _lock_group.
 -- p_retried: an operator has just retried this task, so it waits for an unsuccessful member and is not discarded again.

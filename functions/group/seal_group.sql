@@ -30,6 +30,11 @@ begin
 		array_replace(v_waits, v_open, pgqueue._group_wait(seal_group.group_id, case when seal_group.needs_success then 'success' else 'end' end)));
 	perform pgqueue._mark_if_large(v_namespace, seal_group.group_id);
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+		if pgqueue._never_joined(v_namespace, seal_group.group_id) then
+			perform pgqueue._notify(v_namespace, q)
+			from unnest(pgqueue._set_waits(v_namespace, seal_group.group_id, pgqueue._without_members(seal_group.group_id, array_remove(v_waits, v_open)))) q;
+			return;
+		end if;
 		-- Members that joined after the snapshot are invisible, so no later call in this transaction may release the group either.
 		perform set_config('pgqueue.sealed_in_snapshot', 'on', true);
 	end if;
@@ -37,6 +42,6 @@ begin
 end
 $$;
 comment on function pgqueue.seal_group is
-'Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ COMMITTED, maintenance releases the task after the commit (see wake_step). For an approval step, open a group without members and seal it to approve.
+'Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ COMMITTED, maintenance releases a non-empty group after the commit (see wake_step). For an approval step, open a group without members and seal it to approve.
 needs_success: if true, the task is discarded when a member does not succeed, and names that member. Retrying the member makes the task wait again. If false (default), the task always runs and can read the outcomes with group_results. namespace: default ''default''.
 Errors: PQ009 the group is already sealed or unknown.';

@@ -1,0 +1,16 @@
+-- Whether a group certainly has no member, not even one that committed after this transaction's snapshot. The caller's lock keeps further joins out.
+-- Index statistics count the entries of invisible rows too. Where they are not available (track_counts off, or Citus), the answer is false.
+create or replace function pgqueue._never_joined(p_namespace text, p_group_id uuid)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_index constant oid := 'pgqueue.group_member_pkey'::regclass::oid;
+	v_scans constant bigint := pg_stat_get_xact_numscans(v_index);
+	v_entries constant bigint := pg_stat_get_xact_tuples_returned(v_index);
+begin
+	perform from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between p_group_id and p_group_id order by m.group_id limit 1;
+	return pg_stat_get_xact_numscans(v_index) > v_scans and pg_stat_get_xact_tuples_returned(v_index) = v_entries;
+end
+$$;
