@@ -246,7 +246,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_places", "where t.status = 'RUNNING')", ")"}},
+		Edits: []Edit{{"_places", "where t.status = 'RUNNING' and", "where"}},
 		Tests: "TestS3_",
 	},
 	{
