@@ -14,7 +14,11 @@ func TestSequential(t *testing.T) {
 	explore(t, newDatabase(t, 0), func(h *history) variant {
 		return &sequential{h, newModel(h.reached, func(key scoped) string {
 			holder := newCall("pending_holder", args{"task_name": key.name, "active_key": key.key})
-			return decode[receipt](h.db.query(holder.sql()))[0].TaskID
+			found := decode[receipt](h.db.query(holder.sql()))
+			if len(found) == 0 {
+				return "" // its holder was deleted by hand, so only the next enqueue passes the key on
+			}
+			return found[0].TaskID
 		})}
 	})
 }
