@@ -30,6 +30,11 @@ func (m *model) expired(c *call) []*task {
 
 // prune applies the deletions of a call. Tasks that expired only during the call may be left to the next one.
 func (m *model) prune(c *call, expiredBefore []*task) {
+	// maintain prunes first, so it may delete a member of a task that it then revives.
+	for _, t := range expiredBefore {
+		t.deleted = m.seen[t.id] == nil
+		m.reached.when(t.deleted, "pruned")
+	}
 	for _, t := range m.expired(c) {
 		t.deleted = m.seen[t.id] == nil || c.function != "prune_step" && !m.strict && slices.Contains(expiredBefore, t)
 		m.reached.when(t.deleted, "pruned")
