@@ -65,6 +65,7 @@ func TestV1_Await(t *testing.T) {
 
 // V3: a client asks for all that it awaits in one query, and holds no connection in between.
 func TestV3_OneQueryForAll(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
 	h := newHouse(t)

@@ -18,6 +18,7 @@ import (
 // B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. On both paths:
 // one item with a window brings the exact one.
 func TestB1_InputOrder(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, path := range []string{"set-based", "exact"} {

@@ -129,6 +129,7 @@ func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem) <-chan ba
 // B4: a batch that lost a race for one key, whose holder is then gone, comes back for that key while it has higher ones already.
 // It must not wait there for a batch that waits for it.
 func TestB4_ComesBackForALowerKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	keys := keysInOrder(t, e.pool, 3)
@@ -196,6 +197,7 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 // B4: a batch has an active key and waits for another, a single enqueue has the window key that the batch comes to last, and waits for the
 // batch's active key. Neither keeps the other for ever.
 func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	keys := keysInOrder(t, e.pool, 2)

@@ -14,6 +14,7 @@ import (
 
 // B1, A16: a batch waits for a key that another transaction holds uncommitted. Commit: REUSED; rollback: CREATED.
 func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, path := range []string{"set-based", "exact"} {
@@ -107,6 +108,7 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 // B1, I1-I3: batches at REPEATABLE READ and SERIALIZABLE: a holder that is pending in the snapshot answers; a key that was taken or
 // a holder that ended after it is a race, of the whole batch or of its item, which leaves the transaction usable.
 func TestB1_I3_StricterLevels(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels[1:] {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Case24: the reaper needs no task, key or leader of its own. One that is broken off in the middle leaves everything to the next.
@@ -100,6 +101,7 @@ func TestKeysDoNotCollide(t *testing.T) {
 
 // Case54: duplicates of a hot key leave no dead rows, and keys whose tasks are done leave the lock table by themselves.
 func TestLockTableStaysSmall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
@@ -120,6 +122,7 @@ func TestLockTableStaysSmall(t *testing.T) {
 // Case54: under a snapshot that another session holds, a claim does not walk over all that was claimed since, however slow the server
 // is; and what comes in before that place is found after a second.
 func TestClaimUnderOldSnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	const batch, batches = 100, 40

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // add enqueues a plain task.
@@ -195,6 +196,7 @@ func TestCompleteManyWaits(t *testing.T) {
 
 // What a session planned while there were few tasks still looks up each task by its id when there are many, and nobody has counted them.
 func TestPlansOutliveSmallTables(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)

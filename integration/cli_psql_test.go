@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -71,6 +72,7 @@ func cliSQL(t *testing.T, bin string) {
 
 // TestExamplesInPSQL runs the scripts, twice on one database as they promise.
 func TestExamplesInPSQL(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t)
 	for script, want := range map[string]string{

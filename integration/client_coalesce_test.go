@@ -169,6 +169,7 @@ func TestCoalescedErrors(t *testing.T) {
 
 // A connection that ends while a batch is on its way leaves open whether the batch was committed. Nothing is sent twice.
 func TestCoalescedConnectionLost(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	h := newHouse(t)

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const (
@@ -16,6 +17,7 @@ const (
 
 // G8, G12: a revived task keeps its place in the graph and its start time.
 func TestG12_RetryKeepsDependencies(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	failed := func(t *testing.T, e *env, items string) []uuid.UUID {
 		t.Helper()
@@ -76,6 +78,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 
 // G5, G9, M3: a group remembers members that retention has deleted.
 func TestG9_OutcomesOutliveMembers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	finish := func(t *testing.T, e *env, report uuid.UUID, want ...string) {
 		t.Helper()
@@ -140,6 +143,7 @@ func TestG9_OutcomesOutliveMembers(t *testing.T) {
 
 // G2, G3: a group waits for everything that joined it.
 func TestG2_EveryJoinCounts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	scenarios(t, map[string]func(*testing.T, *env){
 		"a join after the snapshot of the seal": func(t *testing.T, e *env) {

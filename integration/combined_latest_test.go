@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const latestItem = `"task_name": "send", "active_key": "k", "on_duplicate": "LATEST"`
@@ -72,6 +73,7 @@ func TestF7_LatestWithDependencies(t *testing.T) {
 
 // F2, F3, G5: a superseded task blocks nothing and passes its memberships on.
 func TestF2_Superseded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	scenarios(t, map[string]func(*testing.T, *env){
 		"it leaves the queue of its resource key": func(t *testing.T, e *env) {

@@ -124,6 +124,7 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 
 // B5: a batch above the limits is rejected.
 func TestB5_Limits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for call, want := range map[string]string{

@@ -41,6 +41,7 @@ with function as (
 
 // R1 and the house's rules for functions, read from the catalog.
 func TestR1_FunctionContract(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()
 	e := newEnv(t)

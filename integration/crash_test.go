@@ -50,6 +50,7 @@ func TestL17_Prefetch(t *testing.T) {
 
 // L17: the Go worker declares what it prefetches, and NoPrefetch turns prefetching off.
 func TestL17_WorkerPrefetch(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for off, attempts := range map[bool]int{false: 1, true: 10} {
 		h := newHouse(t)
@@ -152,6 +153,7 @@ func TestL19_NextDue(t *testing.T) {
 
 // L19: a worker that never polls still runs a delayed task and its retry.
 func TestL19_WorkerWakesWhenDue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })

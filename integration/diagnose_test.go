@@ -144,6 +144,7 @@ func (e *env) keepBack(t *testing.T, n int, key string) {
 
 // What looks similar and is fine.
 func TestDiagnose_Healthy(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for _, k := range roleKinds {
@@ -194,6 +195,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 
 // An owner who may not look at other sessions says so, and how to change it.
 func TestDiagnose_OrdinaryOwner(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := ownedByRole(t)
 	found := problems(t, e.pool, gen.DiagnoseParams{})

@@ -9,11 +9,13 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/interleave"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // A13, Case10: a duplicate in a long transaction holds off nothing that happens to the holder, at no level. The sessions beside
 // it take a lock at once or fail.
 func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {

@@ -57,6 +57,7 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 
 // P1: a payload over the configured size is refused, naming both sizes. The size is that of the canonical text.
 func TestP1_Size(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	if err := gen.DeclareTask(t.Context(), e.pool, gen.DeclareTaskParams{TaskName: "small", MaxPayloadBytes: ptr(100), Namespace: &e.ns}); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // traffic is producers and workers that meet on a few keys.
@@ -166,6 +167,7 @@ func (tr *traffic) work(t *testing.T, conn *pgx.Conn, number int) {
 
 // A14, A18, L7: operators retry settled tasks while producers take their keys over and workers finish them.
 func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const keys = 4

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 var settled = []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded}
@@ -76,6 +77,7 @@ func TestA2_HeldForYears(t *testing.T) {
 // A3, A11: the key is free as soon as the holder's row is settled or gone, without any signal: the status is written past all
 // functions here, and nothing but the next enqueue looks at it.
 func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, status := range settled {

@@ -293,6 +293,7 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 
 // A16: a lock on the whole table is not somebody's key. lock_timeout ends the wait for it as such, whether the caller would wait for a key or not.
 func TestA16_TableLock(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	holder, bounded := e.session(t, readCommitted), e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "50ms"))

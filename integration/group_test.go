@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // graph enqueues tasks t1, t2 and so on, of which some wait for earlier ones.
@@ -168,6 +169,7 @@ func TestG3_OpenGroup(t *testing.T) {
 
 // G5: a task that is older than the group tells nobody when it ends; the sweep finds it.
 func TestG5_OlderMember(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	older := e.create(t, e.active("k"))
@@ -188,6 +190,7 @@ func TestG5_OlderMember(t *testing.T) {
 
 // G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED an outcome leaves that to it, but an approval does not.
 func TestG4_Isolation(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range []string{readCommitted, repeatableRead, serializable} {
@@ -218,6 +221,7 @@ func TestG4_Isolation(t *testing.T) {
 
 // G11: the life of a task in no group goes on while nobody can read the table of groups.
 func TestG11_OutsideGroups(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	other := e.session(t, readCommitted)

@@ -37,6 +37,7 @@ var hammerLine = regexp.MustCompile(`(?m)^hammer: .*, errors 0, violations 0: ok
 // A1, A10, A18, I1, Case04: many sessions, few keys, workers at it: every call answers with one task, and no two tasks of one key
 // are ever pending. The full size is a command: pgqueue hammer.
 func TestA10_Case04_Hammer(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	out, err := beat(t, hammer.Options{Sessions: 16, Keys: 10, Workers: 4, Duration: 500 * time.Millisecond})
 	if err != nil || !hammerLine.MatchString(out) {

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // C1, C3, C5: two sessions whose requests share only one of the two keys. The second waits for the first and then acts on what
 // it committed.
 func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, test := range map[string]struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -122,12 +123,14 @@ func checkKeyRules(t *testing.T, e *env) {
 
 // K1, K2, K3, K4.
 func TestK_Rules(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	checkKeyRules(t, newEnv(t))
 }
 
 // K3: the same in a database of another collation and character classification.
 func TestK3_OtherCollation(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	checkKeyRules(t, newCollatedEnv(t))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // W4, Case33: the same key with another request is a conflict that names the task, also after it settled or was pruned, until
@@ -79,6 +80,7 @@ var requestFields = map[string][]func(*request){
 
 // W5: a request differs by each of these fields, in both orders.
 func TestW5_Fields(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for field, changes := range requestFields {

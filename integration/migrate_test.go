@@ -80,6 +80,7 @@ func TestCase59_ManyMigrators(t *testing.T) {
 }
 
 func TestMigrateTwice(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := migrated(t, pgtest.Empty(t))
 	before := catalog(t, conn)
@@ -116,6 +117,7 @@ func TestCase59_EveryFunctionOnce(t *testing.T) {
 
 // An older program meets a database that a newer one has migrated.
 func TestMigrateNewerDatabase(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := migrated(t, pgtest.Empty(t))
 	own, err := sql.Version()
@@ -145,6 +147,7 @@ func TestMigrateNewerDatabase(t *testing.T) {
 }
 
 func TestMigrateNeedsUTF8(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
 	admin := direct(t, db.URL())
@@ -217,6 +220,7 @@ func TestMigrateScript(t *testing.T) {
 
 // What is there already makes the migration fail as a whole, with its name.
 func TestMigrateFails(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := direct(t, pgtest.Empty(t).URL())
 	exec(t, conn, "create schema pgqueue")
@@ -241,6 +245,7 @@ func TestMigrateFails(t *testing.T) {
 
 // A role that owns the schema, and may do nothing else in the database, installs and works.
 func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
 	admin := direct(t, db.URL())
@@ -267,6 +272,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 
 // Names in the search path of whoever migrates do not end up in the schema.
 func TestR2_MigrateUnderAHostilePath(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
 	conn := direct(t, db.URL("search_path", "public,pg_catalog"))

@@ -7,11 +7,13 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // delete_namespace leaves no row of the namespace in any table, but what roles were granted, and touches no other.
 func TestDeleteNamespace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	role := e.role(t, "tenant")

@@ -55,6 +55,7 @@ func (e *env) cancel(t testing.TB, id uuid.UUID) {
 
 // A3: whatever ends a task takes its key's row away in the same call, and waits for nobody who has that row.
 func TestA3_EveryEndFreesTheKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, end := range endings {
@@ -78,6 +79,7 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 // L7, A1: a task that was retried beside a newer holder gets its key back when that ends, in whatever way, before any new
 // task can have it. Of several the first that is still pending gets it.
 func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, end := range endings {

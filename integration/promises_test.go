@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
@@ -47,6 +48,7 @@ func printPromises(t testing.TB) {
 
 // A failed test prints the promises whose numbers it has, and its parents'. It runs in another process, on this one's server.
 func TestFailedTestPrintsItsPromises(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const failing = "PGQUEUE_TEST_FAILING"
 	t.Run("A14_Case05", func(t *testing.T) {

@@ -105,6 +105,7 @@ func TestM1_OneAtATime(t *testing.T) {
 
 // M1: a step walks over a bounded number of tasks that are kept, and the next one goes on there.
 func TestM1_ManyKeptTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -132,6 +133,7 @@ func TestM1_ManyKeptTasks(t *testing.T) {
 // M2: a setting of the type comes before one of the queue, that before one of the namespace; all hold for tasks that are there, and null
 // takes them back.
 func TestM2_Settings(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it calls a volatile function in an update")
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -77,6 +77,7 @@ func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
 
 // R1: who counts as the caller, and which of its grants.
 func TestR1_Caller(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	other := e.scope()

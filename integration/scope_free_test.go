@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // pauses are the ways in which a running task becomes READY again.
@@ -41,6 +42,7 @@ var pauses = map[string]func(t testing.TB, e *env, id uuid.UUID){
 
 // S3, S5: whatever ends a task, or makes it READY again, frees its place, and the same call makes the next waiting task claimable.
 func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	all := maps.Clone(endings)
@@ -107,6 +109,7 @@ func TestS5_EndsWaitForNobody(t *testing.T) {
 
 // S5: with very many waiting keys the sweep goes on from step to step, twice a second, and misses none.
 func TestS5_ManyKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -199,6 +202,7 @@ func TestS5_WorkersAreTold(t *testing.T) {
 
 // S4, Case72, Case73: a task keeps its place as long as its lease is renewed, and no longer than until it is reaped when its worker was killed.
 func TestS4_KilledWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

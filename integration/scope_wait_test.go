@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue, or that waits for another key takes no place, and keeps back no other.
@@ -71,6 +72,7 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 // S7, Case81, Case82, Case96: very many tasks of one busy key stand before all others. The claims that meet them have a bound, and after that no claim
 // walks over them.
 func TestS7_ManyWaitingTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const waiting, batch = 10_000, 500

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func (e *env) wantStuck(t *testing.T, thorough bool, causes string) {
@@ -75,6 +76,7 @@ func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
 }
 
 func TestL23_SearchIsBounded(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
 	e, clock := newClockEnv(t)

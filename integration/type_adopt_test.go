@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func (e *env) adopt(t testing.TB, db gen.DB, name string) map[uuid.UUID]gen.Adoption {
@@ -202,6 +203,7 @@ func TestD6_AdoptionAndBatch(t *testing.T) {
 
 // D6: adoptions while producers enqueue and workers finish the tasks.
 func TestD6_AmongTraffic(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const keys = 40

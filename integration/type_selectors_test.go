@@ -123,6 +123,7 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 // D1: what the selected value makes for a key: a string is the key itself, a number or boolean its JSON text, an object or array the
 // SHA-256 of its canonical JSON; Case31: 1 and 1.0 are two. K1, K2, K4 hold for selected keys too.
 func TestD1_K4_SelectedValues(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
@@ -271,6 +272,7 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 
 // D3: selectors run once per enqueue, at every level, waiting or not, and in batches.
 func TestD3_SelectorsRunOnce(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "create sequence public.ran")

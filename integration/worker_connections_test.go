@@ -12,11 +12,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // L12: while handlers hold all connections of the client's pool the worker claims, writes outcomes, renews its lease and reaps.
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}

@@ -172,6 +172,7 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 
 // A reaper that has met a dead connection does not leave the tasks of others alone for long.
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	id := h.enqueue(t, 1)
@@ -186,6 +187,7 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 
 // A worker whose connections are cut works on at once, however long its lease is.
 func TestWorkerCutConnections(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	worker := h.quick(func(c *pgqueue.WorkerConfig) { c.ReapInterval = time.Hour })

@@ -9,11 +9,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // L21: the listener runs the pool's hooks, with and without ListenConfig.
 func TestL21_ListenerRunsPoolHooks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, name := range []string{"default", "ListenConfig"} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 // L16: an outage of the database is a line in the worker's log when it begins, and one when it is over, whatever notices it.
 func TestL16_OutageInLog(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	wires := &wires{}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 )
@@ -45,6 +46,7 @@ func (*undecodable) UnmarshalJSON([]byte) error { panic("decoder") }
 func panicForever() { panic(faulty{"Error", panicForever}) }
 
 func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	type handler = func(*pgqueue.Task[json.RawMessage]) error
 	returns := func(err error) handler { return func(*pgqueue.Task[json.RawMessage]) error { return err } }

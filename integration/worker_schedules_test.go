@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // T3, O13: workers look after schedules also while all their handlers are busy.
 func TestT3_BusyWorker(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })

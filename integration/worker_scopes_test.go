@@ -141,6 +141,7 @@ func TestS5_WorkersWake(t *testing.T) {
 
 // S5: a worker that ends when the queue is empty does not leave tasks behind whose resource key has room, or will have some in a moment.
 func TestS5_DrainLeavesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	if err := h.DeclareScope(t.Context(), pgqueue.ScopeOptions{Key: "api", Capacity: new(5), Rate: new(1), Per: new(300 * time.Millisecond)}); err != nil {
@@ -168,6 +169,7 @@ func TestS5_DrainLeavesNothing(t *testing.T) {
 
 // S15: a handler that is told "try again later" closes a key for all, and its own attempt counts or not, as it says.
 func TestS15_HandlerClosesKeys(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}

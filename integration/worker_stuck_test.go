@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -34,6 +35,7 @@ func awaitHealth(t *testing.T, w *pgqueue.Worker, is func(pgqueue.Health) bool) 
 }
 
 func TestL23_L24_StuckHandlerIsReportedAndCancelled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, log, release := newHouse(t), &watched{}, make(chan struct{})
 	collect := h.useMetrics(t)
@@ -95,6 +97,7 @@ func TestL24_ForceAfterRetriesAndFences(t *testing.T) {
 }
 
 func TestL24_ForceRespectsGuard(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, log, guarded, release := newHouse(t), &watched{}, make(chan struct{}), make(chan struct{})
 	// Holds the watchdog until the guard is in place.
@@ -131,6 +134,7 @@ func TestL24_ForceRespectsGuard(t *testing.T) {
 }
 
 func TestL25_Health(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h, log, started, release := newHouse(t), &watched{}, make(chan struct{}), make(chan struct{})
 	client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t, pgtest.MaxConns(4)), pgqueue.Config{})
@@ -177,6 +181,7 @@ func TestL25_Health(t *testing.T) {
 }
 
 func TestL25_UnhealthyWithoutHeartbeat(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })

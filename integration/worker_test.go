@@ -137,6 +137,7 @@ func TestWorkerTimeout(t *testing.T) {
 
 // L8: a cancel reaches the handler's context at the next renewal, and the attempt ends as DISCARDED.
 func TestWorkerCancel(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(renewing)
@@ -264,6 +265,7 @@ func TestWorkerListens(t *testing.T) {
 
 // Case52: a listener whose connection dies comes back, and looks for what came meanwhile.
 func TestWorkerListensAgain(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
@@ -293,6 +295,7 @@ func (h *house) awaitWaiting(t *testing.T) {
 
 // I7: workers work at READ COMMITTED whatever the database's default is. Case06.
 func TestWorkerAtSerializableDefault(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t, pgtest.WithIsolation("serializable"))
 	var workers sync.WaitGroup

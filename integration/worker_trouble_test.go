@@ -17,6 +17,7 @@ import (
 
 // A worker whose context ends waits for what runs, and renews its lease meanwhile.
 func TestWorkerDrains(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}
@@ -63,6 +64,7 @@ func TestWorkerDrains(t *testing.T) {
 
 // An abandoned worker cancels what runs, and the tasks go back uncounted.
 func TestWorkerAbandons(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick()
@@ -95,6 +97,7 @@ func TestWorkerAbandons(t *testing.T) {
 
 // L2: a worker whose lease was taken away stops its tasks, and what they come to is refused.
 func TestWorkerLosesLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := h.quick()
@@ -214,6 +217,7 @@ func TestWorkerLeavesStubbornHandler(t *testing.T) {
 
 // A4, L5: the tasks of a worker that died come back when its lease has expired; on the last attempt they are LOST.
 func TestWorkerReapsOthers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	pool := h.db.Pool(t)

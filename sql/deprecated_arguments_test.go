@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // The arguments that prune and diagnose had in schema 3 still take effect.
 func TestDeprecatedRetentionArguments(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {

@@ -114,6 +114,7 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 
 // A transaction that locks two tables in another order than the migration makes a deadlock with it. The migration begins anew when that ends its try.
 func TestMigrateAfterDeadlock(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	execute(t, reader, "commit")
@@ -186,6 +187,7 @@ func TestExtensionUpdateGivesWay(t *testing.T) {
 
 // A forgotten prepared transaction is no session that pg_stat_activity would show.
 func TestPreparedTransactionInTheWay(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s, _, reader := altered(t)
 	execute(t, reader, "prepare transaction 'forgotten'")

@@ -227,6 +227,7 @@ func TestUnknownSchemaIsRejected(t *testing.T) {
 }
 
 func TestUpgradeKeepsUsersObjects(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	mustMigrate(t, conn, mustLoad(t))
@@ -248,6 +249,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 
 // Every function's signature is parsed correctly, and every public function gets the barrier.
 func TestUpgradeUnderstandsEveryFunction(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	mustMigrate(t, conn, mustLoad(t))
@@ -292,6 +294,7 @@ func TestMigrateUnderAPublication(t *testing.T) {
 }
 
 func TestMigrateLeavesTheSessionAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	execute(t, s.connect(t), "select pg_advisory_lock(9628173550095224)") // an application that runs its own tern migrations

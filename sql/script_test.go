@@ -171,6 +171,7 @@ func TestScriptFailsAsAWhole(t *testing.T) {
 
 // The settings of a transaction that goes on after the script are as they were.
 func TestScriptsKeepSettings(t *testing.T) {
+	slow.Test(t)
 	s := newDatabase(t)
 	const look = "\n;select current_setting('search_path'), current_setting('lock_timeout');\n"
 	uninstall := must(t)(UninstallScript())

@@ -38,6 +38,7 @@ func TestUninstall(t *testing.T) {
 
 // What others have built on the queue does not go with it.
 func TestUninstallRefuses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	conn := s.connect(t)
@@ -74,6 +75,7 @@ func TestUninstallRefuses(t *testing.T) {
 
 // The foreign server of docs/isolation.md goes too, if the role may drop it.
 func TestUninstallLoopback(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := newDatabase(t)
 	superuser, owner := s.as("postgres").connect(t), s.connect(t)

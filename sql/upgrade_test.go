@@ -99,6 +99,7 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 
 // Migrate holds to the same rule: the functions of two owners could not call each other.
 func TestMigrateByAnother(t *testing.T) {
+	slow.Test(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

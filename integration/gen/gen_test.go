@@ -101,6 +101,7 @@ func task(t testing.TB, db gen.DB, id uuid.UUID) gen.TaskView {
 }
 
 func TestEnqueueWithEverything(t *testing.T) {
+	slow.Test(t)
 	inAllModes(t, func(t *testing.T, db *pgxpool.Pool) {
 		ctx := t.Context()
 		at := time.Now().Add(-time.Hour).Truncate(time.Microsecond)
@@ -172,6 +173,7 @@ func TestDefaultsAndNulls(t *testing.T) {
 }
 
 func TestUnique(t *testing.T) {
+	slow.Test(t)
 	inAllModes(t, func(t *testing.T, db *pgxpool.Pool) {
 		ctx := t.Context()
 		payload := json.RawMessage(`{"b": [1.0, 1e3], "a": null}`)
@@ -230,6 +232,7 @@ func TestDeclaredType(t *testing.T) {
 }
 
 func TestOutcomes(t *testing.T) {
+	slow.Test(t)
 	inAllModes(t, func(t *testing.T, db *pgxpool.Pool) {
 		ctx := t.Context()
 		lease := open(t, db)

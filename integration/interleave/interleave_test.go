@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m, pgtest.Options{}) }
@@ -158,6 +159,7 @@ func (f *fakeTB) Errorf(format string, args ...any) {
 func (f *fakeTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); f.FailNow() }
 
 func TestDifferencesAreReported(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	blocked := []At{{Step: "a insert"}, {Step: "b insert", Blocks: true}}
 	for name, test := range map[string]struct {

@@ -36,6 +36,7 @@ func value[T any](t testing.TB, q Querier, sql string, args ...any) T {
 }
 
 func TestSessionSettings(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := New(t, WithIsolation("serializable"))
 	conn := db.Conn(t, RuntimeParam("application_name", "me"), ExecMode(pgx.QueryExecModeExec),
@@ -143,6 +144,7 @@ func TestWaiting(t *testing.T) {
 }
 
 func TestLookAtNobody(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	found, err := Look(t.Context(), New(t).Conn(t), 2_000_000_000)
 	if err != nil || found.Exists {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -31,6 +32,7 @@ func delayedWorker(t *testing.T, pool *pgxpool.Pool, handler func(context.Contex
 }
 
 func TestDrainWithDelayedTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, inTransaction := range []bool{false, true} {
 		pool, busy, runs := New(t), errors.New("busy"), 0
@@ -65,6 +67,7 @@ func TestDrainWithDelayedTasks(t *testing.T) {
 }
 
 func TestDrainWithFailsTheTest(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for want, handler := range map[string]func(context.Context, *pgqueue.Task[order]) error{
 		"panic: boom":    func(context.Context, *pgqueue.Task[order]) error { panic("boom") },

@@ -56,6 +56,7 @@ func connect(t testing.TB, url string) *pgxpool.Pool {
 }
 
 func TestDatabasesAreSeparate(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	t.Run("databases", func(t *testing.T) {
 		for i := range 8 {
@@ -115,6 +116,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestServerGivenByURL(t *testing.T) {
+	slow.Test(t)
 	t.Setenv(ServerEnv, URL(t))
 	s := &server{}
 	if err := s.start(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -63,6 +64,7 @@ func TestTaskByHand(t *testing.T) {
 }
 
 func TestEnqueuedAndDrained(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	pool := New(t)
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{})
@@ -88,7 +90,7 @@ func TestEnqueuedAndDrained(t *testing.T) {
 		`no task reminder is enqueued`: func(t testing.TB) { RequireEnqueued(t, pool, reminder) },
 		`no task invoice with {"id":2} is enqueued, but 1 with other arguments, such as {"id": 1}`: func(t testing.TB) { RequireEnqueued(t, pool, invoice, order{2}) },
 		`task invoice with {"id":1} is enqueued: `:                                                 func(t testing.TB) { RequireNotEnqueued(t, pool, invoice, order{1}) },
-		`the active_key computed by task type invoice is empty`:                                      func(t testing.TB) { Run(t, invoice, nil, order{0}) },
+		`the active_key computed by task type invoice is empty`:                                    func(t testing.TB) { Run(t, invoice, nil, order{0}) },
 	} {
 		if got := failure(t, require); !strings.Contains(got, want) {
 			t.Errorf("the test fails with %q, want %q", got, want)

@@ -304,6 +304,7 @@ func TestOpenRecovers(t *testing.T) {
 }
 
 func TestOpenConcurrently(t *testing.T) {
+	slow.Test(t)
 	// Odd names must survive URL, shell and settings; a path too long for a socket moves the socket only.
 	for _, name := range []string{"it's `\"a\"` $HOME b+c", "a, b", strings.Repeat("d", 90)} {
 		dir := filepath.Join(sharedDir(t), name)

@@ -22,6 +22,8 @@ import (
 	"testing"
 
 	embeddedpostgres "github.com/fergusstrange/embedded-postgres/v2"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // A repository serves archives of programs that print a version.
@@ -130,6 +132,7 @@ func copyFile(from, to string) error {
 }
 
 func TestFetch(t *testing.T) {
+	slow.Test(t)
 	r := &repository{half: make(chan struct{})}
 	test, mirror := trusting(t, r), r.serve(t)
 	dir := sharedDir(t)
@@ -185,6 +188,7 @@ func TestFetch(t *testing.T) {
 
 // The checksums are those of the real archives here.
 func TestFetchFails(t *testing.T) {
+	slow.Test(t)
 	r := &repository{}
 	name, url, _ := strings.Cut(r.serve(t), "=")
 	for address, want := range map[string]string{url: "SHA-256 mismatch", "http://127.0.0.1:1": "connection refused"} {

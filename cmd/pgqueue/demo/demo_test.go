@@ -130,6 +130,7 @@ func TestCheckFinds(t *testing.T) {
 }
 
 func TestInterrupt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t)
 	var out strings.Builder
@@ -162,6 +163,7 @@ func TestInterrupt(t *testing.T) {
 }
 
 func TestWorkerTrouble(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t)
 	for _, c := range []struct {
