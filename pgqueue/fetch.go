@@ -47,6 +47,10 @@ func (w *Worker) fetch(ctx context.Context) {
 			w.client.route.pause(ctx, jitter(backoff(failures)))
 		case more:
 			p.found = time.Now()
+			if prefetch > 0 {
+				// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
+				p.pause = flowInterval
+			}
 		case !w.config.ExitWhenEmpty:
 			p.next(ctx, begun, len(runs))
 		case len(runs) > 0:
