@@ -114,6 +114,8 @@ linters:
       os-mkdir-temp: false
 
   exclusions:
+    paths:
+      - node_modules # an npm package of the Node example ships Go files
     # The generated client is linted too: it is ours, and it must import no more
     # than the library does.
     generated: disable
