@@ -57,6 +57,7 @@ func bars(groups []group) []bar {
 			of(g, limit, rate, true, 0.5, "rate")
 			of(g, peer, rate, true, 1.3, "rate")
 			of(g, graphileModule, rate, true, 1.15, "rate")
+			of(g, graphileSQLSystem().name, rate, true, 1.15, "rate")
 		case "W5":
 			of(g, peerTuned, rate, true, 2.6, "rate")
 			of(g, graphileModule, rate, true, 1.15, "rate")
@@ -65,9 +66,10 @@ func bars(groups []group) []bar {
 			of(g, limit, rate, true, 0.4, "rate")
 			add(g, "peak memory of the worker, MB", median(pick(g.samples(mine), extra("worker_peak_bytes")))/1e6, false, 60)
 		case "W6":
+			of(g, peerTuned, extra("p50_ms"), false, 1, "p50")
+			of(g, peerTuned, extra("p99_ms"), false, 1, "p99")
 			if g.Name == trickle {
 				of(g, limit, extra("p50_ms"), false, 2, "p50")
-				of(g, peerTuned, extra("p99_ms"), false, 1, "p99")
 				continue
 			}
 			of(g, limit, extra("p50_ms"), false, 1.5, "p50")

@@ -45,6 +45,18 @@ func TestChoose(t *testing.T) {
 	}
 }
 
+func TestSelection(t *testing.T) {
+	o, err := parse([]string{"--cells", "8 conn", "--systems", "^river$"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	variants := []variant{{Name: mine}, {Name: peer}, {Name: peerTuned}}
+	kept := o.filter([]group{{Name: "1 connection", Variants: variants}, {Name: "8 connections", Variants: variants}, {Name: "8 connections", Variants: variants[:1]}})
+	if len(kept) != 1 || kept[0].Name != "8 connections" || len(kept[0].Variants) != 1 || kept[0].Variants[0].Name != peer {
+		t.Errorf("kept %+v", kept)
+	}
+}
+
 // TestAdapters lets every system do a little of all that the workloads ask of it.
 func TestAdapters(t *testing.T) {
 	ctx := t.Context()

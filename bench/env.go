@@ -28,6 +28,7 @@ var localSettings = map[string]string{
 // env is the server and its databases: one for each system, so that none sees another's tables.
 type env struct {
 	scale
+	selection
 	local     *devserver.Server // nil for a server given by URL
 	base      *url.URL
 	admin     *pgx.Conn
@@ -38,7 +39,7 @@ type env struct {
 }
 
 func newEnv(ctx context.Context, o options) (_ *env, err error) {
-	e := &env{scale: newScale(o), prefix: fmt.Sprintf("pgqueue_bench_%d_", os.Getpid()), instances: make(map[string]*instance)}
+	e := &env{scale: newScale(o), selection: o.selection, prefix: fmt.Sprintf("pgqueue_bench_%d_", os.Getpid()), instances: make(map[string]*instance)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, e.close(context.WithoutCancel(ctx)))

@@ -1,7 +1,7 @@
 // What the bench cannot do from Go: the tables of graphile-worker, its client and its worker.
 //
 //   node graphile.mjs migrate
-//   node graphile.mjs enqueue '{"connections": 8}'
+//   node graphile.mjs enqueue '{"connections": 8, "note": "..."}'
 //   node graphile.mjs work '{"concurrency": 100, "connections": 20, "preset": {}}'
 //
 // enqueue reads lines with a call's number and the numbers of its orders, and answers with the call's number and how many jobs it made.
@@ -14,11 +14,11 @@ const logger = new Logger(() => (level, message) => {
   if (level === "error") console.error(message);
 });
 
-async function enqueue({ connections }) {
+async function enqueue({ connections, note }) {
   const utils = await makeWorkerUtils({ connectionString, maxPoolSize: connections, logger });
   const spec = (number) => {
     const digits = String(number).padStart(8, "0");
-    const payload = { number, customer: `customer-${digits}`, note: "deliver to the back door, ring twice, then wait" };
+    const payload = { number, customer: `customer-${digits}`, note };
     return { identifier: "order", payload, jobKey: `order:${digits}` };
   };
   for await (const line of createInterface({ input: process.stdin })) {

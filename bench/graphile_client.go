@@ -29,7 +29,7 @@ var (
 func graphileClientOf(url string, connections int32) (*graphileClient, error) {
 	graphileClientsMu.Lock()
 	defer graphileClientsMu.Unlock()
-	options := fmt.Sprintf(`{"connections": %d}`, connections)
+	options := fmt.Sprintf(`{"connections": %d, "note": %q}`, connections, orderNote)
 	if c := graphileClients[url+options]; c != nil {
 		return c, nil
 	}

@@ -15,6 +15,7 @@ import (
 )
 
 type options struct {
+	selection
 	quick       bool
 	only        string
 	rounds      int
@@ -45,6 +46,8 @@ func parse(args []string) (options, error) {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.BoolVar(&o.quick, "quick", false, "shorter cells and smaller tables: under 4 minutes, to steer by")
 	f.StringVar(&o.only, "only", "", "workloads to run, such as W1,W5 (default all)")
+	f.Func("cells", "run only the cells whose title matches this `regexp`, such as '8 connections'", o.cells.set)
+	f.Func("systems", "run only the systems whose name matches this `regexp`, such as '^pgqueue$|tuned'", o.systems.set)
 	f.IntVar(&o.rounds, "rounds", 0, "rounds of each cell (default 5, with --quick 3; slow workloads take fewer)")
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
@@ -86,6 +89,9 @@ func run(ctx context.Context, args []string) (err error) {
 			return fmt.Errorf("%s: %w", w.id, err)
 		}
 		r.Groups = append(r.Groups, groups...)
+	}
+	if len(r.Groups) == 0 {
+		return errors.New("nothing to run: no cell matches --only, --cells and --systems")
 	}
 	r.Seconds = time.Since(began).Seconds()
 	r.Bars = bars(r.Groups)

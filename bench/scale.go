@@ -28,7 +28,7 @@ type scale struct {
 func newScale(o options) scale {
 	s := scale{
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
-		tasks: 20_000, slowTasks: 20_000, latencies: 100, pending: 1_000_000, snapshot: 100_000,
+		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshot: 100_000,
 		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, lasting: 3_000_000,
 		waiting: 100_000, passes: 1000, rated: time.Minute, schedules: 10_000, awaited: 10_000, members: 10_000,
 	}

@@ -47,19 +47,6 @@ type counts struct{ pending, settled int }
 
 const noHistory = -1
 
-// order is the payload of all tasks, about 100 bytes as JSON.
-type order struct {
-	Number   int    `json:"number"`
-	Customer string `json:"customer"`
-	Note     string `json:"note"`
-}
-
-func newOrder(number int) order {
-	return order{Number: number, Customer: fmt.Sprintf("customer-%08d", number), Note: "deliver to the back door, ring twice, then wait"}
-}
-
-func (o order) key() string { return fmt.Sprintf("order:%08d", o.Number) }
-
 const (
 	loadBatch = 1000
 	taskName  = "order"

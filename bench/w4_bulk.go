@@ -17,23 +17,28 @@ func workload4() workload {
 	return workload{"W4", "bulk of 1,000", func(e *env) []group {
 		var groups []group
 		for _, half := range []bool{false, true} {
-			name, created := "1,000 new keys a call, ", all
-			if half {
-				name, created = "1,000 keys a call, half of them duplicates, ", func(sent int) int { return sent / 2 }
-			}
-			for _, connections := range []int{1, 8} {
-				g := group{Name: name + producers{connections, connections}.String(), rounds: e.rounds}
-				for _, s := range e.available([]system{pgqueueSystem(), riverSystem(), graphileSystem(), graphileSQLSystem(), bareSystem()}) {
-					g.Variants = append(g.Variants, e.enqueueVariant(enqueueCell{
-						system: s, producers: producers{connections, connections}, prepare: prepareBulk,
-						call: func(q queue) call { return bulkCall(q, half) }, created: created,
-					}))
-				}
-				groups = append(groups, g)
-			}
+			groups = append(groups, e.bulkGroup(1, half), e.bulkGroup(8, half))
 		}
-		return groups
+		larger := e.bulkGroup(8, false)
+		larger.Name, larger.payload = larger.Name+", 200-byte payloads", 200
+		return append(groups, larger)
 	}}
+}
+
+func (e *env) bulkGroup(connections int, half bool) group {
+	name, created := "1,000 new keys a call, ", all
+	if half {
+		name, created = "1,000 keys a call, half of them duplicates, ", func(sent int) int { return sent / 2 }
+	}
+	p := producers{connections, connections}
+	g := group{Name: name + p.String(), rounds: e.rounds}
+	for _, s := range e.available([]system{pgqueueSystem(), riverSystem(), graphileSystem(), graphileSQLSystem(), bareSystem()}) {
+		g.Variants = append(g.Variants, e.enqueueVariant(enqueueCell{
+			system: s, producers: p, prepare: prepareBulk,
+			call: func(q queue) call { return bulkCall(q, half) }, created: created,
+		}))
+	}
+	return g
 }
 
 func prepareBulk(ctx context.Context, q queue) (int, error) {

@@ -19,6 +19,7 @@ type group struct {
 	Name     string    `json:"name"`
 	Variants []variant `json:"variants"`
 	rounds   int
+	payload  int // bytes; 0 for the default
 }
 
 // variant is one cell of a group: a system, or a system in a certain state.
@@ -35,11 +36,12 @@ func workloads() []workload {
 // run measures in rounds, A B C, B C A, C A B: what drifts on the machine meets all alike. No round but the first of a group
 // begins that would not end in its share of the budget, if there is one.
 func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]group, error) {
-	groups := w.groups(e)
+	groups := e.filter(w.groups(e))
 	end := time.Now().Add(budget)
 	for g := range groups {
 		group := &groups[g]
 		group.Workload = w.id
+		orderNote = noteFor(group.payload)
 		share := time.Now().Add(time.Until(end) / time.Duration(len(groups)-g))
 		var last time.Duration
 		for round := range group.rounds {

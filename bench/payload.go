@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+)
+
+// order is the payload of all tasks.
+type order struct {
+	Number   int    `json:"number"`
+	Customer string `json:"customer"`
+	Note     string `json:"note"`
+}
+
+// orderNote determines the payload size. It changes only between groups, when no producer is running.
+var orderNote = noteFor(0)
+
+// noteFor returns a note that makes an order this long as JSON, and about 100 bytes at least. The padding does not compress.
+func noteFor(bytes int) string {
+	const rest = len(`{"number":1000000,"customer":"customer-01000000","note":""}`)
+	note := []byte("deliver to the back door, ring twice, then wait")
+	random := rand.New(rand.NewPCG(1, 1))
+	for rest+len(note) < bytes {
+		note = append(note, byte('a'+random.IntN(26)))
+	}
+	return string(note)
+}
+
+func newOrder(number int) order {
+	return order{Number: number, Customer: fmt.Sprintf("customer-%08d", number), Note: orderNote}
+}
+
+func (o order) key() string { return fmt.Sprintf("order:%08d", o.Number) }
