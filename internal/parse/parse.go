@@ -1,0 +1,84 @@
+// Package parse reads the values that people give to flags, files and web forms, with one parser for each kind.
+//
+// A parser accepts every spelling that has one meaning, ignoring surrounding whitespace. For an ambiguous spelling,
+// its error names the cause. Errors do not name the flag or field; the caller adds that.
+//
+// Cron expressions and the zones of schedules are parsed in SQL, so that all clients share them.
+package parse
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
+)
+
+// errSyntax means that a text resembles no known spelling, so there is no more specific cause to report.
+var errSyntax = errors.New("unknown spelling")
+
+// withCause returns an error that says what was expected and, if it is known, why the text does not qualify.
+func withCause(expected string, cause error) error {
+	if errors.Is(cause, errSyntax) {
+		return errors.New(expected)
+	}
+	return fmt.Errorf("%s: %w", expected, cause)
+}
+
+// squeeze trims text and replaces each run of whitespace, including no-break spaces, with one space.
+func squeeze(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// ID parses a whole task ID, with or without hyphens or braces.
+func ID(text string) (uuid.UUID, error) {
+	id, err := uuid.Parse(strings.TrimSpace(text))
+	if err != nil {
+		return uuid.Nil, fmt.Errorf("%q is not a task ID such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", text)
+	}
+	return id, nil
+}
+
+var (
+	// The limits keep the arithmetic cheap for any input.
+	decimalNumber = regexp.MustCompile(`^[+-]?\d{1,40}(\.\d{0,40})?([eE][+-]?\d{1,3})?$`)
+	groupedNumber = regexp.MustCompile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}$`)
+	errNotWhole   = errors.New("it must be a whole number")
+)
+
+// Int parses a whole number in decimal, such as 5, +5, 05, 5.0 or 5e0. It never rounds.
+func Int(text string) (int, error) {
+	text = strings.TrimSpace(text)
+	if groupedNumber.MatchString(text) {
+		return 0, fmt.Errorf("%w: %s could have a decimal or a thousands separator", errNotWhole, text)
+	}
+	return JSONInt(text)
+}
+
+// JSONInt is [Int] for a JSON number, where a point is always a decimal point.
+func JSONInt(text string) (int, error) {
+	if !decimalNumber.MatchString(text) {
+		return 0, errNotWhole
+	}
+	exact, ok := new(big.Rat).SetString(text)
+	if !ok || !exact.IsInt() {
+		return 0, errNotWhole
+	}
+	n, err := strconv.Atoi(exact.Num().String())
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s is out of range", errNotWhole, text)
+	}
+	return n, nil
+}
+
+// Bool parses a boolean in Go's or PostgreSQL's spelling.
+func Bool(text string) (bool, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "true", "t", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "f", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, errors.New("it must be true or false")
+}
