@@ -1474,9 +1474,10 @@ func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64
 
 // DiagnoseParams are the arguments of pgqueue.diagnose. What is nil is left out and takes the function's default.
 type DiagnoseParams struct {
-	Thorough  *bool
-	Namespace *string
-	Retention *time.Duration
+	Thorough      *bool
+	Namespace     *string
+	Retention     *time.Duration
+	CheckDatabase *bool
 }
 
 // Diagnose calls pgqueue.diagnose.
@@ -1487,13 +1488,14 @@ type DiagnoseParams struct {
 //
 // thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default
 // false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured
-// one. namespace: check only this namespace's tasks; default all namespaces, plus the database and server. Errors: 22023 bad
-// argument.
+// one. namespace: check only this namespace's tasks; default all namespaces. check_database: also check the database and
+// server, which needs a grant for all namespaces; default true unless namespace is given. Errors: 22023 bad argument.
 func Diagnose(ctx context.Context, db DB, p DiagnoseParams) ([]Finding, error) {
 	var a args
 	optional(&a, "thorough", "boolean", p.Thorough)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "retention", "interval", p.Retention)
+	optional(&a, "check_database", "boolean", p.CheckDatabase)
 	return many(ctx, db, findingColumns, "pgqueue.diagnose", &a, findingTargets)
 }
 

@@ -92,6 +92,26 @@ func (s uiSite) get(t *testing.T, path string, status int, texts ...string) stri
 	return got.body
 }
 
+// loaded reads a page once its background work has finished. Until then, pages poll every second.
+func (s uiSite) loaded(t *testing.T, path string, texts ...string) (got answered) {
+	t.Helper()
+	eventually(t, func() bool {
+		got = s.ask(t, http.MethodGet, path, nil, nil)
+		return !strings.Contains(got.body, `hx-trigger="every 1s"`)
+	}, func() string { return path + " does not finish loading:\n" + got.body })
+	got.shows(t, texts...)
+	return got
+}
+
+func (a answered) shows(t *testing.T, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(a.body, text) {
+			t.Errorf("%s does not show %q:\n%s", a.Request.URL, text, a.body)
+		}
+	}
+}
+
 // order asks for something to be done to a task.
 func (s uiSite) order(t *testing.T, do string, id uuid.UUID, change func(*http.Request)) answered {
 	t.Helper()

@@ -9,6 +9,7 @@ select case
 	when s.seconds >= 172800 then trunc(s.seconds / 86400) || ' days'
 	when s.seconds >= 7200 then trunc(s.seconds / 3600) || ' hours'
 	when s.seconds >= 120 then trunc(s.seconds / 60) || ' minutes'
+	when trunc(s.seconds) = 1 then '1 second'
 	else trunc(s.seconds) || ' seconds'
 end
 from (select extract(epoch from p_span) as seconds) s

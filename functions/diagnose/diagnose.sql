@@ -1,7 +1,8 @@
 create or replace function pgqueue.diagnose(
 	thorough boolean default null,
 	namespace text default null,
-	retention interval default null)
+	retention interval default null,
+	check_database boolean default null)
 returns setof pgqueue.finding
 language plpgsql
 stable
@@ -12,12 +13,15 @@ as $$
 declare
 	v_only text := pgqueue._authorized('diagnose', diagnose.namespace, null);
 	v_now timestamptz := pgqueue._now();
+	v_database boolean := coalesce(diagnose.check_database, v_only is null);
 	v_namespace text;
 	v_found pgqueue.finding[] := array[]::pgqueue.finding[];
 	v_error text := pgqueue._retention_error('retention', diagnose.retention);
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	elsif v_database then
+		v_namespace := pgqueue._authorized('diagnose', null, null); -- these checks need a grant for all namespaces
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop
 		v_found := v_found
@@ -39,7 +43,7 @@ begin
 			from pgqueue.check_invariants(v_only) i
 			group by i.namespace, i.rule);
 	end if;
-	if v_only is null then
+	if v_database then
 		v_found := v_found
 			|| array(select f from pgqueue._diagnose_snapshots(v_now) f)
 			|| array(select f from pgqueue._diagnose_dead_rows(v_now) f)
@@ -52,10 +56,10 @@ begin
 	select c.name, coalesce(f.severity, 'OK'), f.namespace, coalesce(f.description, c.fine), f.remedy
 	from pgqueue._checks(coalesce(v_only, 'default')) with ordinality c (name, scope, fine, ordinal)
 	left join unnest(v_found) with ordinality f (check_name, severity, namespace, description, remedy, ordinal) on f.check_name = c.name
-	where c.scope = 'NAMESPACE' or c.scope = 'THOROUGH' and diagnose.thorough or c.scope = 'DATABASE' and v_only is null
+	where c.scope = 'NAMESPACE' or c.scope = 'THOROUGH' and diagnose.thorough or c.scope = 'DATABASE' and v_database
 	order by coalesce(f.severity, 'OK') desc, c.ordinal, f.ordinal;
 end
 $$;
 comment on function pgqueue.diagnose is
 'Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe first, and an OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of tasks, so it can run every minute.
-thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: check only this namespace''s tasks; default all namespaces, plus the database and server. Errors: 22023 bad argument.';
+thorough: also run check_invariants, which scans every task several times, and a full search for stuck handlers; default false. retention: deprecated, use set_retention. The retention of SUCCESSFUL tasks to check against; default the configured one. namespace: check only this namespace''s tasks; default all namespaces. check_database: also check the database and server, which needs a grant for all namespaces; default true unless namespace is given. Errors: 22023 bad argument.';

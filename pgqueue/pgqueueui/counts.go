@@ -80,11 +80,11 @@ func (w workerLine) Serves(queue string) bool {
 	return !w.Expired && (slices.Contains(w.Queues, queue) || slices.Contains(w.Queues, "*"))
 }
 
-// findings are what is wrong with the queue and its database; where the role may look at the namespace alone, what is wrong there.
+// findings are the problems of the client's namespace, and those of the database if the role may see them.
 func findings(ctx context.Context, client *pgqueue.Client) ([]pgqueue.Finding, error) {
-	found, err := client.Diagnose(ctx, pgqueue.DiagnoseOptions{})
+	namespace := client.Namespace()
+	found, err := client.Diagnose(ctx, pgqueue.DiagnoseOptions{Namespace: &namespace, CheckDatabase: new(true)})
 	if denied := new(pgconn.PgError); errors.As(err, &denied) && denied.Code == "42501" {
-		namespace := client.Namespace()
 		found, err = client.Diagnose(ctx, pgqueue.DiagnoseOptions{Namespace: &namespace})
 	}
 	return slices.DeleteFunc(found, func(f pgqueue.Finding) bool {

@@ -27,6 +27,10 @@ func (s *Handler) guard(pages http.Handler) http.Handler {
 		// With no-referrer a browser would leave the origin out of our own forms.
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
+		if !strings.HasPrefix(r.URL.Path, "/") { // the stripped prefix ended with a slash
+			r = r.Clone(r.Context())
+			r.URL.Path, r.URL.RawPath = "/"+r.URL.Path, "/"+r.URL.EscapedPath()
+		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 		if strings.HasPrefix(r.URL.Path, "/"+assetsPath) {
 			serveAsset(w, r)

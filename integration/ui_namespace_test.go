@@ -1,0 +1,166 @@
+package integration_test
+
+import (
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+// uiRoutes reads the routes from the source, because a ServeMux cannot list them.
+func uiRoutes(t *testing.T) (routes []string) {
+	t.Helper()
+	files, err := filepath.Glob("../pgqueue/pgqueueui/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pattern := regexp.MustCompile(`"((?:GET|POST|PUT|PATCH|DELETE) /[^" ]*)"`)
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range pattern.FindAllStringSubmatch(string(source), -1) {
+			routes = append(routes, match[1])
+		}
+	}
+	if !slices.Contains(routes, "GET /tasks/{id}") {
+		t.Fatalf("found only the routes %q", routes)
+	}
+	slices.Sort(routes) // reads before writes
+	return routes
+}
+
+// populate gives the namespace one of everything that the web UI shows, all named word. It returns a retrying task.
+func (e *env) populate(t *testing.T, word, marker string) string {
+	t.Helper()
+	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace
+	for _, statement := range []string{
+		`select pgqueue.declare_scope('WORD', 7, NS)`,
+		`select pgqueue.declare_schedule('WORD', '{"task_name": "MARKER"}', '@daily', owner => 'MARKER', NS)`,
+		`select pgqueue.enqueue('WORD', '"MARKER"', queue => 'WORD', active_key => 'WORD' || repeat('+', i), window_key => 'WORD' || repeat('+', i),
+			window_length => '1 hour', resource_keys => '{WORD}', metadata => '{"m": "MARKER"}', max_attempts => 1 + i % 2, NS) from generate_series(0, 8) i`,
+		`select pgqueue.fail(id, lease_number, 'MARKER is down', retry_after => '1 hour', NS)
+			from pgqueue.claim(pgqueue.open_lease('MARKER', '1 hour', NS), '{WORD}', 9, NS) limit 6`,
+		`select pgqueue.enqueue_many('[{"task_name": "MARKER", "queue": "WORD"}, {"task_name": "MARKER", "after": [1]}]', NS)`,
+		`select pgqueue.pause_queue('WORD', NS)`,
+	} {
+		exec(t, e.pool, fill(statement))
+	}
+	return value[string](t, e.pool, "select min(id::text) from pgqueue.task where namespace = $1 and status = 'READY' and attempt = 1", e.ns)
+}
+
+// No route shows or changes another namespace, even when asked for its task IDs or for names that both namespaces use.
+func TestUI_OneNamespace(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	other := e.scope()
+	other.populate(t, "classified", "classified")
+	foreign := other.populate(t, "shared", "classified")
+	own := e.populate(t, "shared", "visible")
+	secrets := value[[]string](t, e.pool, "select array_agg(id::text) from pgqueue.task where namespace = $1 and id::text <> $2", other.ns, foreign)
+	secrets = append(secrets, "classified")
+	snapshot := func() (rows []string) {
+		for _, table := range []string{"task", "scope", "queue", "schedule"} {
+			rows = append(rows, value[string](t, e.pool, "select string_agg(r::text, '' order by r::text) from pgqueue."+table+" r where namespace = $1", other.ns))
+		}
+		return rows
+	}
+	before := snapshot()
+
+	sites := map[string]uiSite{"owner": e.ui(t, pgqueueui.Options{AllowWrite: true})}
+	for name, grant := range map[string]struct {
+		kind       gen.RoleKind
+		namespaces []string
+	}{"reader": {gen.RoleKindReader, []string{e.ns}}, "admin": {gen.RoleKindAdmin, []string{e.ns}}, "global_reader": {gen.RoleKindReader, nil}} {
+		role := e.role(t, name)
+		e.grant(t, grant.kind, role, grant.namespaces...)
+		restricted := &env{db: e.db, ns: e.ns, pool: e.db.Pool(t, atLevel(readCommitted), loginAs(role))}
+		sites[name] = restricted.ui(t, pgqueueui.Options{AllowWrite: true})
+	}
+	exec(t, e.pool, "alter table pgqueue.attempt set (autovacuum_enabled = off)")
+	for name, site := range sites {
+		overview := site.loaded(t, "/", "Queue shared has been paused", "visible is down")
+		if got, want := strings.Contains(overview.body, "autovacuum is off for table"), name == "owner" || name == "global_reader"; got != want {
+			t.Errorf("%s sees database findings: %t, want %t", name, got, want)
+		}
+		site.loaded(t, "/errors", "visible is down")
+		site.loaded(t, "/tasks/"+own, "visible is down")
+	}
+	for _, route := range uiRoutes(t) {
+		for name, site := range sites {
+			for _, got := range site.visit(t, route, own, foreign) {
+				if got.Request.Method == http.MethodGet && got.StatusCode >= http.StatusInternalServerError {
+					t.Errorf("%s, as %s: %s\n%s", got.Request.URL, name, got.Status, got.body)
+				}
+				if i := slices.IndexFunc(secrets, func(s string) bool { return strings.Contains(got.body, s) }); i >= 0 {
+					t.Errorf("%s shows %q to %s", got.Request.URL, secrets[i], name)
+				}
+			}
+		}
+	}
+	if after := snapshot(); !slices.Equal(before, after) {
+		t.Errorf("the other namespace changed from\n%s\nto\n%s", before, after)
+	}
+}
+
+// visit requests a route with no parameters, with names and with each task ID, and follows redirects.
+func (s uiSite) visit(t *testing.T, route string, ids ...string) (all []answered) {
+	t.Helper()
+	method, pattern, _ := strings.Cut(route, " ")
+	names := url.Values{}
+	for _, field := range []string{"queue", "name", "type", "key", "active", "window", "resource"} {
+		names.Set(field, "shared")
+	}
+	forms, actions := []url.Values{{}, names}, []string{"discard"}
+	for _, id := range ids {
+		forms = append(forms, url.Values{"id": {id}})
+	}
+	if method != http.MethodGet {
+		actions = []string{"run", "discard", "resume", "save"}
+	}
+	for _, form := range forms {
+		path := strings.NewReplacer("{$}", "", "{id}", form.Get("id"), "{document}", "payload").Replace(pattern)
+		path = regexp.MustCompile(`\{.*?\}`).ReplaceAllString(path, "shared")
+		for _, action := range actions {
+			form = maps.Clone(form)
+			form.Set("do", action)
+			var got answered
+			if method == http.MethodGet {
+				got = s.loaded(t, path+"?"+form.Encode())
+			} else {
+				got = s.ask(t, method, path, form, nil)
+			}
+			if got.StatusCode == http.StatusSeeOther {
+				got = s.loaded(t, got.leadsTo(t))
+			}
+			all = append(all, got)
+		}
+	}
+	return all
+}
+
+func TestUI_MountedWithTrailingSlash(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	id := e.create(t, e.active("k"))
+	ui := pgqueueui.New(e.client(t), pgqueueui.Options{})
+	defer ui.Close()
+	server := httptest.NewServer(http.StripPrefix("/queue/", ui))
+	defer server.Close()
+	site := uiSite{server, server.Client()}
+	site.get(t, "/queue/", http.StatusOK, `<base href="./">`)
+	site.get(t, "/queue/tasks?id="+id.String(), http.StatusOK, `<base href="./../">`)
+	site.get(t, "/queue/static/page.css", http.StatusOK, ":root")
+}
