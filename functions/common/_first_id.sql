@@ -5,5 +5,5 @@ language sql
 stable
 parallel safe
 as $$
-select (encode(substring(int8send((extract(epoch from greatest('epoch', least(p_time, '9999-01-01'))) * 1000)::bigint) from 3), 'hex') || repeat('0', 20))::uuid
+select (encode(substring(int8send((date_part('epoch', greatest('epoch', least(p_time, '9999-01-01'))) * 1000)::bigint) from 3), 'hex') || repeat('0', 20))::uuid
 $$;

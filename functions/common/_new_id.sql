@@ -9,8 +9,8 @@ as $$
 select encode(
 	set_bit(set_bit(
 		overlay(uuid_send(gen_random_uuid())
-			placing substring(int8send((extract(epoch from p_time) * 1000)::bigint) from 3)
-			from 1 for 6),
+			placing substring(int8send((date_part('epoch', p_time) * 1000)::bigint) from 3)
+			from 1),
 		52, 1), 53, 1),
 	'hex')::uuid
 $$;

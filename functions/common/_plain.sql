@@ -8,12 +8,11 @@ language sql
 stable
 parallel safe
 as $$
-select coalesce(octet_length(p_namespace) <@ int4range '[1,48]' and octet_length(p_task_name) <@ int4range '[1,200]'
-	and (octet_length(p_queue) <@ int4range '[1,200]' and p_queue <> '*') is not false
-	and (octet_length(p_active_key) <@ int4range '[1,512]') is not false
+select (octet_length(p_namespace) <@ int4range '[1,48]' and octet_length(p_task_name) <@ int4range '[1,200]' and p_rare = 0
 	and concat(p_namespace, p_task_name, p_queue, p_active_key) !~ E'[\u0001-\u001f\u007f-\u009f]'
-	and (p_priority <@ int4range '[-100,100]') is not false and (p_max_attempts <@ int4range '[1,10000]') is not false
-	and p_rare = 0
-	-- The text of a large value may be much larger still, see _size_error.
-	and (pg_column_size(p_payload #> '{}') <= 4000 and octet_length(p_payload::text) <= 1048576) is not false, false)
+	-- These are optional, so null passes.
+	and (octet_length(p_queue) <@ int4range '[1,200]' and p_queue <> '*' and octet_length(p_active_key) <@ int4range '[1,512]'
+		and p_priority <@ int4range '[-100,100]' and p_max_attempts <@ int4range '[1,10000]'
+		-- The text of a large value may be much larger still, see _size_error.
+		and pg_column_size(p_payload #> '{}') <= 4000 and octet_length(p_payload::text) <= 1048576) is not false) is true
 $$;

@@ -33,10 +33,17 @@ declare
 	v_namespace text := pgqueue._authorized('enqueue', enqueue.namespace);
 	v_receipt pgqueue.receipt;
 begin
-	v_receipt := pgqueue._enqueue(v_namespace, enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.run_after, enqueue.delay,
-		enqueue.active_key, enqueue.window_key, enqueue.window_length, enqueue.max_attempts, enqueue.backoff, enqueue.max_backoff, enqueue.timeout,
-		enqueue.lease, enqueue.resource_keys, enqueue.metadata, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most, enqueue.group_id,
-		enqueue.wait, false);
+	if enqueue.wait is not false and num_nonnulls(enqueue.run_after, enqueue.delay, enqueue.window_key, enqueue.window_length, enqueue.backoff,
+			enqueue.max_backoff, enqueue.timeout, enqueue.lease, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most, enqueue.group_id) = 0
+			then
+		v_receipt := pgqueue._enqueue(v_namespace, enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.active_key,
+			enqueue.max_attempts, enqueue.resource_keys, enqueue.metadata, false);
+	else
+		v_receipt := pgqueue._gate(v_namespace, row(enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.run_after,
+			enqueue.delay, enqueue.active_key, enqueue.window_key, enqueue.window_length, enqueue.max_attempts, enqueue.backoff, enqueue.max_backoff,
+			enqueue.timeout, enqueue.lease, enqueue.resource_keys, enqueue.metadata, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most,
+			enqueue.group_id, null, null, false, 1, false, null)::pgqueue._request, coalesce(enqueue.wait, true));
+	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;
 	elsif v_receipt.error_code is not null then

@@ -33,12 +33,21 @@ declare
 	v_namespace text := pgqueue._authorized('try_enqueue_unique', try_enqueue_unique.namespace);
 	v_receipt pgqueue.receipt;
 begin
-	v_receipt := pgqueue._enqueue(v_namespace, try_enqueue_unique.task_name, try_enqueue_unique.payload, try_enqueue_unique.queue,
-		try_enqueue_unique.priority, try_enqueue_unique.run_after, try_enqueue_unique.delay, try_enqueue_unique.active_key,
-		try_enqueue_unique.window_key, try_enqueue_unique.window_length, try_enqueue_unique.max_attempts, try_enqueue_unique.backoff,
-		try_enqueue_unique.max_backoff, try_enqueue_unique.timeout, try_enqueue_unique.lease, try_enqueue_unique.resource_keys,
-		try_enqueue_unique.metadata, try_enqueue_unique.scheduled_at, try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most,
-		try_enqueue_unique.group_id, try_enqueue_unique.wait, true);
+	if try_enqueue_unique.wait is not false and try_enqueue_unique.active_key is not null and num_nonnulls(try_enqueue_unique.run_after,
+			try_enqueue_unique.delay, try_enqueue_unique.window_key, try_enqueue_unique.window_length, try_enqueue_unique.backoff,
+			try_enqueue_unique.max_backoff, try_enqueue_unique.timeout, try_enqueue_unique.lease, try_enqueue_unique.scheduled_at,
+			try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most, try_enqueue_unique.group_id) = 0 then
+		v_receipt := pgqueue._enqueue(v_namespace, try_enqueue_unique.task_name, try_enqueue_unique.payload, try_enqueue_unique.queue,
+			try_enqueue_unique.priority, try_enqueue_unique.active_key, try_enqueue_unique.max_attempts, try_enqueue_unique.resource_keys,
+			try_enqueue_unique.metadata, true);
+	else
+		v_receipt := pgqueue._gate(v_namespace, row(try_enqueue_unique.task_name, try_enqueue_unique.payload, try_enqueue_unique.queue,
+			try_enqueue_unique.priority, try_enqueue_unique.run_after, try_enqueue_unique.delay, try_enqueue_unique.active_key,
+			try_enqueue_unique.window_key, try_enqueue_unique.window_length, try_enqueue_unique.max_attempts, try_enqueue_unique.backoff,
+			try_enqueue_unique.max_backoff, try_enqueue_unique.timeout, try_enqueue_unique.lease, try_enqueue_unique.resource_keys,
+			try_enqueue_unique.metadata, try_enqueue_unique.scheduled_at, try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most,
+			try_enqueue_unique.group_id, null, null, true, 1, false, null)::pgqueue._request, coalesce(try_enqueue_unique.wait, true));
+	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;
 	end if;

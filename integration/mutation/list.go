@@ -148,7 +148,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "type forgotten by the short way of one task",
-		Edits: []Edit{{"_enqueue", "not exists (select from pgqueue.task_type y where y.namespace = p_namespace and y.name = p_task_name)", "true"}},
+		Edits: []Edit{{"_enqueue", "and y.name = p_task_name;", "and false;"}},
 		Tests: "TestD1_",
 	},
 	{
