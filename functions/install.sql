@@ -270,7 +270,13 @@
 {{ template "task/explain_task.sql" . }}
 
 -- schedule
+{{ template "schedule/_cron_zone.sql" . }}
+{{ template "schedule/_cron_parts.sql" . }}
+{{ template "schedule/_cron_every.sql" . }}
+{{ template "schedule/_cron_value.sql" . }}
 {{ template "schedule/_cron_field.sql" . }}
+{{ template "schedule/_cron_warning.sql" . }}
+{{ template "schedule/cron_warning.sql" . }}
 {{ template "schedule/_tick_of_day.sql" . }}
 {{ template "schedule/_cron_length_error.sql" . }}
 {{ template "schedule/_next_tick.sql" . }}

@@ -1269,6 +1269,25 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 
+// CronWarningParams are the arguments of pgqueue.cron_warning. What is nil is left out and takes the function's default.
+type CronWarningParams struct {
+	Cron *string
+	Zone *string
+}
+
+// CronWarning calls pgqueue.cron_warning.
+//
+// Returns a warning if a step exceeds its field, as in */90, or a zone has no effect, or null when there is none. Declaring a
+// schedule sends the same text as a WARNING, which many drivers hide. To validate an expression, use pgqueue.next_tick.
+//
+// cron, zone: as in pgqueue.declare_schedule. Omit cron for a schedule with an interval.
+func CronWarning(ctx context.Context, db DB, p CronWarningParams) (*string, error) {
+	var a args
+	optional(&a, "cron", "text", p.Cron)
+	optional(&a, "zone", "text", p.Zone)
+	return one(ctx, db, "r", "pgqueue.cron_warning", &a, value[*string])
+}
+
 // DeclareScheduleParams are the arguments of pgqueue.declare_schedule. What is nil is left out and takes the function's
 // default.
 type DeclareScheduleParams struct {
@@ -1294,6 +1313,7 @@ type DeclareScheduleParams struct {
 //
 // cron: an expression such as '0 9 * * mon-fri'; see pgqueue.next_tick. zone: its time zone, such as Europe/Berlin; default
 // UTC. every: an interval of at least one second, in elapsed time from now, regardless of time zone. Pass either cron or every.
+// An oversized step or a zone without effect raises a WARNING; see pgqueue.cron_warning.
 //
 // catch_up: how to handle runs missed because run_schedules() was not called. By default only the latest is enqueued. With an
 // interval, every missed run within it is enqueued. A run counts as missed after one minute.
@@ -2157,8 +2177,9 @@ type GrantProducerParams struct {
 // GrantProducer calls pgqueue.grant_producer.
 //
 // Allows a role to enqueue tasks, use groups (open_group, seal_group, group_results), manage schedules (declare_schedule,
-// declare_schedules, end_schedule, next_tick, schedule_warning) and call get_result, list_settled, pending_holder, unique_key
-// and fingerprint. The role has no table access. It can find a task only by key or ID, and cannot read payloads.
+// declare_schedules, end_schedule, next_tick, cron_warning, schedule_warning) and call get_result, list_settled,
+// pending_holder, unique_key and fingerprint. The role has no table access. It can find a task only by key or ID, and cannot
+// read payloads.
 //
 // A role can have several grants, and upgrades renew them. Only the schema owner and superusers can call it.
 //
@@ -2526,15 +2547,17 @@ type NextTickParams struct {
 //
 // Returns the next time that matches a cron expression in a time zone. Schedules use it to compute their runs.
 //
-// cron: minute, hour, day of month, month and day of week, as in '0 9 * * mon-fri'. Each field is * or a list of values, ranges
-// (1-5) and steps (*/15, 8-18/2). Months and weekdays accept three-letter English names, and Sunday is 0 or 7. If neither day
-// field starts with *, a match on either is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually are
-// supported. At most 1,000 bytes.
+// cron: minute, hour, day of month, month and day of week, as in '0 9 * * mon-fri'. Each field is * (or ?) or a list of values,
+// ranges (1-5) and steps (*/15, 8-18/2, 5/15). Months and weekdays accept English names of three letters or more, and Sunday is
+// 0 or 7. L is the last day of the month, and weekday 5L its last Friday. If neither day field starts with *, a match on either
+// is enough. @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually are supported, and @every 1h30m adds that
+// interval to after. A CRON_TZ= or TZ= prefix overrides zone. At most 1,000 bytes.
 //
-// zone: an IANA time zone such as Europe/Berlin; default UTC. after: return a time later than this; default now.
+// zone: an IANA time zone such as Europe/Berlin, in any letter case; default UTC. after: return a time later than this; default
+// now.
 //
 // Across DST changes, a fixed time such as 02:30 fires once a day: at 03:30 if that hour is skipped, and on the second pass if
-// it repeats. An hour field that starts with * follows elapsed time, so */15 * * * * fires every 15 minutes through both
+// it repeats. An hour field that starts with * or 0/ follows elapsed time, so */15 * * * * fires every 15 minutes through both
 // passes.
 //
 // Errors: 22023 invalid expression, zone or time, or no date matches.

@@ -43,7 +43,7 @@ var bystanderCalls = map[string][]string{
 		`array['{type}', '{type}'], resource_keys => '[["r"], null]'`,
 	},
 	"pending_holder": {`'{type}', '{lock}'`}, "unique_key": {`'{type}', '1'`}, "fingerprint": {`'{type}', '1'`},
-	"explain_key": {`'{type}', active_key => '{lock}'`}, "next_tick": {`'0 9 * * *'`},
+	"explain_key": {`'{type}', active_key => '{lock}'`}, "cron_warning": {`'0 9 * * *'`}, "next_tick": {`'0 9 * * *'`},
 	"declare_schedule": {`'{type}', '{"task_name": "{type}"}', '@daily'`}, "declare_schedules": {`'{type}', '[{"name": "{type} new", "task": {"task_name": "{type}"}, "cron": "@daily"}]'`},
 	"end_schedule": {`'{type}'`}, "pause_schedule": {`'{type}'`}, "resume_schedule": {`'{type}'`}, "run_schedule_now": {`'{type}'`}, "run_schedules": {``}, "list_schedules": {``},
 	"open_group": {`'{"task_name": "{type}"}'`}, "seal_group": {`'{group}'`}, "group_results": {`'{group}'`},

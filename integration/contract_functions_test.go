@@ -104,7 +104,7 @@ var functionRules = map[string]string{
 		select format('%s: %s', signature, a) from function, unnest(parameters) a where not public and a !~ '^p_[a-z_]*[a-z]$'`,
 	"a public function takes an optional namespace": functionsSQL + `
 		select signature from function
-		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'distribute')
+		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute')
 			and coalesce(array_position(parameters, 'namespace'), 0) <= pronargs - pronargdefaults`,
 	"an enqueue function needs its first argument only": functionsSQL + `
 		select signature from function where name ~ '^(try_)?enqueue' and pronargdefaults <> pronargs - 1`,

@@ -12,8 +12,9 @@ import (
 type ScheduleOptions struct {
 	// Name identifies the schedule within its namespace.
 	Name string
-	// Cron is an expression such as "0 9 * * mon-fri". Zone is its IANA time zone, such as "Europe/Berlin", and
-	// defaults to UTC.
+	// Cron is an expression such as "0 9 * * mon-fri" or "@every 90m". Zone is its IANA time zone, such as
+	// "Europe/Berlin", and defaults to UTC. A CRON_TZ= prefix in Cron overrides Zone. Storing a schedule logs a
+	// warning if a step exceeds its field ("*/90") or a zone has no effect.
 	Cron, Zone string
 	// Every is an interval of at least one second, in elapsed time from the first declaration, regardless of Zone.
 	Every time.Duration
@@ -53,12 +54,39 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	if err != nil {
 		return time.Time{}, err
 	}
-	return call(ctx, c, func(db gen.DB) (time.Time, error) {
+	next, err = call(ctx, c, func(db gen.DB) (time.Time, error) {
 		return gen.DeclareSchedule(ctx, db, gen.DeclareScheduleParams{
 			Name: s.options.Name, Task: task, Cron: optional(s.options.Cron), Every: optional(s.options.Every), Zone: optional(s.options.Zone),
 			CatchUp: s.options.CatchUp, Namespace: &c.namespace,
 		})
 	})
+	if err == nil {
+		c.logCronWarnings(ctx, s)
+	}
+	return next, err
+}
+
+// logCronWarnings asks for the warnings about stored schedules, because the caller's pool may drop server notices.
+// A failure is only logged: the schedules are already in effect.
+func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
+	type times struct{ cron, zone string }
+	warnings := map[times]*string{{}: nil} // a plain interval has none
+	for _, s := range all {
+		key := times{s.options.Cron, s.options.Zone}
+		if _, asked := warnings[key]; !asked {
+			warning, err := call(ctx, c, func(db gen.DB) (*string, error) {
+				return gen.CronWarning(ctx, db, gen.CronWarningParams{Cron: optional(key.cron), Zone: optional(key.zone)})
+			})
+			if err != nil {
+				c.log.WarnContext(ctx, "could not check schedules for warnings", "error", err)
+				return
+			}
+			warnings[key] = warning
+		}
+		if warning := warnings[key]; warning != nil {
+			c.log.WarnContext(ctx, "schedule may not run as intended", "schedule", s.options.Name, "warning", *warning)
+		}
+	}
 }
 
 // Schedules replaces all of an owner's schedules, typically at startup. Its earlier schedules that are not
@@ -85,6 +113,9 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 	_, err = call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.DeclareSchedules(ctx, db, gen.DeclareSchedulesParams{Owner: owner, Schedules: text, Namespace: &c.namespace})
 	})
+	if err == nil {
+		c.logCronWarnings(ctx, all...)
+	}
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/schedule"
 )
@@ -151,6 +152,13 @@ func (a *app) printSchedule(ctx context.Context, c *pgqueue.Client, name string)
 		a.fact("owner", "%s", *s.Owner)
 	}
 	a.fact("times", "%s", schedule.State{ScheduleState: s}.Times())
+	warning, err := gen.CronWarning(ctx, a.pool, gen.CronWarningParams{Cron: s.Cron, Zone: s.Zone})
+	if err != nil {
+		return err
+	}
+	if warning != nil {
+		a.sentences("warning", *warning)
+	}
 	if s.CatchUp != nil {
 		a.fact("catch up", "runs missed within %s", s.CatchUp)
 	}

@@ -1,4 +1,5 @@
 -- The values that a field of a cron expression stands for, in order. p_names: what else they may be called, the first name for p_least.
+-- Negative values stand for L: -1 is the last day of the month, and -1 to -7 are its last Monday to Sunday.
 create or replace function pgqueue._cron_field(p_name text, p_field text, p_least integer, p_most integer, p_names text[] default '{}')
 returns integer[]
 language plpgsql
@@ -6,6 +7,7 @@ immutable
 parallel safe
 as $$
 declare
+	v_weekdays boolean := p_name = 'day of week';
 	v_item text;
 	v_part text[]; -- from, to, step
 	v_from integer;
@@ -13,19 +15,34 @@ declare
 	v_values integer[] := array[]::integer[];
 begin
 	foreach v_item in array string_to_array(p_field, ',') loop
-		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|\d{1,2})(?:-([a-z]+|\d{1,2}))?)(?:/(\d{1,2}))?$');
-		v_from := case when v_part[1] ~ '\d' then v_part[1]::integer when v_part[1] is null then p_least else array_position(p_names, v_part[1]) - 1 + p_least end;
-		v_to := case when v_part[2] ~ '\d' then v_part[2]::integer when v_part[2] is not null then array_position(p_names, v_part[2]) - 1 + p_least
-			when v_part[1] is null then p_most else v_from end;
-		if v_part[2] = 'sun' then
-			v_to := 7; -- the end of a week, as in fri-sun
+		if p_name = 'day of month' and lower(v_item) = 'l' then
+			v_values := v_values || -1;
+			continue;
+		elsif v_weekdays and lower(v_item) ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)l$' then
+			v_values := v_values || -coalesce(nullif(pgqueue._cron_value(left(lower(v_item), -1), p_least, p_names), 0), 7);
+			continue;
 		end if;
-		if v_part is null or v_part[3]::integer = 0 or v_part[3] is not null and v_part[1] is not null and v_part[2] is null
-				or (v_from between p_least and v_to and v_to <= p_most) is not true then
+		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
+		v_from := case when v_part[1] is null then p_least else pgqueue._cron_value(v_part[1], p_least, p_names) end;
+		v_to := case
+			-- The end of a week, as in fri-sun. Stored expressions may have the short name in any field.
+			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
+			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_least, p_names)
+			when v_part[1] is null then p_most
+			when v_part[3] is null then v_from
+			when v_weekdays then greatest(v_from, 6) -- mon/2 ends on Saturday, as in robfig/cron
+			else p_most
+		end;
+		if v_part is null or v_part[3]::integer = 0 or (v_from between p_least and v_to and v_to <= p_most) is not true then
 			raise exception using errcode = '22023',
-				message = format('%s %s is not valid in a cron expression', p_name, to_jsonb(v_item)),
+				message = format('%s %s is not valid in a cron expression%s', p_name, to_jsonb(v_item), case
+					when v_weekdays and lower(v_item) = 'l' then ': L alone could mean Saturday or Sunday'
+					when v_item ~* '#|^([0-9]+|l)w$|^l-' then ': #, W and offsets from L are not supported'
+					when v_part[2] is not null and v_from > v_to then ': the range runs backwards'
+				end),
 				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.', p_least, p_most,
-					case when p_names <> '{}' then format(' or %s to %s', p_names[1], p_names[cardinality(p_names)]) end, p_least + 1, p_least + 5, p_least + 1, p_least + 5);
+					case when p_names <> '{}' then format(' or %s to %s', left(p_names[1], 3), left(p_names[cardinality(p_names)], 3)) end,
+					p_least + 1, p_least + 5, p_least + 1, p_least + 5);
 		end if;
 		v_values := v_values || array(select generate_series(v_from, v_to, coalesce(v_part[3]::integer, 1)));
 	end loop;

@@ -5,17 +5,18 @@ language plpgsql
 volatile
 as $$
 declare
-	v_zone text := coalesce(p_zone, 'UTC');
+	v_parts text[] := pgqueue._cron_parts(p_cron);
+	v_zone text := coalesce(v_parts[1], pgqueue._cron_zone(p_zone), 'UTC');
 	v_after timestamptz := coalesce(p_after, pgqueue._now());
-	v_fields text[] := regexp_split_to_array(btrim(case lower(p_cron) when '@hourly' then '0 * * * *' when '@daily' then '0 0 * * *'
+	v_fields text[] := string_to_array(case lower(v_parts[2]) when '@hourly' then '0 * * * *' when '@daily' then '0 0 * * *'
 		when '@midnight' then '0 0 * * *' when '@weekly' then '0 0 * * 0' when '@monthly' then '0 0 1 * *' when '@yearly' then '0 0 1 1 *'
-		when '@annually' then '0 0 1 1 *' else p_cron end), '\s+');
+		when '@annually' then '0 0 1 1 *' else replace(v_parts[2], '?', '*') end, ' ');
 	v_minutes integer[];
 	v_hours integer[];
 	v_days integer[];
 	v_months integer[];
 	v_weekdays integer[];
-	v_every_hour boolean := v_fields[2] ~ '^\*';
+	v_every_hour boolean := v_fields[2] ~ '^(\*|00?/)';
 	v_either_day boolean := v_fields[3] !~ '^\*' and v_fields[5] !~ '^\*';
 	v_day date;
 	v_last date;
@@ -23,26 +24,33 @@ declare
 	v_by_weekday boolean;
 	v_tick timestamptz;
 begin
-	if cardinality(v_fields) is distinct from 5 then
-		raise exception using errcode = '22023', message = format('cron is %s, it must have five fields', coalesce(to_jsonb(p_cron)::text, 'null')),
-			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly or @yearly.';
-	elsif v_zone !~ '^(UTC|[A-Z][A-Za-z_]+(/[A-Za-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$' then
-		-- An abbreviation means a fixed distance from UTC, and the server takes nearly anything with a digit for the description of a zone.
-		raise exception using errcode = '22023', message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone));
-	elsif (v_after >= '0001-01-01 UTC' and v_after < '9900-01-01 UTC') is not true then
+	if (v_after >= '0001-01-01 UTC' and v_after < '9900-01-01 UTC') is not true then
 		raise exception using errcode = '22023', message = format('after is %s, it must be a time in the years 1 to 9899', v_after);
+	elsif v_parts[3] is not null then
+		return pgqueue._later(v_after, pgqueue._cron_every(v_parts[3]));
+	elsif cardinality(v_fields) is distinct from 5 then
+		raise exception using errcode = '22023',
+			message = format('cron is %s, it must have five fields%s', coalesce(to_jsonb(p_cron)::text, 'null'),
+				case when cardinality(v_fields) = 6 then ': the extra one could be seconds, a year or a command' end),
+			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, @yearly or @every 90s.';
+	elsif v_zone collate "C" !~* '^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$'
+			and lower(v_zone collate "C") <> all ('{cuba,egypt,eire,gb,hongkong,iceland,iran,israel,jamaica,japan,libya,nz,poland,portugal,prc,roc,rok,singapore,turkey}') then
+		-- An abbreviation means a fixed distance from UTC, and the server takes nearly anything with a digit for the description of a zone.
+		raise exception using errcode = '22023', message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
+			hint = 'An abbreviation or offset does not say whether to follow daylight saving time.';
 	end if;
 	v_minutes := pgqueue._cron_field('minute', v_fields[1], 0, 59);
 	v_hours := pgqueue._cron_field('hour', v_fields[2], 0, 23);
 	v_days := pgqueue._cron_field('day of month', v_fields[3], 1, 31);
-	v_months := pgqueue._cron_field('month', v_fields[4], 1, 12, '{jan,feb,mar,apr,may,jun,jul,aug,sep,oct,nov,dec}');
-	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sun,mon,tue,wed,thu,fri,sat}');
+	v_months := pgqueue._cron_field('month', v_fields[4], 1, 12, '{january,february,march,april,may,june,july,august,september,october,november,december}');
+	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sunday,monday,tuesday,wednesday,thursday,friday,saturday}');
 
 	v_day := (v_after at time zone v_zone)::date;
 	v_last := v_day + 15000; -- 29 February falls on each weekday within 40 years
 	while v_tick is null loop
-		v_by_date := extract(day from v_day) = any (v_days);
-		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays);
+		v_by_date := extract(day from v_day) = any (v_days) or v_days[1] = -1 and extract(day from v_day + 1) = 1;
+		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays)
+			or v_weekdays[1] < 0 and -extract(isodow from v_day) = any (v_weekdays) and extract(day from v_day + 7) <= 7;
 		if v_day > v_last then
 			raise exception using errcode = '22023', message = format('cron is %s, which matches no date', to_jsonb(p_cron));
 		elsif extract(month from v_day) <> all (v_months) then

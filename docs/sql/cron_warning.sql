@@ -1,0 +1,2 @@
+-- This fires every hour, not every 90 minutes.
+select pgqueue.cron_warning('*/90 * * * *');

@@ -1,0 +1,29 @@
+-- The argument of @every as an interval, in Go's or PostgreSQL's spelling.
+create or replace function pgqueue._cron_every(p_text text)
+returns interval
+language plpgsql
+stable
+as $$
+declare
+	v_every interval;
+	v_error text := case
+		when p_text ~ '^[^:]*[0-9.]$' then 'its last number has no unit'
+		when p_text ~ '^[^:]*:[^:]*$' then 'it could be hours and minutes, or minutes and seconds'
+		when p_text ~ '^[^PpHh]*[0-9.] ?M(?![A-Za-z])(?! ?[0-9.]+ ?[Ss])' then 'M could mean minutes or months'
+		when p_text ~ '-' then 'it must not have a minus sign' -- whose reach depends on IntervalStyle
+	end;
+begin
+	begin
+		-- The server needs spaces between the parts of 1h0m0.5s, and none in ISO 8601.
+		v_every := (case when p_text ~* '^p' then upper(p_text) else regexp_replace(p_text, '([A-Za-z])([0-9.])', '\1 \2', 'g') end)::interval;
+	exception when data_exception then
+		v_error := 'it must be a duration such as 90s, 1h30m or 10 minutes';
+	end;
+	v_error := coalesce(v_error, case when v_every < interval '1 second' then 'it must be a second or more' when not isfinite(v_every) then 'it must be finite' end);
+	v_error := coalesce('@every is ' || to_jsonb(p_text)::text || ', ' || v_error, pgqueue._length_error('@every', v_every));
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	return v_every;
+end
+$$;

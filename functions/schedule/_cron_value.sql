@@ -1,0 +1,19 @@
+-- The number that a lowercase word in a cron field stands for, or null. A name may be shortened to three letters or more; the first of p_names is p_least.
+create or replace function pgqueue._cron_value(p_word text, p_least integer, p_names text[])
+returns integer
+language plpgsql
+immutable
+parallel safe
+as $$
+begin
+	if p_word ~ '^[0-9]' then
+		return p_word::integer;
+	end if;
+	for i in 1 .. cardinality(p_names) loop
+		if length(p_word) >= 3 and starts_with(p_names[i], p_word) then
+			return p_least + i - 1;
+		end if;
+	end loop;
+	return null;
+end
+$$;

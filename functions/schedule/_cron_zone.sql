@@ -1,0 +1,9 @@
+-- A zone without surrounding whitespace, and UTC for its aliases. The server ignores letter case in the other names. _next_tick validates the result.
+create or replace function pgqueue._cron_zone(p_zone text)
+returns text
+language sql
+immutable
+parallel safe
+as $$
+select regexp_replace(btrim(p_zone, E' \t\r\n'), '^(utc|uct|ut|gmt|z|zulu|universal|greenwich)$', 'UTC', 'i')
+$$;
