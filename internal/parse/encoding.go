@@ -1,0 +1,88 @@
+package parse
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const (
+	byteOrderMark = "\ufeff"
+	// invalidByte is never valid UTF-8. It stands for broken UTF-16, where U+FFFD would make different keys equal.
+	invalidByte = 0xff
+)
+
+// Text reads all of a file as UTF-8, without its byte order mark. UTF-16 with a byte order mark is converted.
+// Invalid text stays invalid.
+func Text(in io.Reader) ([]byte, error) {
+	decoded, err := decode(in)
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(decoded)
+	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
+}
+
+// decode returns in as UTF-8, including any byte order mark.
+func decode(in io.Reader) (io.Reader, error) {
+	buffered := bufio.NewReader(in)
+	mark, err := buffered.Peek(2)
+	switch {
+	case errors.Is(err, io.EOF):
+		return bytes.NewReader(mark), nil
+	case err != nil:
+		return nil, err
+	case string(mark) == "\xff\xfe":
+		return &utf16Reader{in: buffered, order: binary.LittleEndian}, nil
+	case string(mark) == "\xfe\xff":
+		return &utf16Reader{in: buffered, order: binary.BigEndian}, nil
+	}
+	return buffered, nil
+}
+
+type utf16Reader struct {
+	in    *bufio.Reader
+	order binary.ByteOrder
+	out   bytes.Buffer
+}
+
+// Read converts the input that has arrived, so that a line from a pipe does not wait for the next one.
+func (r *utf16Reader) Read(p []byte) (int, error) {
+	for r.out.Len() == 0 || r.in.Buffered() >= 4 {
+		if err := r.convert(); err != nil {
+			return 0, err
+		}
+	}
+	return r.out.Read(p)
+}
+
+// convert moves one character from in to out.
+func (r *utf16Reader) convert() error {
+	units, err := r.in.Peek(2)
+	if len(units) == 2 && utf16.IsSurrogate(rune(r.order.Uint16(units))) {
+		units, err = r.in.Peek(4)
+	}
+	if len(units) == 0 || err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	c, size := rune(-1), min(len(units), 2)
+	switch len(units) {
+	case 2:
+		c = rune(r.order.Uint16(units))
+	case 4:
+		if pair := utf16.DecodeRune(rune(r.order.Uint16(units)), rune(r.order.Uint16(units[2:]))); pair != utf8.RuneError {
+			c, size = pair, 4
+		}
+	}
+	if utf8.ValidRune(c) {
+		r.out.WriteRune(c)
+	} else {
+		r.out.WriteByte(invalidByte)
+	}
+	_, err = r.in.Discard(size)
+	return err
+}

@@ -1,0 +1,189 @@
+package parse
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+)
+
+// maxBuffered limits a line of JSON Lines, and a whole file in any other format.
+const maxBuffered = 64 << 20
+
+// ErrFormat is wrapped by the error for a file in the wrong format. It comes before any record.
+var ErrFormat = errors.New("the file is neither JSON Lines nor a JSON array")
+
+// Record is one entry of a file. The caller validates it: a line of JSON Lines can be any text.
+type Record struct {
+	JSON []byte
+	Line int // where it starts
+	Item int // its position from 1, or 0 in JSON Lines
+}
+
+// Records reads JSON Lines, JSON arrays, or a sequence of indented objects as jq prints them, in the encodings of [Text].
+// JSON Lines are streamed. The syntax of the other formats is checked to the end before the first record.
+// An error ends the sequence.
+func Records(in io.Reader) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		if err := readRecords(in, func(r Record) bool { return yield(r, nil) }); err != nil {
+			yield(Record{}, err)
+		}
+	}
+}
+
+func readRecords(in io.Reader, yield func(Record) bool) error {
+	decoded, err := decode(in)
+	if err != nil {
+		return err
+	}
+	lines := &lineReader{scanner: bufio.NewScanner(decoded)}
+	lines.scanner.Buffer(nil, maxBuffered)
+	head, err := readHead(lines)
+	if err != nil {
+		return err
+	}
+	for _, r := range head {
+		if !yield(r) {
+			return nil
+		}
+	}
+	for r, ok := lines.next(); ok; r, ok = lines.next() {
+		if !yield(r) {
+			return nil
+		}
+	}
+	return lines.err()
+}
+
+// readHead determines the format. It returns the first records of JSON Lines, or all records of another format.
+func readHead(lines *lineReader) ([]Record, error) {
+	first, ok := lines.next()
+	if !ok {
+		return nil, lines.err()
+	}
+	if isObject(first.JSON) {
+		return []Record{first}, nil
+	}
+	second, more := lines.next()
+	if more && isObject(second.JSON) && !continues(first.JSON, lines.indented()) {
+		return []Record{first, second}, nil // JSON Lines with a bad first line
+	}
+	switch {
+	case bytes.IndexByte(first.JSON, 0) >= 0:
+		return nil, fmt.Errorf("%w: it is binary, UTF-32, or UTF-16 without a byte order mark", ErrFormat)
+	case first.JSON[0] != '{' && first.JSON[0] != '[':
+		return nil, fmt.Errorf("%w: line %d starts with %.20q instead of { or [", ErrFormat, first.Line, first.JSON)
+	}
+	text, line := first.JSON, first.Line
+	for r, ok := second, more; ok; r, ok = lines.next() {
+		if len(text)+r.Line-line+len(r.JSON) > maxBuffered {
+			return nil, fmt.Errorf("a file over %d MiB must be JSON Lines; convert an array with jq -c '.[]'", maxBuffered>>20)
+		}
+		for ; line < r.Line; line++ {
+			text = append(text, '\n')
+		}
+		text = append(text, r.JSON...)
+	}
+	if err := lines.err(); err != nil {
+		return nil, err
+	}
+	records, err := splitDocument(text, first.Line)
+	if err != nil && !more && text[0] == '{' {
+		return []Record{first}, nil // JSON Lines whose only line is bad
+	}
+	return records, err
+}
+
+func isObject(line []byte) bool { return line[0] == '{' && json.Valid(line) }
+
+// continues reports whether a first line opens a larger structure, so that an object on the next line is only a part of it.
+func continues(line []byte, nextIndented bool) bool {
+	return nextIndented || bytes.ContainsAny(line[len(line)-1:], ",[{") || line[0] == '[' && !json.Valid(line)
+}
+
+// splitDocument splits a sequence of JSON values that starts on the given line, replacing each array with its items.
+func splitDocument(text []byte, line int) ([]Record, error) {
+	var records []Record
+	counted := 0 // the offset that line refers to
+	lineAt := func(offset int) int {
+		line += bytes.Count(text[counted:offset], []byte("\n"))
+		counted = offset
+		return line
+	}
+	for values := json.NewDecoder(bytes.NewReader(text)); ; {
+		start := int(values.InputOffset())
+		var value json.RawMessage
+		if err := values.Decode(&value); errors.Is(err, io.EOF) {
+			return records, nil
+		} else if err != nil {
+			offset, cause := JSONError(text[start:])
+			return nil, fmt.Errorf("%w: line %d: %s", ErrFormat, lineAt(start+offset), cause)
+		}
+		items := []json.RawMessage{value}
+		if value[0] == '[' {
+			items, start = nil, int(values.InputOffset())-len(value)+1
+			if err := json.Unmarshal(value, &items); err != nil {
+				return nil, err
+			}
+		}
+		for _, item := range items {
+			start = len(text) - len(bytes.TrimLeft(text[start:], ", \t\r\n"))
+			records = append(records, Record{JSON: item, Line: lineAt(start), Item: len(records) + 1})
+			start += len(item)
+		}
+	}
+}
+
+// JSONError returns the offset and cause of the first syntax error in text. The cause is empty for valid JSON.
+func JSONError(text []byte) (offset int, cause string) {
+	// The added NUL distinguishes a text that ends too early from one whose last byte is wrong.
+	var syntax *json.SyntaxError
+	if json.Valid(text) || !errors.As(json.Unmarshal(append(bytes.Clone(text), 0), new(json.RawMessage)), &syntax) {
+		return 0, ""
+	}
+	offset = max(int(syntax.Offset)-1, 0)
+	if offset >= len(text) {
+		return len(text), "it ends too early"
+	}
+	before := bytes.TrimRight(text[:offset], " \t\r\n")
+	switch c := text[offset]; {
+	case (c == ']' || c == '}') && bytes.HasSuffix(before, []byte(",")):
+		return len(before) - 1, fmt.Sprintf("trailing comma before %c", c)
+	case c == ',' && (len(before) == 0 || json.Valid(before)):
+		return offset, "trailing comma outside an array"
+	}
+	return offset, syntax.Error()
+}
+
+// lineReader returns the lines that are not blank, trimmed.
+type lineReader struct {
+	scanner *bufio.Scanner
+	number  int
+}
+
+func (l *lineReader) next() (Record, bool) {
+	for l.scanner.Scan() {
+		l.number++
+		// Concatenated files have a byte order mark each.
+		if line := bytes.TrimSpace(bytes.TrimPrefix(l.scanner.Bytes(), []byte(byteOrderMark))); len(line) > 0 {
+			return Record{JSON: bytes.Clone(line), Line: l.number}, true
+		}
+	}
+	return Record{}, false
+}
+
+// indented reports whether the line that next has just returned was indented.
+func (l *lineReader) indented() bool { return bytes.ContainsAny(l.scanner.Bytes()[:1], " \t") }
+
+func (l *lineReader) err() error {
+	switch err := l.scanner.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("line %d is longer than %d MiB", l.number+1, maxBuffered>>20)
+	case err != nil:
+		return fmt.Errorf("read after line %d: %w", l.number, err)
+	}
+	return nil
+}
