@@ -297,6 +297,29 @@
 {{ template "schedule/_run_schedule.sql" . }}
 {{ template "schedule/run_schedules.sql" . }}
 
+-- statistics
+{{ template "statistics/_bucket.sql" . }}
+{{ template "statistics/_merge_buckets.sql" . }}
+{{ template "statistics/_percentiles.sql" . }}
+{{ template "statistics/_periods.sql" . }}
+{{ template "statistics/_round_up.sql" . }}
+{{ template "statistics/_uncounted.sql" . }}
+{{ template "statistics/_count_later.sql" . }}
+{{ template "statistics/_count.sql" . }}
+{{ template "statistics/_count_logged.sql" . }}
+{{ template "statistics/_expire_statistics.sql" . }}
+{{ template "statistics/_miscounted.sql" . }}
+{{ template "statistics/recount_tasks.sql" . }}
+{{ template "statistics/_activity.sql" . }}
+{{ template "statistics/queue_activity.sql" . }}
+{{ template "statistics/queue_stats.sql" . }}
+
+-- history
+{{ template "history/_no_lease.sql" . }}
+{{ template "history/_archive.sql" . }}
+{{ template "history/_reopen.sql" . }}
+{{ template "history/_mark_finished.sql" . }}
+
 -- maintenance
 {{ template "maintenance/_end_superseded.sql" . }}
 {{ template "maintenance/wake_step.sql" . }}
@@ -305,7 +328,15 @@
 {{ template "maintenance/_retention_error.sql" . }}
 {{ template "maintenance/_expired_before.sql" . }}
 {{ template "maintenance/_expired.sql" . }}
+{{ template "maintenance/_override.sql" . }}
+{{ template "maintenance/_expired_kinds.sql" . }}
+{{ template "maintenance/_release_kept.sql" . }}
+{{ template "maintenance/_delete_archived.sql" . }}
+{{ template "maintenance/_prune_history.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
+{{ template "maintenance/_archive_step.sql" . }}
+{{ template "maintenance/archive_step.sql" . }}
+{{ template "maintenance/_prune_namespaces.sql" . }}
 {{ template "maintenance/set_retention.sql" . }}
 {{ template "maintenance/list_retention.sql" . }}
 {{ template "maintenance/preview_prune.sql" . }}
@@ -340,8 +371,6 @@
 {{ template "diagnose/diagnose.sql" . }}
 {{ template "diagnose/_overlooked.sql" . }}
 {{ template "diagnose/check_invariants.sql" . }}
-{{ template "diagnose/queue_stats.sql" . }}
-{{ template "diagnose/queue_activity.sql" . }}
 {{ template "diagnose/schema_version.sql" . }}
 {{ template "diagnose/_wait_cycles.sql" . }}
 {{ template "diagnose/_stuck_tasks.sql" . }}

@@ -60,6 +60,7 @@ var bystanderCalls = map[string][]string{
 	"snooze": {`'{run 1}', 1, '1 second'`}, "snooze_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}', '{1 second,0}'`}, "set_progress": {`'{run 1}', 1, '1'`},
 
 	"reap_lost": {``, `namespace => null`}, "release_stale": {``, `namespace => null`}, "prune": {`'0'`, `'0', namespace => null`},
+	"archive_step": {``}, "recount_tasks": {``},
 	"prune_step": {``}, "preview_prune": {``}, "list_retention": {``}, "set_retention": {`'1 day', task_name => '{type}'`},
 	"maintain": {`'0'`, `'0', namespace => null`}, "maintain_all": {``, `namespace => null`},
 

@@ -231,7 +231,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 		t.Fatal(err)
 	}
 	const walked = `select sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint from pg_index
-		where indrelid in ('pgqueue.task'::regclass, 'pgqueue.unique_lock'::regclass)`
+		where indrelid in ('pgqueue.task_live'::regclass, 'pgqueue.unique_lock'::regclass)`
 	before := value[int64](t, tx, walked)
 	work(tx)
 	if n := value[int64](t, tx, walked) - before; n > many/10 {

@@ -131,7 +131,7 @@ var functionRules = map[string]string{
 var bodyRules = map[string]string{
 	"tables are named with their schema": functionsSQL + `
 		select format('%s: %s', f.signature, c.relname) from function f, pg_class c
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'v')
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
 			and f.prosrc ~ ('\m(from|join|into|update|using)\s+(only\s+)?' || c.relname || '\M(?!\.)')`,
 	"functions are called with their schema": functionsSQL + `
 		select format('%s: %s', f.signature, g.name) from function f, function g

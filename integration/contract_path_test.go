@@ -41,7 +41,7 @@ begin
 			format('begin raise ''trapped in operator %s''; end', v.oprname));
 		execute format('create operator trap.%s (leftarg = %s, rightarg = %s, function = trap.%I)', v.oprname, v.l, v.r, 'op' || v.oprname);
 	end loop;
-	for v in select c.relname from pg_class c where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'v') loop
+	for v in select c.relname from pg_class c where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v') loop
 		execute format('create table trap.%I (like pgqueue.%I)', v.relname, v.relname);
 	end loop;
 end

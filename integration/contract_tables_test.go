@@ -67,7 +67,7 @@ var tableRules = map[string]string{
 		where a.attnum = any (array(select unnest(x.indkey) from pg_index x where x.indexrelid = i.name::regclass)) and a.attcollation <> '"C"'::regcollation`,
 	"no index knows a task's status": relationsSQL + `
 		select i.definition from index i join relation r on r.oid = i.indrelid
-		where r.name = 'task' and i.definition ~ '\mstatus\M'`,
+		where r.name in ('task', 'task_live') and i.definition ~ '\mstatus\M'`,
 	"there is no sequence": relationsSQL + `
 		select oid::regclass::text from pg_class where relnamespace = 'pgqueue'::regnamespace and relkind = 'S'`,
 	"there is no trigger": relationsSQL + `

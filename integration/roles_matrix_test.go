@@ -27,6 +27,7 @@ var rolesMatrix = map[string]string{
 
 	"open_lease": "-W-A", "renew_lease": "-W-A", "close_lease": "-W-A", "claim": "-W-A", "list_unhandled": "-W-A", "next_due": "-W-A", "complete": "-W-A", "complete_many": "-W-A",
 	"fail": "-W-A", "fail_many": "-W-A", "snooze": "-W-A", "snooze_many": "-W-A", "set_progress": "-W-A", "guard": "-W-A", "close_scope": "-W-A", "wake_step": "-W-A", "run_schedules": "-W-A",
+	"archive_step": "-W-A", "recount_tasks": "---A",
 	"reap_lost": "-W-A", "release_stale": "-W-A", "prune": "-W-A", "prune_step": "-W-A", "preview_prune": "-WRA", "maintain": "-W-A", "maintain_all": "-W-A",
 
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
@@ -126,7 +127,7 @@ func mayCall(t *testing.T, conn *pgx.Conn, f callable, given map[string]string) 
 func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	t.Helper()
 	relations := value[[]string](t, conn, `select pg_catalog.array_agg(c.relkind::text || c.relname::text order by c.relname)
-		from pg_catalog.pg_class c where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'v')`)
+		from pg_catalog.pg_class c where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'p', 'v')`)
 	if len(relations) < 10 {
 		t.Fatalf("relations: %s", relations)
 	}
@@ -148,6 +149,6 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	breaches(t, conn, fmt.Sprintf("a role of kind %q may write nothing", kind), `
 		select format('%s: %s', c.relname, p) from pg_catalog.pg_class c,
 			pg_catalog.unnest(array['insert', 'update', 'delete', 'truncate', 'references', 'trigger']) p
-		where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'v')
+		where c.relnamespace = (select n.oid from pg_catalog.pg_namespace n where n.nspname = 'pgqueue') and c.relkind in ('r', 'p', 'v')
 			and pg_catalog.has_table_privilege(c.oid, p)`)
 }

@@ -148,7 +148,7 @@ func TestR1_Revoke(t *testing.T) {
 		return value[int](t, e.pool, `select (select pg_catalog.count(*) from pg_catalog.pg_proc p
 				where pg_catalog.has_function_privilege($1::text, p.oid, 'execute') and p.pronamespace = 'pgqueue'::regnamespace)
 			+ (select pg_catalog.count(*) from pg_catalog.pg_class c
-				where c.relkind in ('r', 'v') and pg_catalog.has_table_privilege($1::text, c.oid, 'select') and c.relnamespace = 'pgqueue'::regnamespace)
+				where c.relkind in ('r', 'p', 'v') and pg_catalog.has_table_privilege($1::text, c.oid, 'select') and c.relnamespace = 'pgqueue'::regnamespace)
 			+ pg_catalog.has_schema_privilege($1::text, 'pgqueue', 'usage')::int`, name)
 	}
 	revoke := func(name string, want int, namespace ...string) {

@@ -99,7 +99,7 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 	exec(t, e.pool, "vacuum pgqueue.task")
 	exec(t, conn, "begin")
 	const walked = `select sum(pg_stat_get_xact_tuples_returned(i.indexrelid) + pg_stat_get_xact_numscans(i.indexrelid))::bigint + pg_stat_get_xact_tuples_returned(i.indrelid)
-		from pg_catalog.pg_index i where i.indrelid = 'pgqueue.task'::regclass group by i.indrelid`
+		from pg_catalog.pg_index i where i.indrelid = 'pgqueue.task_live'::regclass group by i.indrelid`
 	before := value[int64](t, conn, walked)
 	next := e.keyed(t, "free 2")
 	e.starts(t, conn, lease, next)

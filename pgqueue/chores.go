@@ -17,7 +17,7 @@ type chore struct {
 }
 
 func (w *Worker) chores() []chore {
-	all := []chore{{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}}
+	all := []chore{{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}, {"archive", archiveInterval, w.archive}}
 	if !w.config.ExitWhenEmpty { // else it wakes tasks before it ends
 		all = append(all, chore{"wake", wakeInterval, w.wake})
 	}
@@ -31,9 +31,10 @@ func (w *Worker) chores() []chore {
 }
 
 const (
-	choreTimeout  = time.Minute
-	pruneInterval = 5 * time.Second
-	wakeInterval  = time.Second
+	choreTimeout    = time.Minute
+	archiveInterval = 2 * time.Second
+	pruneInterval   = 5 * time.Second
+	wakeInterval    = time.Second
 )
 
 // repeat does a chore until ctx ends. Each chore has a goroutine of its own, so that a slow one holds up no other. It has until it is
@@ -94,12 +95,20 @@ func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
 	})
 }
 
+// archive moves finished tasks to the history. The database lets one worker at a time do it.
+func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
+	more, err := call(ctx, w.own, func(db gen.DB) (bool, error) {
+		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.own.namespace})
+	})
+	return next(more, archiveInterval), err
+}
+
 // prune deletes old tasks bit by bit. The database sees to it that one worker at a time does it, and no more often than it takes.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	pruned, err := call(ctx, w.own, func(db gen.DB) (gen.Pruned, error) {
 		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.own.namespace})
 	})
-	return next(pruned.Tasks > 0, pruneInterval), err
+	return next(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
 
 // unhandled says once of each task type that its tasks wait here although the worker can't run them.

@@ -16,7 +16,7 @@ import (
 const serverState = "select pg_catalog.current_setting('default_transaction_isolation'), pg_catalog.pg_is_in_recovery(), current_user::text" //sql:connection
 
 // schemaNeeded is the oldest schema version that has all functions which this package calls.
-const schemaNeeded = 7
+const schemaNeeded = 12
 
 // Config configures a [Client]. The zero value suits most applications.
 type Config struct {

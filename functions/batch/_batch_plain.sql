@@ -78,7 +78,7 @@ begin
 
 	-- The time is read after the keys were taken: until then other tasks may have had them, and the new ones must be dated later.
 	v_now := pgqueue._now();
-	insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key, payload, metadata)
+	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key, payload, metadata)
 	select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', true, coalesce(i.priority, 0), coalesce(i.max_attempts, 10), v_now, v_now,
 		i.key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null')
 	from rows from (unnest(v_ids, v_keys, v_held, p_task_names, p_queues, p_active_keys, p_priorities, p_max_attempts), jsonb_array_elements(p_payloads),

@@ -12,7 +12,7 @@ declare
 begin
 	return query
 	with created as (
-		insert into pgqueue.task as t (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
+		insert into pgqueue.task_live as t (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
 			lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
 		select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', i.awaits),
 			case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) end, coalesce(i.priority, 0),

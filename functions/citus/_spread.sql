@@ -31,7 +31,7 @@ begin
 		from pg_class c
 		join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
 		-- Who may do what is for the coordinator alone to know.
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and c.relname <> 'role_grant' and c.oid <> all (v_distributed)
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and not c.relispartition and c.relname <> 'role_grant' and c.oid <> all (v_distributed)
 		order by c.relname
 	loop
 		execute 'select create_distributed_table($1, ''namespace'', colocate_with => ''pgqueue.task'')' using v_table;

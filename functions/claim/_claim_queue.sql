@@ -20,7 +20,7 @@ begin
 		union all
 		select coalesce((
 				select t.priority::integer
-				from pgqueue.task t
+				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < l.priority
 					and t.priority > case when l.priority > p_priority then p_priority else -101 end
 				order by t.priority desc
@@ -33,7 +33,7 @@ begin
 		from level l
 		cross join lateral (
 			select t.ctid as place
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = l.priority and t.run_after <= p_now
 				and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
 				and (t.run_after, t.id) > (case when l.priority = p_priority then p_after when l.priority > p_priority then p_seen else '-infinity' end,
@@ -46,7 +46,7 @@ begin
 		limit p_limit
 	), claimed as (
 		-- ctid is a row's physical place. It can be used here because a locked row does not move.
-		update pgqueue.task t
+		update pgqueue.task_live t
 		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now,
 			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
 		from candidate c

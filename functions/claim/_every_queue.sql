@@ -6,9 +6,9 @@ stable
 parallel safe
 as $$
 with recursive waiting (queue) as (
-	(select t.queue from pgqueue.task t where t.namespace = p_namespace and t.claimable order by t.queue limit 1)
+	(select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable order by t.queue limit 1)
 	union all
-	select (select t.queue from pgqueue.task t where t.namespace = p_namespace and t.claimable and t.queue > w.queue order by t.queue limit 1)
+	select (select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable and t.queue > w.queue order by t.queue limit 1)
 	from waiting w
 	where w.queue is not null
 )

@@ -18,7 +18,7 @@ begin
 	for v_task in
 		select c.id, t.crash_limit
 		from unnest(p_tasks) with ordinality c
-		cross join lateral (select o.crash_limit from pgqueue.task o where o.namespace = p_namespace and o.id = c.id limit 1) t
+		cross join lateral (select o.crash_limit from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1) t
 		where t.crash_limit is not null
 		order by c.ordinality
 	loop

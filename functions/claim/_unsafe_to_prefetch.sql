@@ -13,7 +13,7 @@ begin
 	select array_agg(c.id) into v_ids
 	from unnest(v_prefetched) c
 	where c.attempt >= c.max_attempts or c.resource_keys <> '{}'
-		or v_suspects and (select t.crash_limit from pgqueue.task t where t.namespace = p_namespace and t.id = c.id) is not null;
+		or v_suspects and (select t.crash_limit from pgqueue.task_live t where t.namespace = p_namespace and t.id = c.id) is not null;
 	return v_ids;
 end
 $$;

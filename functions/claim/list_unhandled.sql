@@ -19,7 +19,7 @@ begin
 	cross join lateral (
 		-- By id and not by queue: under an old snapshot the front of a queue is crowded with index entries of tasks that are gone.
 		select t.queue, t.name, t.claimable, t.run_after
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id < pgqueue._first_id(v_since)
 		order by t.id desc
 		limit 1000

@@ -41,7 +41,7 @@ begin
 		select s.run_after
 		from (
 			select t.run_after, t.name
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = v_namespace and t.queue = q.name and t.claimable and t.priority = p.priority and t.run_after > v_after
 			order by t.run_after
 			limit 1000

@@ -18,6 +18,10 @@ begin
 		from (
 			(select t.namespace from pgqueue.task t where t.namespace > v_namespace order by t.namespace limit 1)
 			union all
+			(select c.namespace from pgqueue.count_log c where c.namespace > v_namespace order by c.namespace limit 1)
+			union all
+			(select c.namespace from pgqueue.task_count c where c.namespace > v_namespace order by c.namespace limit 1)
+			union all
 			(select l.namespace from pgqueue.lease l where l.namespace > v_namespace order by l.namespace limit 1)
 			union all
 			(select k.namespace from pgqueue.unique_lock k where k.namespace > v_namespace order by k.namespace limit 1)

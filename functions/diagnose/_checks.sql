@@ -20,6 +20,7 @@ values
 	('retention', 'NAMESPACE', format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, unless a queue or type overrides this.',
 		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k),
 		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'FAILED', '', '') k), p_namespace)),
+	('archiving', 'NAMESPACE', 'Finished tasks are archived on time.'),
 	('expired_windows', 'NAMESPACE', 'Expired windows are deleted.'),
 	('stale_locks', 'NAMESPACE', 'Stale active keys are deleted.'),
 	('invariants', 'THOROUGH', 'No invariant is violated.'),

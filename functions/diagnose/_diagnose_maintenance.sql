@@ -6,13 +6,15 @@ stable
 as $$
 declare
 	v_before uuid := pgqueue._expired_before(p_namespace, p_now - interval '1 day', p_retention, null);
-	v_overdue interval;
+	v_overdue interval := (select max(k.cutoff - k.oldest) from pgqueue._expired_kinds(p_namespace, p_now, array[p_retention]) k);
+	v_an_hour_ago constant timestamptz := p_now - interval '1 hour';
+	v_old_id constant uuid := pgqueue._first_id(v_an_hour_ago);
 	v_old record;
 begin
 	for v_old in
 		select o.status, o.name, o.queue, min(o.finished_at) as finished_at
 		from (
-			select k.status, k.name, k.queue, k.finished_at from pgqueue.task k where k.namespace = p_namespace and k.id < v_before order by k.id limit 10000
+			select k.status, k.name, k.queue, k.finished_at from pgqueue.task_live k where k.namespace = p_namespace and k.id < v_before order by k.id limit 10000
 		) o
 		group by o.status, o.name, o.queue
 	loop
@@ -38,6 +40,15 @@ begin
 		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
 	where v_overdue >= interval '1 day'
 	union all
+	select 'archiving', 'WARNING', p_namespace,
+		'At least 1000 tasks that finished over an hour ago are not archived, which slows down statistics and recovery.',
+		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, for example with pg_cron.'
+	where 1000 <= (
+		select count(*)
+		from (select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id limit 5000) f
+		where f.finished_at < v_an_hour_ago
+	) + (select count(*) from (select from pgqueue.count_log c where c.namespace = p_namespace and c.id < v_old_id limit 1000) c)
+	union all
 	select 'expired_windows', 'WARNING', p_namespace,
 		format('There are windows that expired %s ago.', pgqueue._span(p_now - w.since)),
 		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
@@ -51,7 +62,7 @@ begin
 	from (
 		select count(*) as seen, count(*) filter (where h.status is null or h.status not in ('READY', 'RUNNING')) as stale
 		from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace order by u.key limit 10000) u
-		left join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = u.task_id limit 1) h on true
+		left join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = u.task_id limit 1) h on true
 	) k
 	where k.stale >= 9000;
 end

@@ -20,7 +20,7 @@ with privilege as (
 	select 'all tables in schema pgqueue', case c.relkind when 'v' then 'view ' else 'table ' end || c.relname, c.relname, a.grantee, a.privilege_type, c.relowner
 	from pg_class c
 	cross join lateral aclexplode(c.relacl) a
-	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'v')
+	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
 ), by_hand as (
 	select case p.grantee when 0 then 'PUBLIC' else r.rolname end as role_name, p.grantee = 0 as public, count(*) as privileges,
 		min(lower(p.privilege_type) || ' on ' || p.object) as example,

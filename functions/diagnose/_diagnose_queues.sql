@@ -22,7 +22,7 @@ begin
 			select min(d.run_after) as since, string_agg(distinct d.name, ', ') as types, min(d.name) as type
 			from (
 				select t.name, t.run_after
-				from pgqueue.task t
+				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
 				order by t.priority desc, t.run_after, t.id
 				limit 100

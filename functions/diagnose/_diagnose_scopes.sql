@@ -21,7 +21,7 @@ begin
 			from unnest(v_keys) k (key)
 			cross join lateral (
 				select o.run_after
-				from pgqueue.task o
+				from pgqueue.task_live o
 				where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(k.key)
 				order by o.queue, o.priority desc, o.run_after, o.id
 				limit 1000

@@ -27,14 +27,14 @@ begin
 		) f
 		cross join lateral (
 			select t.id, t.queue
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(_overlooked.key) and t.status = 'READY'
 			order by t.queue, t.priority desc, t.run_after, t.id
 			limit 1
 		) w
 		left join lateral (
 			select t.id
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = w.queue and t.claimable and t.run_after <= p_now
 			order by t.priority desc, t.run_after, t.id
 			limit 1

@@ -23,14 +23,14 @@ begin
 		union
 		select s.id
 		from (
-			(select o.id, o.status from pgqueue.task o where o.namespace = p_namespace and o.lease_id between l.id and l.id order by o.lease_id limit v_sample)
+			(select o.id, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id between l.id and l.id order by o.lease_id limit v_sample)
 			union all
-			(select o.id, o.status from pgqueue.task o
+			(select o.id, o.status from pgqueue.task_live o
 				where o.namespace = p_namespace and o.lease_id between l.id and l.id and o.cancel_requested_at is not null order by o.lease_id limit v_sample)
 		) s
 		where s.status = 'RUNNING'
 	) c
-	cross join lateral (select o.* from pgqueue.task o where o.namespace = p_namespace and o.id = c.id limit 1) t
+	cross join lateral (select o.* from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1) t
 	cross join lateral (
 		select e.cause, e.since
 		from (values

@@ -19,7 +19,7 @@ begin
 	return query
 	select i.id, 'all members of its group have ended', s.known
 	from unnest(v_ids, v_predecessors) i (id, predecessor)
-	cross join lateral (select t.status, t.waits_for, t.run_after from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1) g
+	cross join lateral (select t.status, t.waits_for, t.run_after from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1) g
 	cross join lateral (
 		select exists (select from pgqueue.group_check c where c.namespace = p_namespace and c.task_id = i.id)
 			or exists (select from pgqueue.group_member m where m.namespace = p_namespace and m.state in ('PENDING', 'UNTRACKED') and m.group_id = i.id) as known
@@ -27,7 +27,7 @@ begin
 	left join lateral (
 		select true as pending
 		from pgqueue.group_member m
-		cross join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = m.task_id limit 1) t
+		cross join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = m.task_id limit 1) t
 		where m.namespace = p_namespace and m.state in ('PENDING', 'UNTRACKED') and m.group_id = i.id and t.status in ('READY', 'RUNNING')
 		limit 1
 	) p on true

@@ -84,6 +84,11 @@ begin
 		where t.namespace = v_namespace
 			and (t.attempt < 0 or t.attempt > t.max_attempts or t.status = 'READY' and t.attempt >= t.max_attempts)
 		union all
+		select v_namespace, 'an archived task is finished and stored once', t.id, format('status %s', t.status)
+		from pgqueue.task_history t
+		where t.namespace = v_namespace
+			and (t.status in ('READY', 'RUNNING') or (select true from pgqueue.task_live o where o.namespace = v_namespace and o.id = t.id))
+		union all
 		select v_namespace, 'a window ends after it begins', w.task_id, format('window %s of %s: %s to %s', w.window_key, w.task_name, w.accepted_at, w.expires_at)
 		from pgqueue.unique_window w
 		where w.namespace = v_namespace and w.expires_at <= w.accepted_at;
@@ -96,7 +101,11 @@ begin
 		where not s.overdue
 		union all
 		select v_namespace, 'no task waits for itself through others', c.task_id, c.details
-		from pgqueue._wait_cycles(v_namespace, null) c;
+		from pgqueue._wait_cycles(v_namespace, null) c
+		union all
+		select v_namespace, 'counts equal a recount', null,
+			format('the count of %s tasks of type %s in queue %s is off by %s; after manual changes, call recount_tasks', m.status, m.name, m.queue, -m.missing)
+		from pgqueue._miscounted(v_namespace) m;
 	end loop;
 end
 $$;

@@ -7,7 +7,7 @@ language plpgsql
 volatile
 as $$
 begin
-	perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id for share nowait;
+	perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_task_id for share nowait;
 	perform from pgqueue.unique_window w where w.namespace = p_namespace and w.key = p_window for share nowait;
 	raise exception using errcode = 'PQP00', message = 'probe done';
 exception

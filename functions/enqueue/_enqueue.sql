@@ -45,7 +45,7 @@ begin
 			end if;
 			-- When this had to wait, another task may have had the key meanwhile, and the new one must be dated after that. The gate sees to it.
 			if v_key is null or found and pgqueue._now() - v_now < interval '1 millisecond' then
-				insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key,
+				insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key,
 					payload, metadata, resource_keys)
 				values (p_namespace, v_id, p_task_name, coalesce(p_queue, 'default'), 'READY', true, coalesce(p_priority, 0), coalesce(p_max_attempts, 10),
 					v_now, v_now, v_key, p_active_key, coalesce(p_payload, 'null'), v_metadata, p_resource_keys);
@@ -56,7 +56,7 @@ begin
 			-- Not by _holder, which also answers for keys whose task is gone: a duplicate would cost an eighth more.
 			select row(1, h.id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
 				null, null, null, null, null)::pgqueue.receipt as receipt into v
-			from pgqueue.task h
+			from pgqueue.task_live h
 			where h.namespace = p_namespace and h.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_key)
 				and h.status in ('READY', 'RUNNING');
 			if found then

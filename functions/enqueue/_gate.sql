@@ -77,10 +77,14 @@ begin
 				t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null, null, null)::pgqueue.receipt as answer into v
 			from (values (1)) one (row)
 			left join pgqueue.unique_window w on w.namespace = p_namespace and w.key = v_window
-			left join pgqueue.task t on t.namespace = p_namespace and t.id = w.task_id
+			left join lateral (
+				select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at from pgqueue.task o where o.namespace = p_namespace and o.id = w.task_id limit 1
+			) t on true
 			-- Without an active key it is a key that nobody has: Citus reads the whole table where it is null.
 			left join pgqueue.unique_lock l on l.namespace = p_namespace and l.key = coalesce(v_lock, '00000000-0000-0000-0000-000000000000')
-			left join pgqueue.task h on h.namespace = p_namespace and h.id = l.task_id;
+			left join lateral (
+				select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.task_id limit 1
+			) h on true;
 			v_seen := v.seen;
 			v_answer := v.answer;
 		elsif v_lock is not null then
@@ -103,7 +107,8 @@ begin
 			continue;
 		elsif r.grouped then
 			continue when not pgqueue._pin_tasks(p_namespace,
-				array[case when v.status in ('READY', 'RUNNING') then v.task_id end, case when v_answer.status is not null then v_answer.task_id end]);
+				array[case when v.status in ('READY', 'RUNNING') then v.task_id end,
+					case when v_answer.status is not null and v_seen.expires_at > pgqueue._now() then v_answer.task_id end]);
 		end if;
 
 		if v_window is not null or p_snapshot or p_reserved is not null then
@@ -133,7 +138,7 @@ begin
 				-- finds it again.
 				v_receipt := v.receipt;
 				select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
-				from pgqueue.task t where t.namespace = p_namespace and t.id = v_holder;
+				from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_holder;
 				continue when not found; -- it was settled and pruned
 				v_receipt.policy_drift := v_policy_hash <> pgqueue._policy_hash(r.max_attempts, pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease));
 				v_mine := pgqueue._take_window(p_namespace, v_window, r, v_holder, v_policy_hash, v_seen.accepted_at);
@@ -189,7 +194,7 @@ begin
 		v_waits_for := v_waits[1];
 		v_also_waits_for := nullif(v_waits[2:], '{}');
 	end if;
-	insert into pgqueue.task (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
+	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
 		lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10),

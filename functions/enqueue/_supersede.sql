@@ -26,22 +26,22 @@ begin
 		return null;
 	end if;
 	select not pgqueue._is_wait(t.waits_for, 'key') into v_dependent
-	from pgqueue.task t
+	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
 	if v_dependent then
-		perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
+		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
 	end if;
 	if not found then
 		return null;
 	end if;
 	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
-	from pgqueue.task t
+	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 	for no key update skip locked;
 	if found then
 		v_now := pgqueue._now();
 		v_start := coalesce(r.run_after, pgqueue._later(v_now, r.delay));
-		update pgqueue.task t
+		update pgqueue.task_live t
 		set payload = coalesce(r.payload, 'null'), metadata = nullif(r.metadata, 'null'), resource_keys = r.resource_keys, policy = v_policy,
 			max_attempts = t.attempt + coalesce(r.max_attempts, 10),
 			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, r.delay_at_most)) end, t.run_after),

@@ -6,18 +6,20 @@ language plpgsql
 volatile
 as $$
 declare
+	v_locked boolean;
 	v_lock_timeout constant text := current_setting('lock_timeout');
 begin
-	perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' for no key update skip locked;
+	perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' for no key update skip locked;
 	if found or p_patience = '0' then
 		return found;
 	end if;
 	begin
 		perform pgqueue._limit_waits(coalesce(p_patience, v_lock_timeout));
 		-- No condition on the status: the caller needs the lock whatever the other transaction did.
-		perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_group_id for no key update;
+		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id for no key update;
+		v_locked := found; -- it may have been archived
 		perform pgqueue._limit_waits(v_lock_timeout);
-		return true;
+		return v_locked;
 	exception when lock_not_available then
 		return false;
 	end;

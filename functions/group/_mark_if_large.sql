@@ -8,7 +8,7 @@ as $$
 begin
 	perform from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between p_group_id and p_group_id order by m.group_id offset 10000 limit 1;
 	if found then
-		update pgqueue.task t set large_group = true where t.namespace = p_namespace and t.id = p_group_id;
+		update pgqueue.task_live t set large_group = true where t.namespace = p_namespace and t.id = p_group_id;
 	end if;
 end
 $$;

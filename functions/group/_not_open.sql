@@ -5,7 +5,7 @@ language plpgsql
 volatile
 as $$
 begin
-	perform from pgqueue.task t
+	perform from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for key share;
 	return case when not found then

@@ -1,4 +1,4 @@
--- Keeps existing tasks from being deleted until this transaction, which adds them to a group, has ended. The lock does not block claims or outcomes.
+-- Keeps existing tasks from being deleted or moved until this transaction, which adds them to a group, has ended. The lock does not block claims or outcomes.
 -- Returns false if one of them is already gone.
 create or replace function pgqueue._pin_tasks(p_namespace text, p_task_ids uuid[])
 returns boolean
@@ -10,11 +10,15 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	v_all boolean;
+	v_all boolean := true;
 begin
-	select count(p.id) = count(i.id) into v_all
-	from unnest(p_task_ids) i (id)
-	left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1 for key share) p on true;
+	-- A task that moves to the other partition meanwhile is visible but cannot be locked, so it is tried again.
+	while p_task_ids is not null loop
+		select v_all and count(coalesce(p.id, m.id)) = count(i.id), array_agg(m.id) filter (where m.id is not null) into v_all, p_task_ids
+		from unnest(p_task_ids) i (id)
+		left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1 for key share) p on true
+		left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id and p.id is null limit 1) m on true;
+	end loop;
 	return v_all;
 end
 $$;

@@ -13,6 +13,7 @@ as $$
 declare
 	v record;
 	v_old record;
+	v_id uuid;
 	v_changed pgqueue._membership[];
 	v_moved pgqueue._membership[];
 	v_followers uuid[];
@@ -32,10 +33,9 @@ begin
 	if v.ids is null then
 		return null;
 	elsif v.unflagged is not null then
-		update pgqueue.task t
-		set grouped = true
-		where t.namespace = p_namespace and t.ctid = any (array(
-			select (select o.ctid from pgqueue.task o where o.namespace = p_namespace and o.id = u.id) from unnest(v.unflagged) u (id)));
+		foreach v_id in array v.unflagged loop
+			update pgqueue.task t set grouped = true where t.namespace = p_namespace and t.id = v_id;
+		end loop;
 	end if;
 	with stale as materialized (
 		select s.place, i.state

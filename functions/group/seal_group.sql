@@ -20,7 +20,7 @@ declare
 begin
 	-- "for update" waits for the enqueues that are joining the group.
 	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
-	from pgqueue.task t
+	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = seal_group.group_id and t.status = 'READY' and v_open = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for update;
 	if not found then

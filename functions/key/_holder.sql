@@ -10,6 +10,6 @@ select l.task_id, t.status, row(p_ordinal, l.task_id, 'REUSED', 'ACTIVE', false,
 from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = p_key limit 1) l
 -- limit 1 keeps the planner, which may know nothing of the table yet, from reading all of it.
 left join lateral (
-	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at from pgqueue.task h where h.namespace = p_namespace and h.id = l.task_id limit 1
+	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at from pgqueue.task_live h where h.namespace = p_namespace and h.id = l.task_id limit 1
 ) t on true
 $$;

@@ -23,7 +23,7 @@ begin
 			end if;
 			continue;
 		end if;
-		perform from pgqueue.task t
+		perform from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_holder and t.status in ('READY', 'RUNNING');
 		if found then
 			return v_holder;

@@ -20,26 +20,26 @@ begin
 	if not found then
 		return false;
 	end if;
-	perform from pgqueue.task t
+	perform from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
 	if found then
 		return false;
 	end if;
-	perform from pgqueue.task t
+	perform from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id
 	for no key update;
 	if v_beside is not null then
 		v_beside := array(
 			select t.id
 			from unnest(v_beside) with ordinality b (id, ordinal)
-			join pgqueue.task t on t.namespace = p_namespace and t.id = b.id and t.status in ('READY', 'RUNNING')
+			join pgqueue.task_live t on t.namespace = p_namespace and t.id = b.id and t.status in ('READY', 'RUNNING')
 			order by b.ordinal);
 	end if;
 	update pgqueue.unique_lock l
 	set task_id = coalesce(v_beside[1], p_task_id, l.task_id), beside = nullif(v_beside[2:], '{}')
 	where l.namespace = p_namespace and l.key = p_key and l.task_id = p_holder_id
 		and not exists (
-			select from pgqueue.task t
+			select from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING'));
 	return found and v_beside[1] is null;
 end

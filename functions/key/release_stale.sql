@@ -38,7 +38,7 @@ begin
 			select k.key, k.task_id
 			from looked_at k
 			where not exists (
-				select from pgqueue.task t
+				select from pgqueue.task_live t
 				where t.namespace = v_namespace and t.id = k.task_id and t.status in ('READY', 'RUNNING'))
 		)
 		select array_agg(l.key) into v_keys
@@ -55,7 +55,7 @@ begin
 		delete from pgqueue.unique_lock l
 		where l.namespace = v_namespace and l.key = any (v_keys)
 			and not exists (
-				select from pgqueue.task t
+				select from pgqueue.task_live t
 				where t.namespace = v_namespace and t.id = any (l.task_id || l.beside) and t.status in ('READY', 'RUNNING'));
 		get diagnostics v_deleted = row_count;
 		v_total := v_total + v_deleted;

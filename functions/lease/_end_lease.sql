@@ -9,7 +9,7 @@ begin
 	set closed_at = p_now, expires_at = null, lost_at = case when l.expires_at <= p_now then l.expires_at end
 	where l.namespace = p_namespace and l.id = p_lease_id
 		and not exists (
-			select from pgqueue.task t
+			select from pgqueue.task_live t
 			where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING');
 	perform pgqueue._prune_leases(p_namespace, p_lease_id, p_lease_id);
 end

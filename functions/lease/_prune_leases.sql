@@ -1,22 +1,25 @@
--- Deletes closed sessions that no task names any more, the oldest first, from one id to another. People can look at a lost worker for a day. Until then task_view and its like tell the worker's name.
--- Ids sort by the time when the session was opened.
+-- Deletes the closed leases in a range of IDs whose tasks are all archived. A lost worker stays listed for a day.
 create or replace function pgqueue._prune_leases(p_namespace text, p_first uuid, p_last uuid)
 returns void
 language plpgsql
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 volatile
 as $$
 declare
 	v_yesterday timestamptz := pgqueue._now() - interval '1 day';
 begin
 	with unnamed as materialized (
-		select l.id
+		select l.ctid as place
 		from pgqueue.lease l
 		where l.namespace = p_namespace and l.id between p_first and p_last and l.closed_at is not null and (l.lost_at > v_yesterday) is not true
-			and not exists (select from pgqueue.task t where t.namespace = p_namespace and t.lease_id = l.id)
+			and (select true from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id between l.id and l.id order by t.lease_id limit 1) is null
 		order by l.id
 		limit 10000
 		for update skip locked
 	)
-	delete from pgqueue.lease l using unnamed u where l.namespace = p_namespace and l.id = u.id;
+	delete from pgqueue.lease l using unnamed u where l.namespace = p_namespace and l.ctid = u.place;
 end
 $$;

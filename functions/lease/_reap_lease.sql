@@ -21,7 +21,7 @@ declare
 begin
 	with dead as materialized (
 		select t.id, t.lease_number, t.attempt, t.max_attempts, t.started_at, t.crash_limit
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = p_lease.namespace and t.lease_id = p_lease.id and t.status = 'RUNNING'
 			and p_lease.renewed_at + coalesce((t.policy ->> 'lease')::bigint, 0) * interval '1 millisecond' <= p_now
 			and (p_task_id is null or t.id = p_task_id)

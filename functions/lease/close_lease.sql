@@ -27,7 +27,7 @@ begin
 	select coalesce(array_agg(h.id), '{}') into v_ids
 	from (
 		select t.id
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.lease_id = close_lease.lease_id and t.status = 'RUNNING'
 			and (close_lease.keep is null or t.id <> all (close_lease.keep))
 		for no key update

@@ -6,6 +6,8 @@ stable
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('list_workers', list_workers.namespace);
@@ -17,8 +19,8 @@ begin
 	from pgqueue.lease l
 	left join (
 		select t.lease_id, count(*) as running, to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at))[:5]) as longest
-		from pgqueue.task t
-		where t.namespace = v_namespace and t.status = 'RUNNING'
+		from pgqueue.task_live t
+		where t.namespace = v_namespace and t.lease_id is not null and t.status = 'RUNNING'
 		group by t.lease_id
 	) r on r.lease_id = l.id
 	where l.namespace = v_namespace and (l.closed_at is null or l.lost_at > v_now - interval '1 day')
@@ -26,4 +28,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_workers is
-'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. Scans every task in the namespace. namespace: default ''default''.';
+'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. namespace: default ''default''.';

@@ -46,7 +46,7 @@ begin
 						coalesce(v_ids[1]::text, 'any'), sqlerrm, sqlstate;
 					if v_ids[1] is null then
 						v_ids := v_ids || array(
-							select t.id from pgqueue.task t
+							select t.id from pgqueue.task_live t
 							where t.namespace = v_namespace and t.lease_id = v_lease.id and t.status = 'RUNNING'
 							order by t.id);
 					end if;

@@ -14,14 +14,14 @@ begin
 	into v_settled, v_ready
 	from (
 		select t.id, t.lock_key, pgqueue._waited_task(t.waits_for) as predecessor
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = p_namespace and pgqueue._is_wait(t.waits_for, 'task') and t.status = 'READY'
 		order by t.waits_for
 	) f
-	left join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = f.predecessor limit 1) p on true
+	left join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = f.predecessor limit 1) p on true
 	left join lateral (
 		select t.id
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
 			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = f.lock_key)
 		limit 1

@@ -1,26 +1,25 @@
--- The tasks after one id and up to another that are past their retention, in the order of ids, p_max at most. p_retention, p_failed_retention: instead
--- of what is set; null for that. p_discarded_retention and p_lost_retention override p_failed_retention for one status.
+-- Scans for tasks past their retention, in ID order after p_after. p_archived: include task_history. p_overrides: see _override.
 create or replace function pgqueue._expired(
-	p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval, p_after uuid, p_until uuid, p_max bigint default null,
-	p_discarded_retention interval default null, p_lost_retention interval default null)
-returns table (id uuid, finished_at timestamptz, name text, status pgqueue.task_status)
+	p_namespace text, p_now timestamptz, p_overrides interval[], p_archived boolean, p_after uuid, p_max bigint default null)
+returns table (id uuid, name text, status pgqueue.task_status)
 language plpgsql
 stable
+set plan_cache_mode = force_custom_plan
 as $$
 declare
-	v_shortest interval := coalesce(p_retention, pgqueue._shortest_retention(p_namespace, 'SUCCESSFUL'));
-	v_failed_shortest interval := least(coalesce(p_failed_retention, pgqueue._shortest_retention(p_namespace, 'FAILED')), p_discarded_retention, p_lost_retention);
+	v_shortest interval := coalesce(p_overrides[1], pgqueue._shortest_retention(p_namespace, 'SUCCESSFUL'));
+	v_failed_shortest interval := least(coalesce(p_overrides[2], pgqueue._shortest_retention(p_namespace, 'FAILED')), p_overrides[3], p_overrides[4]);
+	v_until uuid := pgqueue._expired_before(p_namespace, p_now, v_shortest, v_failed_shortest);
 	v_usual interval := (select k.length from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k);
 	v_failed_usual interval := (select k.length from pgqueue._retention(p_namespace, 'FAILED', '', '') k);
 begin
 	return query
-	select t.id, t.finished_at, t.name, t.status
+	select t.id, t.name, t.status
 	from pgqueue.task t
-	where t.namespace = p_namespace and t.id > p_after and t.id <= p_until
+	where t.namespace = p_namespace and t.id > p_after and t.id <= v_until and (p_archived or t.claimable = false)
 		-- Most tasks that are kept fail the first test, which needs no look at their settings.
 		and p_now - t.finished_at >= case when t.status = 'SUCCESSFUL' then v_shortest else v_failed_shortest end
-		and p_now - t.finished_at >= coalesce(case when t.status = 'DISCARDED' then p_discarded_retention when t.status = 'LOST' then p_lost_retention end,
-			case when t.status = 'SUCCESSFUL' then p_retention else p_failed_retention end, (
+		and p_now - t.finished_at >= coalesce(pgqueue._override(p_overrides, t.status), (
 				-- The setting of its type comes before that of its queue, see _retention.
 				select k.length
 				from pgqueue.retention r
@@ -34,7 +33,7 @@ begin
 		and (
 			select true
 			from pgqueue.group_member m
-			cross join lateral (select from pgqueue.task w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
+			cross join lateral (select from pgqueue.task_live w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
 			where m.namespace = p_namespace and m.task_id between t.id and t.id
 			order by m.task_id
 			limit 1) is null

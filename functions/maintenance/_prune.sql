@@ -1,67 +1,47 @@
--- Deletes tasks after one id and up to another that are past their retention, p_max at most, with their attempts, expired windows, and the closed
--- sessions that no task names any more. See _expired.
+-- Deletes up to p_max tasks past their retention, as many expired windows, and unused closed leases. p_overrides: see _override.
+-- p_exhaustive: stop short of p_max only if no expired task is left, even in task_live. Otherwise the work is bounded, and unfinished says that more is ready.
 create or replace function pgqueue._prune(
-	p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval, p_after uuid, p_until uuid, p_max bigint,
-	p_discarded_retention interval default null, p_lost_retention interval default null)
-returns pgqueue.pruned
+	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean,
+	out tasks bigint, out windows bigint, out last_id uuid, out unfinished boolean)
+returns record
 language plpgsql
-volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
-	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
-	v_after uuid := p_after;
+	v_after uuid := '00000000-0000-0000-0000-000000000000';
+	v_part record;
 	v_ids uuid[];
-	v_ends timestamptz[];
-	v_gone uuid[];
 	v_places tid[];
-	v_deleted pgqueue.member_result[];
 begin
-	-- Once, unless others hold some of the rows: then it looks for more.
-	while v_after is not null and v_pruned.tasks < p_max loop
-		select array_agg(e.id), array_agg(e.finished_at) into v_ids, v_ends
-		from pgqueue._expired(p_namespace, p_now, p_retention, p_failed_retention, v_after, p_until, p_max - v_pruned.tasks,
-			p_discarded_retention, p_lost_retention) e;
-		select array_agg(e.id order by e.id desc), array_agg(h.place) into v_gone, v_places
-		from unnest(v_ids, v_ends) e (id, finished_at)
+	tasks := bigint '0';
+	loop
+		v_part := pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max - tasks, p_exhaustive);
+		tasks := tasks + v_part.tasks;
+		last_id := coalesce(v_part.last_id, last_id);
+		unfinished := v_part.unfinished;
+		exit when unfinished or not p_exhaustive;
+		v_ids := array(select e.id from pgqueue._expired(p_namespace, p_now, p_overrides, false, v_after, p_max - tasks) e);
+		exit when v_ids = '{}';
+		v_after := v_ids[cardinality(v_ids)];
+		select array_agg(t.place) into v_places
+		from unnest(v_ids) i (id)
 		cross join lateral (
-			select t.ctid as place
-			from pgqueue.task t
-			where t.namespace = p_namespace and (t.id, t.finished_at) = (e.id, e.finished_at) -- it has not been retried meanwhile
-			limit 1
-			for update skip locked
-		) h;
-		-- With the rows locked, no more joins can commit. Results can be large, so only those that a group needs are collected.
-		with gone as (
-			delete from pgqueue.task t
-			where t.namespace = p_namespace and t.ctid = any (v_places)
-			returning t.id, t.name, t.status, t.result, pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by) as reason
-		)
-		select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result) into v_deleted
-		from gone g
-		left join lateral (
-			select g.result
-			from pgqueue.group_member m
-			cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = m.group_id limit 1) w
-			where m.namespace = p_namespace and m.task_id between g.id and g.id and w.status <> 'SUCCESSFUL' and g.result is not null
-			order by m.task_id
-			limit 1
-		) n on true;
-		perform pgqueue._deleted(p_namespace, v_deleted, v_gone);
-		v_after := v_ids[p_max - v_pruned.tasks];
-		v_pruned.tasks := v_pruned.tasks + coalesce(cardinality(v_gone), 0);
-		v_pruned.last_id := coalesce(v_gone[1], v_pruned.last_id);
+			select o.ctid as place from pgqueue.task_live o
+			where o.namespace = p_namespace and o.id = i.id and o.status not in ('READY', 'RUNNING')
+			limit 1 for update skip locked
+		) t;
+		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, v_places));
 	end loop;
-	with expired as materialized (
-		select w.key
-		from pgqueue.unique_window w
-		where w.namespace = p_namespace and w.expires_at <= p_now
-		order by w.expires_at
-		limit p_max
-		for update skip locked
-	)
-	delete from pgqueue.unique_window w using expired e where w.namespace = p_namespace and w.key = e.key;
-	get diagnostics v_pruned.windows = row_count;
-	perform pgqueue._prune_leases(p_namespace, p_after, p_until);
-	return v_pruned;
+	delete from pgqueue.unique_window w
+	where w.namespace = p_namespace and w.ctid = any (array(
+		select o.ctid from pgqueue.unique_window o
+		where o.namespace = p_namespace and o.expires_at <= p_now
+		order by o.expires_at limit p_max for update skip locked));
+	get diagnostics windows = row_count;
+	unfinished := unfinished or windows = p_max;
+	perform pgqueue._prune_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff');
 end
 $$;

@@ -13,7 +13,8 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_worker text;
 	v_queues text[];
-	v_tasks bigint;
+	v_deleted bigint;
+	v_tasks bigint := bigint '0';
 begin
 	if v_namespace is null then
 		raise exception using errcode = '22004', message = 'namespace is required',
@@ -29,11 +30,16 @@ begin
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
 	-- All tables with a namespace but role_grant, first those that the lock order names.
+	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;
 	delete from pgqueue.lease l where l.namespace = v_namespace and (l.expires_at > v_now) is not true;
-	delete from pgqueue.task t where t.namespace = v_namespace;
-	get diagnostics v_tasks = row_count;
+	-- A task that moves to the other partition meanwhile escapes one pass.
+	for v_pass in 1 .. 2 loop
+		delete from pgqueue.task t where t.namespace = v_namespace;
+		get diagnostics v_deleted = row_count;
+		v_tasks := v_tasks + v_deleted;
+	end loop;
 	delete from pgqueue.group_member m where m.namespace = v_namespace;
 	delete from pgqueue.group_check c where c.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
@@ -44,11 +50,13 @@ begin
 	delete from pgqueue.scope s where s.namespace = v_namespace;
 	delete from pgqueue.task_type y where y.namespace = v_namespace;
 	delete from pgqueue.retention r where r.namespace = v_namespace;
-	delete from pgqueue.chore c where c.namespace = v_namespace;
+	delete from pgqueue.count_log l where l.namespace = v_namespace;
+	delete from pgqueue.task_count c where c.namespace = v_namespace;
+	delete from pgqueue.statistic s where s.namespace = v_namespace;
 	return v_tasks;
 end
 $$;
 comment on function pgqueue.delete_namespace is
-'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules, retention settings and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
+'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
 force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
 Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';

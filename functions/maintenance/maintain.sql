@@ -13,16 +13,16 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('maintain', maintain.namespace, null);
 	v_reaped pgqueue.reaped := pgqueue.reap_lost(maintain.max_tasks, v_namespace);
-	v_pruned pgqueue.pruned := pgqueue.prune(retention => maintain.retention, failed_retention => maintain.failed_retention,
-		max_tasks => maintain.max_tasks, namespace => v_namespace);
+	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention], maintain.max_tasks, false);
+	v_pruned pgqueue.pruned := v_round.pruned;
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain for 200 tasks
 	v_more boolean;
 begin
 	select count(*) > 0 into v_more from pgqueue._namespaces(v_namespace) n where pgqueue.wake_step(n, v_steps) = interval '0';
 	-- For maintain_all: the result row has no column for this.
-	perform set_config('pgqueue.maintenance_unfinished', v_more::text, true);
+	perform set_config('pgqueue.maintenance_unfinished', (v_more or v_round.unfinished)::text, true);
 	return row(v_reaped.requeued, v_reaped.lost, v_reaped.discarded, v_pruned.tasks, v_pruned.windows, v_pruned.locks)::pgqueue.maintained;
 end
 $$;
 comment on function pgqueue.maintain is
-'Runs one bounded round of maintenance: reap_lost, prune with release_stale, and wake_step. It does not call run_schedules. Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step; default each step''s own. namespace: default all. Errors: 22023 bad argument.';
+'Runs one bounded round of maintenance: reap_lost, archive_step, prune with release_stale, and wake_step. It does not call run_schedules. Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step; default each step''s own. namespace: default all. Errors: 22023 bad argument.';

@@ -18,7 +18,7 @@ declare
 	v_step record;
 	v_next interval;
 	v_waiting boolean := coalesce(
-		(select true from pgqueue.task t where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY' order by t.waits_for limit 1), false);
+		(select true from pgqueue.task_live t where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY' order by t.waits_for limit 1), false);
 begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);

@@ -15,6 +15,8 @@ declare
 	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_deleted pgqueue.member_result[];
 	v_attempted uuid[];
+	v_now timestamptz := pgqueue._now();
+	v_tallies pgqueue._tally[];
 	v_ended pgqueue._ended_task[];
 begin
 	select array_agg(r.task_name) filter (where r.task_name <> '' and r.retention = interval '0'),
@@ -29,8 +31,8 @@ begin
 		from (select i.* from unnest(p_task_ids, p_lease_numbers, p_results) i (id, lease_number, result) order by i.id) u
 		cross join lateral (
 			select t.ctid as place
-			from pgqueue.task t
-			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.status in ('RUNNING', 'LOST') and t.grouped is not true
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.status = 'RUNNING' and t.grouped is not true
 				and pgqueue._size_error('result', u.result) is null
 				-- The setting of its type comes first, then that of its queue. See _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
@@ -45,16 +47,18 @@ begin
 			for update skip locked -- see _pin_tasks
 		) c
 	), gone as (
-		delete from pgqueue.task t
+		delete from pgqueue.task_live t
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.place
-		returning t.id, t.name, i.result, t.status, t.lease_number, pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
+		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null as attempted, -- others had no attempt before this one
+			pgqueue._uncounted(t.queue, t.name, 'SUCCESSFUL', 0, t.counted, t.created_at, v_now, t.run_after, t.started_at) as tally,
+			pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
 	)
 	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null), array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),
-		array_agg(g.id) filter (where g.lease_number > 1 or g.status = 'LOST') -- others had no attempt before this one
-	into done, v_ended, v_deleted, v_attempted
+		array_agg(g.id) filter (where g.attempted), array_agg(g.tally)
+	into done, v_ended, v_deleted, v_attempted, v_tallies
 	from gone g;
-	perform pgqueue._deleted(p_namespace, v_deleted, v_attempted);
+	perform pgqueue._deleted(p_namespace, v_deleted, v_attempted), pgqueue._count_later(p_namespace, v_tallies);
 	woken := array(select q from pgqueue._ended(p_namespace, v_ended) q);
 end
 $$;

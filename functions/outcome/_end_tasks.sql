@@ -22,13 +22,13 @@ begin
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
 			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits
-			from pgqueue.task o
+			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id and i.status is not null
 			limit 1
 		) t on true
 		left join lateral (
 			select o.id, o.status, o.waits_for
-			from pgqueue.task o
+			from pgqueue.task_live o
 			where o.namespace = p_namespace and i.status = 'READY' and not t.cancelled and t.lock_key is not null
 				and o.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = t.lock_key)
 			limit 1
@@ -40,13 +40,13 @@ begin
 			offset 0
 		) w
 	), written as (
-		update pgqueue.task t
+		update pgqueue.task_live t
 		set status = i.status, superseded_by = i.follower,
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end, -- a task that reports an outcome has not crashed its worker
-			lease_id = case when i.status <> 'READY' then t.lease_id end,
+			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i

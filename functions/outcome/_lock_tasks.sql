@@ -10,7 +10,7 @@ begin
 	perform
 	from (select i.id, i.number from unnest(p_ids, p_lease_numbers) i (id, number) order by i.id) u
 	cross join lateral (
-		select from pgqueue.task t where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.number limit 1 for no key update
+		select from pgqueue.task_live t where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.number limit 1 for no key update
 	) t;
 end
 $$;

@@ -26,17 +26,17 @@ begin
 		v_retried.key_holder_id := pgqueue._reclaim_key(p_namespace, v_lock, p_task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
-	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
-	from pgqueue.task t
-	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED')
-	for no key update;
+	if not pgqueue._reopen(p_namespace, p_task_id, '{FAILED,LOST,DISCARDED}') then
+		return null;
+	end if;
+	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_task_id;
 	v_member := pgqueue._find_wait(v_waits, 'member');
-	if not found or p_cause <> 'RETRIED' and v_member is null then
+	if p_cause <> 'RETRIED' and v_member is null then
 		return null;
 	elsif p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then
 		-- Dropping the group's reason makes this final: a later check must not revive the task once the key is free.
 		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
-		update pgqueue.task t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
+		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
 		return null;
 	elsif not v_retried.holds_key then
 		update pgqueue.unique_lock l
@@ -53,14 +53,14 @@ begin
 	end if;
 	v_predecessor := pgqueue._waited_task(pgqueue._find_wait(v_waits, 'task'));
 	if v_predecessor is not null then
-		perform from pgqueue.task t where t.namespace = p_namespace and t.id = v_predecessor and t.status in ('READY', 'RUNNING');
+		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_predecessor and t.status in ('READY', 'RUNNING');
 		if not found then
 			v_waits := array_remove(v_waits, pgqueue._task_wait(v_predecessor));
 		end if;
 	end if;
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
-		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, lease_number = t.lease_number + 1
+		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false, lease_number = t.lease_number + 1
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
 	v_retried.task_id := p_task_id;

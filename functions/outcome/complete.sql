@@ -32,13 +32,18 @@ begin
 			return 'OK'::pgqueue.write_result;
 		end if;
 	end if;
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set status = 'SUCCESSFUL', finished_at = v_now, result = complete.result
 	where t.namespace = v_namespace and t.id = complete.task_id and t.lease_number = complete.lease_number
-		and t.status in ('RUNNING', 'LOST')
+		and t.status = 'RUNNING'
 	returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) into v_ended;
 	if not found then
-		return 'LEASE_LOST'::pgqueue.write_result;
+		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
+			return 'LEASE_LOST'::pgqueue.write_result;
+		end if;
+		-- The worker was given up, but has finished after all.
+		update pgqueue.task_live t set status = 'RUNNING', counted = false where t.namespace = v_namespace and t.id = complete.task_id;
+		return pgqueue.complete(complete.task_id, complete.lease_number, complete.result, v_namespace);
 	end if;
 	if v_ended is not null then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;

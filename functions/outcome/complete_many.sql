@@ -40,14 +40,14 @@ begin
 		select c.place, u.lease_number, u.result
 		from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)
 		-- limit 1 keeps the planner, which may know nothing of the table yet, from reading all of it.
-		cross join lateral (select t.ctid as place from pgqueue.task t where t.namespace = v_namespace and t.id = u.id limit 1) c
+		cross join lateral (select t.ctid as place from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
 		where pgqueue._size_error('result', u.result) is null
 		order by u.id -- as every outcome of many tasks, so that two of them never wait for each other in a circle
 	), done as (
-		update pgqueue.task t
+		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', finished_at = v_now, result = i.result
 		from item i
-		where t.namespace = v_namespace and t.ctid = i.place and t.lease_number = i.lease_number and t.status in ('RUNNING', 'LOST')
+		where t.namespace = v_namespace and t.ctid = i.place and t.lease_number = i.lease_number and t.status = 'RUNNING'
 		returning t.id, pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) as ended
 	)
 	select v_done || array_agg(d.id), array_agg(d.ended) filter (where d.ended is not null)
@@ -56,7 +56,7 @@ begin
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
 		-- Some tasks are left; they go one by one. A row that another transaction has written meanwhile has moved, and the statement above missed
-		-- it. And a result that is too large fails the attempt of its own task, so that it does not hold up the others.
+		-- it. A LOST task may be archived. And a result that is too large fails the attempt of its own task, so that it does not hold up the others.
 		for v_left in
 			select u.id, u.lease_number, u.result
 			from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)

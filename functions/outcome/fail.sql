@@ -21,7 +21,7 @@ declare
 	v_failure pgqueue.failure;
 begin
 	if not fail.wait then
-		perform from pgqueue.task t
+		perform from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id = fail.task_id and t.lease_number = fail.lease_number
 		for no key update nowait;
 	end if;

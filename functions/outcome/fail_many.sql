@@ -25,6 +25,7 @@ declare
 	v_statuses pgqueue.task_status[];
 	v_run_afters timestamptz[];
 	v_attempts pgqueue.attempt[];
+	v_lost record;
 	v_end record;
 begin
 	if v_count <> cardinality(fail_many.lease_numbers) or v_count <> cardinality(fail_many.errors)
@@ -39,16 +40,25 @@ begin
 			(select min(r.delay) from unnest(fail_many.retry_after) r (delay)));
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, fail_many.task_ids, fail_many.lease_numbers);
+	for v_lost in
+		select i.id, i.number
+		from unnest(fail_many.task_ids, fail_many.lease_numbers) i (id, number)
+		cross join lateral (select o.status, o.lease_number from pgqueue.task o where o.namespace = v_namespace and o.id = i.id limit 1) t
+		where t.status = 'LOST' and t.lease_number = i.number
+		order by i.id
+	loop
+		perform pgqueue._reopen(v_namespace, v_lost.id, '{LOST}', v_lost.number);
+	end loop;
 	select array_agg(e.status order by i.ordinal), array_agg(case when e.status = 'READY' then
 			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.attempt)), interval '3650 days')) end order by i.ordinal),
-		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, l.worker, t.started_at, v_now,
+		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, coalesce(l.worker, t.worker), t.started_at, v_now,
 			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt) filter (where t.id is not null)
 	into v_statuses, v_run_afters, v_attempts
 	from unnest(fail_many.task_ids, fail_many.lease_numbers, fail_many.errors, fail_many.error_types, fail_many.error_traces,
 		fail_many.retry_after, fail_many.discard) with ordinality i (id, number, error, type, trace, retry_after, discard, ordinal)
 	left join lateral (
-		select o.id, o.status, o.attempt, o.max_attempts, o.policy, o.started_at, o.cancel_requested_at, o.lease_id
-		from pgqueue.task o
+		select o.id, o.status, o.attempt, o.max_attempts, o.policy, o.started_at, o.cancel_requested_at, o.lease_id, o.worker
+		from pgqueue.task_live o
 		where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status in ('RUNNING', 'LOST')
 		limit 1
 	) t on true

@@ -17,7 +17,7 @@ begin
 	if pgqueue._size_error('progress', set_progress.progress) is not null then
 		raise exception using errcode = '22023', message = pgqueue._size_error('progress', set_progress.progress);
 	end if;
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set progress = set_progress.progress
 	where t.namespace = v_namespace and t.id = set_progress.task_id
 		and t.lease_number = set_progress.lease_number and t.status = 'RUNNING';

@@ -31,7 +31,7 @@ begin
 		for v_name in
 			select c.relname
 			from pg_class c
-			where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'v' and exists (
+			where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'v' and c.relname not in ('_logged', '_archived') and exists (
 				select from pgqueue.role_grant g where g.role_name = v_role and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
 		loop
 			execute format('grant select on pgqueue.%I to %I', v_name, v_role);

@@ -15,7 +15,7 @@ begin
 		from unnest(p_rooms) r
 		cross join lateral (select o.ctid as place from pgqueue.resource_key o where o.namespace = p_namespace and o.key = r.key limit 1) k
 		cross join lateral unnest(r.asking) i (id)
-		cross join lateral (select o.id, o.priority, o.run_after, o.resource_keys, o.status from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
+		cross join lateral (select o.id, o.priority, o.run_after, o.resource_keys, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) t
 		where t.status = 'READY' and cardinality(t.resource_keys) > 1 and t.run_after < p_now - interval '1 minute'
 			and ((-r.first_priority, r.first_due, r.first_id) < (-t.priority, t.run_after, t.id)) is not true
 		order by r.key, t.priority desc, t.run_after, t.id

@@ -37,7 +37,7 @@ begin
 		) u
 		where not exists (
 			select from unnest(u.holders) i
-			cross join lateral (select t.status from pgqueue.task t where t.namespace = p_namespace and t.id = i limit 1) t
+			cross join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = i limit 1) t
 			where t.status = 'RUNNING'));
 	delete from pgqueue.resource_start s where s.namespace = p_namespace and s.key = any (v_unused);
 	delete from pgqueue.resource_key s where s.namespace = p_namespace and s.key = any (v_unused);

@@ -13,7 +13,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('guard', guard.namespace);
 begin
-	perform from pgqueue.task t
+	perform from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = guard.task_id and t.lease_number = guard.lease_number and t.status = 'RUNNING'
 	for share;
 	if not found then

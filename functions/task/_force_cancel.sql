@@ -12,7 +12,7 @@ begin
 	begin
 		perform pgqueue._limit_waits('2s');
 		select t.status, t.lease_id, t.lease_number, t.attempt, t.started_at into v_task
-		from pgqueue.task t
+		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = p_task_id
 		for no key update;
 		perform pgqueue._limit_waits(v_limit);

@@ -21,7 +21,7 @@ begin
 	if cancel.force then
 		perform pgqueue._force_cancel(v_namespace, cancel.task_id, v_now);
 	end if;
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
 	returning t.status into v_status;

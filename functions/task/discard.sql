@@ -16,10 +16,7 @@ declare
 	v_namespace text := pgqueue._authorized('discard', discard.namespace);
 	v_now timestamptz := pgqueue._now();
 begin
-	perform from pgqueue.task t
-	where t.namespace = v_namespace and t.id = discard.task_id and t.status in ('READY', 'FAILED', 'LOST')
-	for no key update;
-	if not found then
+	if not pgqueue._reopen(v_namespace, discard.task_id, '{READY,FAILED,LOST}') then
 		perform pgqueue._invalid_state(v_namespace, 'discard', discard.task_id, 'READY, FAILED or LOST');
 	end if;
 	perform pgqueue._notify(v_namespace, q)

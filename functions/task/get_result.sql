@@ -13,7 +13,7 @@ declare
 	v_namespace text := pgqueue._authorized('get_result', get_result.namespace);
 begin
 	return query
-	select t.id, t.status, t.result, t.progress, t.attempt, t.max_attempts, coalesce(l.worker, a.worker)::text,
+	select t.id, t.status, t.result, t.progress, t.attempt, t.max_attempts, coalesce(l.worker, t.worker, a.worker)::text,
 		a.error, a.error_type, a.error_trace, t.run_after, t.created_at, t.started_at, t.finished_at
 	from pgqueue.task t
 	left join pgqueue.lease l on l.namespace = v_namespace and l.id = t.lease_id

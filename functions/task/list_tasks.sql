@@ -14,7 +14,7 @@ declare
 begin
 	return query
 	select t.id, t.name::text, t.queue::text, t.status, t.waits_for::text, t.priority::integer, t.attempt, t.max_attempts, t.run_after,
-		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, l.worker::text, t.active_key::text, left(t.payload::text, 200),
+		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, coalesce(l.worker, t.worker), t.active_key::text, left(t.payload::text, 200),
 		(
 			select regexp_replace(a.error, '^(.{200}).+', '\1...') from pgqueue.attempt a
 			where a.namespace = v_namespace and a.task_id = t.id

@@ -24,7 +24,7 @@ begin
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	end if;
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority)
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
 	returning t.run_after, t.waits_for, t.queue into v_due, v_waits_for, v_queue;

@@ -31,7 +31,7 @@ begin
 	from (
 		select t.id, d.refusal, case when v_type.active_selector::text = '$'
 			then pgqueue._derived_key(v_namespace, v_type.name, t.queue, t.payload) else d.key end as key
-		from pgqueue.task t
+		from pgqueue.task_live t
 		cross join lateral pgqueue._declared_key(v_type.name, 'active_key', false, nullif(v_type.active_selector::text, '$')::jsonpath, t.payload, null) d
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
 		order by t.id
@@ -40,7 +40,7 @@ begin
 	cross join lateral (select coalesce((k.refusal).error_message, (pgqueue._key_error('active_key', k.key)).error_message) as error) e;
 	-- Of each key the task that has waited longest gets it.
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set lock_key = i.lock_key, active_key = case when v_type.active_selector::text <> '$' then i.key end
 	from unnest(v_ids, v_keys, v_lock_keys) i (id, key, lock_key)
 	where t.namespace = v_namespace and t.id = i.id and t.id = any (v_taken) and t.status in ('READY', 'RUNNING') and t.lock_key is null;

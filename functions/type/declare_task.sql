@@ -62,7 +62,7 @@ begin
 	where y.namespace = v_namespace and y.name = declare_task.task_name
 		and v_active_selector::text <> all (array['$', y.active_selector::text])
 		and exists (
-			select from pgqueue.task t
+			select from pgqueue.task_live t
 			where t.namespace = v_namespace and t.name = y.name and t.status in ('READY', 'RUNNING') and t.active_key is not null);
 	if found then
 		raise exception using errcode = 'PQ009',

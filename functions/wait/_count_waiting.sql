@@ -8,7 +8,7 @@ as $$
 select count(*)
 from (
 	select
-	from pgqueue.task t
+	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- no other index than task_wait_idx has this order

@@ -9,7 +9,7 @@ select w.id, w.name, w.created_at, w.run_after, pgqueue._waits(w.waits_for, w.al
 from unnest(array['task', 'member', 'group']) k (kind)
 cross join lateral (
 	select t.id, t.name, t.created_at, t.run_after, t.waits_for, t.also_waits_for
-	from pgqueue.task t
+	from pgqueue.task_live t
 	where t.namespace = p_namespace and pgqueue._is_wait(t.waits_for, k.kind) and t.status = 'READY'
 	order by t.waits_for
 	limit p_limit

@@ -9,9 +9,9 @@ begin
 	with waiting as materialized (
 		select o.place, pgqueue._key_wait(k.key) as reason
 		from unnest(p_task_ids, p_keys) k (id, key)
-		cross join lateral (select u.ctid as place from pgqueue.task u where u.namespace = p_namespace and u.id = k.id limit 1) o
+		cross join lateral (select u.ctid as place from pgqueue.task_live u where u.namespace = p_namespace and u.id = k.id limit 1) o
 	)
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set status = 'READY', claimable = pgqueue._claimable('READY', w.reason), waits_for = w.reason,
 		attempt = t.attempt - 1, lease_number = t.lease_number - 1, started_at = null, lease_id = null
 	from waiting w

@@ -13,7 +13,7 @@ begin
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
 			select t.id, t.also_waits_for
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._task_wait(i.id) and t.status = 'READY'
 			order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
 			for no key update skip locked

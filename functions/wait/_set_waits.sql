@@ -12,7 +12,7 @@ declare
 	v_claimable boolean := pgqueue._claimable('READY', v_first);
 	v_queue text;
 begin
-	update pgqueue.task t
+	update pgqueue.task_live t
 	set claimable = v_claimable, waits_for = v_first, also_waits_for = v_rest
 	where t.namespace = p_namespace and t.id = p_task_id
 	returning t.queue into v_queue;

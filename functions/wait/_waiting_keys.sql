@@ -6,9 +6,9 @@ stable
 parallel safe
 as $$
 with recursive waiting (waits_for, number) as (
-	(select t.waits_for, 1 from pgqueue.task t where t.namespace = p_namespace and t.waits_for > 'key ' || coalesce(p_after, '') order by t.waits_for limit 1)
+	(select t.waits_for, 1 from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for > 'key ' || coalesce(p_after, '') order by t.waits_for limit 1)
 	union all
-	select (select t.waits_for from pgqueue.task t where t.namespace = p_namespace and t.waits_for > w.waits_for order by t.waits_for limit 1), w.number + 1
+	select (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for > w.waits_for order by t.waits_for limit 1), w.number + 1
 	from waiting w
 	where w.number < p_limit and w.waits_for like 'key %'
 )

@@ -9,7 +9,7 @@ begin
 		select
 		from (
 			select t.priority, t.run_after, t.id
-			from pgqueue.task t
+			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(p_key) and t.queue = p_task.queue and t.status = 'READY'
 			order by t.priority desc, t.run_after, t.id
 			offset p_places - 1

@@ -106,7 +106,7 @@ declare
 	v_tables constant regclass[] := array(
 		select c.oid::regclass
 		from pg_class c
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and pg_has_role(c.relowner, 'usage')
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p') and pg_has_role(c.relowner, 'usage')
 		order by c.relname <> 'schema_migration', c.relname <> 'task', c.relname);
 	v_table regclass;
 	v_until timestamptz;

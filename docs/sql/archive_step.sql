@@ -1,0 +1,1 @@
+select pgqueue.archive_step();

@@ -1,0 +1,1 @@
+select pgqueue.recount_tasks();

@@ -1,0 +1,29 @@
+-- Reads the next p_max tasks after p_after, and puts finished ones without a lease into task_lease_idx. They come from an earlier schema version or from
+-- manual changes. last_id: where to continue; null after the last task.
+create or replace function pgqueue._mark_finished(p_namespace text, p_after uuid, p_max integer, out marked boolean, out last_id uuid)
+returns record
+language plpgsql
+as $$
+declare
+	v_places tid[];
+begin
+	select array_agg(t.place) filter (where t.unmarked), (array_agg(t.id))[p_max] into v_places, last_id
+	from (
+		select o.id, o.ctid as place, o.lease_id is null and o.status not in ('READY', 'RUNNING') as unmarked
+		from pgqueue.task_live o
+		where o.namespace = p_namespace and o.id > coalesce(p_after, '00000000-0000-0000-0000-000000000000')
+		order by o.id
+		limit p_max
+	) t;
+	marked := false;
+	if v_places is not null then
+		update pgqueue.task_live t
+		set lease_id = pgqueue._no_lease()
+		where t.namespace = p_namespace and t.ctid = any (array(
+			select o.ctid from pgqueue.task_live o
+			where o.namespace = p_namespace and o.ctid = any (v_places) and o.lease_id is null and o.status not in ('READY', 'RUNNING')
+			for no key update skip locked));
+		marked := found;
+	end if;
+end
+$$;

@@ -1,0 +1,45 @@
+-- Prepares a task that may have finished for a change: afterwards it is in task_live and locked, and any outcome it had is counted.
+-- Returns false if the task has none of these statuses, or another lease number than the given one.
+create or replace function pgqueue._reopen(p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_lease_number integer default null)
+returns boolean
+language plpgsql
+as $$
+declare
+	v_task record;
+begin
+	loop
+		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at into v_task
+		from pgqueue.task t
+		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses) and t.lease_number = coalesce(p_lease_number, t.lease_number)
+		for no key update;
+		exit when found;
+		-- A task that moved to the other partition meanwhile looks deleted to that statement.
+		perform from pgqueue.task t
+		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses) and t.lease_number = coalesce(p_lease_number, t.lease_number);
+		if not found then
+			return false;
+		end if;
+	end loop;
+	if v_task.archived then
+		insert into pgqueue.task_live (
+			namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
+			started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload, metadata,
+			resource_keys, grouped, policy, superseded_by, large_group, crash_limit,
+			lease_id, worker, claimable, counted)
+		select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status, t.attempt, t.lease_number,
+			t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for, t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata,
+			t.resource_keys, t.grouped, t.policy, t.superseded_by, t.large_group, t.crash_limit,
+			coalesce(t.lease_id, pgqueue._no_lease()), t.worker, false, true
+		from pgqueue.task_history t
+		where t.namespace = p_namespace and t.id = p_task_id;
+		delete from pgqueue.task_history t where t.namespace = p_namespace and t.id = p_task_id;
+	elsif v_task.finished_at is null or v_task.counted then
+		return true;
+	else
+		update pgqueue.task_live t set counted = true where t.namespace = p_namespace and t.id = p_task_id;
+	end if;
+	perform pgqueue._count_later(p_namespace, array[pgqueue._uncounted(v_task.queue, v_task.name, v_task.status, -v_task.archived::integer,
+		v_task.archived or v_task.counted, v_task.created_at, v_task.finished_at, v_task.run_after, v_task.started_at)]);
+	return true;
+end
+$$;

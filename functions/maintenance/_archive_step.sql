@@ -1,0 +1,47 @@
+-- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more work is ready.
+create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer)
+returns boolean
+language plpgsql
+set enable_bitmapscan = off
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by);
+	v_max_bytes constant bigint := p_max * bigint '8192';
+	v_search record;
+	v_places tid[];
+	v_more boolean;
+begin
+	if v_chore.name is null then
+		return false;
+	end if;
+	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);
+	with finished as materialized (
+		select t.ctid as place, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0) + coalesce(pg_column_size(t.progress), 0) as bytes
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
+			-- renew_lease reports a forced cancel for one lease length.
+			and (t.cancel_requested_at is null or (
+				select true
+				from pgqueue.lease l
+				where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length and 'pgqueue.ForcedCancel' = (
+					select a.error_type from pgqueue.attempt a where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
+		order by t.lease_id
+		limit p_max
+		for update skip locked
+	)
+	select array_agg(f.place) filter (where f.earlier < v_max_bytes), count(*) = p_max or coalesce(max(f.earlier) >= v_max_bytes, false) into v_places, v_more
+	from (select o.place, sum(o.bytes) over (rows unbounded preceding) - o.bytes as earlier from finished o) f;
+	perform pgqueue._count(p_namespace, pgqueue._archive(p_namespace, v_places), v_now);
+	v_more := true = any (array[v_more, v_search.marked and v_search.last_id is not null,
+		pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
+	v_chore.position := v_search.last_id::text;
+	v_chore.due_at := v_now + case when v_more then interval '0' else interval '1 second' end;
+	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
+	return v_more;
+end
+$$;

@@ -1,0 +1,48 @@
+-- Deletes archived tasks that the caller has locked, and returns their IDs. Members of a pending group are set aside instead, see task.kept_for.
+create or replace function pgqueue._delete_archived(p_namespace text, p_places tid[])
+returns uuid[]
+language plpgsql
+strict
+as $$
+declare
+	-- With the rows locked, no more joins can commit.
+	v_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
+	v_deleted pgqueue.member_result[];
+	v_ids uuid[];
+begin
+	if v_groups then
+		with needed as materialized (
+			select t.ctid as place, g.group_id
+			from pgqueue.task_history t
+			cross join lateral (
+				select m.group_id
+				from pgqueue.group_member m
+				cross join lateral (select from pgqueue.task_live w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
+				where m.namespace = p_namespace and m.task_id between t.id and t.id
+				order by m.task_id
+				limit 1
+			) g
+			where t.namespace = p_namespace and t.ctid = any (p_places)
+		)
+		update pgqueue.task_history t set kept_for = n.group_id from needed n where t.namespace = p_namespace and t.ctid = n.place;
+	end if;
+	-- Updated rows have left their places. Results can be large, so only those that a group needs are collected.
+	with gone as (
+		delete from pgqueue.task_history t
+		where t.namespace = p_namespace and t.ctid = any (p_places)
+		returning t.id, t.name, t.status, case when v_groups then t.result end as result, pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by) as reason
+	)
+	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id) into v_deleted, v_ids
+	from gone g
+	left join lateral (
+		select g.result
+		from pgqueue.group_member m
+		cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = m.group_id limit 1) w
+		where m.namespace = p_namespace and m.task_id between g.id and g.id and w.status <> 'SUCCESSFUL' and g.result is not null
+		order by m.task_id
+		limit 1
+	) n on true;
+	perform pgqueue._deleted(p_namespace, v_deleted, v_ids);
+	return v_ids;
+end
+$$;

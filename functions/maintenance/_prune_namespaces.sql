@@ -1,0 +1,35 @@
+-- One round of archiving and pruning for prune and maintain, in one namespace or, for null, in all. See _prune.
+create or replace function pgqueue._prune_namespaces(
+	p_namespace text, p_overrides interval[], p_max integer, p_exhaustive boolean, out pruned pgqueue.pruned, out unfinished boolean)
+returns record
+language plpgsql
+as $$
+declare
+	v_error text := coalesce(pgqueue._retention_error('retention', p_overrides[1]), pgqueue._retention_error('failed_retention', p_overrides[2]),
+		pgqueue._retention_error('discarded_retention', p_overrides[4]), pgqueue._retention_error('lost_retention', p_overrides[3]));
+	v_max integer := coalesce(p_max, 10000);
+	v_now timestamptz := pgqueue._now();
+	v_namespace text;
+	v_part record;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	elsif v_max < 1 then
+		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be positive', v_max);
+	end if;
+	pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
+	unfinished := false;
+	for v_namespace in select n from pgqueue._namespaces(p_namespace) n loop
+		if pgqueue._archive_step(v_namespace, 'infinity', least(v_max, 100000)) then
+			unfinished := true;
+		end if;
+		v_part := pgqueue._prune(v_namespace, v_now, p_overrides, v_max - pruned.tasks, p_exhaustive);
+		pruned.tasks := pruned.tasks + v_part.tasks;
+		pruned.windows := pruned.windows + v_part.windows;
+		pruned.last_id := coalesce(v_part.last_id, pruned.last_id);
+		unfinished := unfinished or v_part.unfinished;
+		exit when pruned.tasks >= v_max;
+	end loop;
+	pruned.locks := pgqueue.release_stale(v_max, p_namespace);
+end
+$$;

@@ -1,0 +1,32 @@
+-- Returns up to p_max archived tasks to pruning that were kept for a group which has finished since. It reads one index entry per pending group.
+create or replace function pgqueue._release_kept(p_namespace text, p_max bigint)
+returns void
+language plpgsql
+as $$
+declare
+	v_places tid[];
+begin
+	with recursive holder (id) as (
+		select '00000000-0000-0000-0000-000000000000'::uuid
+		union all
+		select (select t.kept_for from pgqueue.task_history t where t.namespace = p_namespace and t.kept_for > h.id order by t.kept_for limit 1)
+		from holder h
+		where h.id is not null
+	), finished as materialized (
+		select h.id
+		from holder h
+		where (select true from pgqueue.task_live g where g.namespace = p_namespace and g.id = h.id and g.status in ('READY', 'RUNNING')) is null
+	)
+	select array(
+		select k.place
+		from finished f
+		cross join lateral (
+			select t.ctid as place from pgqueue.task_history t
+			where t.namespace = p_namespace and t.kept_for between f.id and f.id
+			order by t.kept_for for no key update skip locked
+		) k
+		limit p_max)
+	into v_places;
+	update pgqueue.task_history t set kept_for = null where t.namespace = p_namespace and t.ctid = any (v_places);
+end
+$$;

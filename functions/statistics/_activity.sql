@@ -1,0 +1,79 @@
+-- The partial sums of queue_activity, from the stored statistics and from the tasks that these do not cover.
+-- measure: created, successful or unsuccessful with bucket 0, or waited or ran with a histogram bucket.
+create or replace function pgqueue._activity(p_namespace text, p_now timestamptz, p_since timestamptz, p_step interval, p_queue text, p_name text)
+returns table (queue text, name text, at timestamptz, measure text, bucket integer, tasks bigint)
+language plpgsql
+stable
+as $$
+declare
+	v_period record;
+	v_covered timestamptz := 'infinity'; -- the statistics cover the time from here on
+	v_first_id uuid := pgqueue._first_id(p_since);
+	v_covered_id uuid;
+begin
+	-- The longest periods that fit the step, then shorter ones for the time before the first of them.
+	for v_period in
+		select p.seconds, pgqueue._round_up(greatest(p_since, p.kept_from), p.seconds) as first_at
+		from pgqueue._periods(p_now) p
+		where p.seconds > 1 and pgqueue._milliseconds(p_step) % (p.seconds * 1000) = 0
+		order by p.seconds desc
+	loop
+		return query
+		select s.queue::text, s.name::text, date_bin(p_step, s.at, 'epoch'), m.measure, (m.element % 1000)::integer, sum(m.element / 1000)::bigint
+		from pgqueue.statistic s
+		cross join lateral unnest(
+			'{created,successful,unsuccessful}' || array_fill('waited'::text, array[coalesce(cardinality(s.waited), 0)])
+				|| array_fill('ran'::text, array[coalesce(cardinality(s.ran), 0)]),
+			array[s.created * 1000, s.successful * 1000, (s.failed + s.discarded) * 1000] || s.waited || s.ran) m (measure, element)
+		where s.namespace = p_namespace and s.seconds = v_period.seconds and s.at >= v_period.first_at and s.at < v_covered
+			and (p_queue is null or s.queue = p_queue) and (p_name is null or s.name = p_name)
+		group by 1, 2, 3, 4, 5;
+		v_covered := v_period.first_at;
+	end loop;
+	v_covered_id := pgqueue._first_id(v_covered + interval '1 millisecond');
+	return query
+	with entry as (
+		select t.queue, t.name, t.status, case when t.counted is null or t.created_at < v_covered then t.created_at end as created_at,
+			case when t.counted is not true or t.finished_at < v_covered then t.finished_at end as finished_at, t.run_after, t.started_at
+		from pgqueue.task_live t
+		where t.namespace = p_namespace
+		union all
+		select l.queue, l.name, l.status, case when l.created_at >= v_covered then l.created_at end, case when l.finished_at >= v_covered then l.finished_at end,
+			l.run_after, l.started_at
+		from pgqueue._logged l
+		where l.namespace = p_namespace
+		union all
+		select t.queue, t.name, t.status, t.created_at, null, null, null
+		from pgqueue.task_history t
+		where t.namespace = p_namespace and t.id >= v_first_id and t.id < v_covered_id and t.created_at < v_covered and p_since < v_covered
+		union all
+		select a.queue, a.name, a.status, null, t.finished_at, t.run_after, t.started_at
+		from pgqueue._archived a
+		cross join lateral (
+			select o.finished_at, o.run_after, o.started_at
+			from pgqueue.task_history o
+			where o.namespace = p_namespace and o.kept_for is null and o.queue = a.queue and o.name = a.name and o.status = a.status
+				and o.finished_at >= p_since and o.finished_at < v_covered
+			order by o.finished_at
+		) t
+		where a.namespace = p_namespace and p_since < v_covered
+		union all
+		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, t.started_at
+		from pgqueue.task_history t
+		where t.namespace = p_namespace and t.kept_for is not null and t.finished_at < v_covered and p_since < v_covered
+	), grouped as (
+		select e.queue, e.name, case when e.status = 'SUCCESSFUL' then 'successful' else 'unsuccessful' end as outcome,
+			case when e.created_at >= p_since then date_bin(p_step, e.created_at, 'epoch') end as created_at,
+			case when e.finished_at >= p_since then date_bin(p_step, e.finished_at, 'epoch') end as finished_at,
+			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks
+		from entry e
+		where greatest(e.created_at, e.finished_at) >= p_since and (p_queue is null or e.queue = p_queue) and (p_name is null or e.name = p_name)
+		group by 1, 2, 3, 4, 5, 6, 7
+	)
+	select g.queue::text, g.name::text, m.at, m.measure, m.bucket, g.tasks
+	from grouped g
+	cross join lateral unnest(array['created', g.outcome, 'waited', 'ran'], array[g.created_at, g.finished_at, g.finished_at, g.finished_at],
+		array[0, 0, g.waited, g.ran]) m (measure, at, bucket)
+	where m.at is not null and m.bucket is not null;
+end
+$$;
