@@ -486,7 +486,7 @@ type Pruned struct {
 	Windows int64
 	// Stale active key rows deleted.
 	Locks int64
-	// The last task deleted, or null. The next batch can start after it.
+	// One of the deleted tasks, or null if there were none.
 	LastID *uuid.UUID
 }
 
@@ -1085,6 +1085,24 @@ func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption,
 	return many(ctx, db, adoptionColumns, "pgqueue.adopt_pending", &a, adoptionTargets)
 }
 
+// ArchiveStepParams are the arguments of pgqueue.archive_step. What is nil is left out and takes the function's default.
+type ArchiveStepParams struct {
+	Namespace *string
+}
+
+// ArchiveStep calls pgqueue.archive_step.
+//
+// Moves one batch of finished tasks to the history and adds them to the statistics. No task is deleted, and every function
+// still finds them. Returns true if it should be called again immediately.
+//
+// Go workers call it every few seconds. prune_step, prune and maintain include it. A call that comes within a second of the
+// last batch, or while another runs in the namespace, returns false immediately. namespace: default 'default'.
+func ArchiveStep(ctx context.Context, db DB, p ArchiveStepParams) (bool, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.archive_step", &a, value[bool])
+}
+
 // CancelParams are the arguments of pgqueue.cancel. What is nil is left out and takes the function's default.
 type CancelParams struct {
 	TaskID uuid.UUID
@@ -1478,8 +1496,8 @@ type DeleteNamespaceParams struct {
 // DeleteNamespace calls pgqueue.delete_namespace.
 //
 // Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules,
-// retention settings and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other
-// namespaces are not blocked.
+// retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks
+// deleted. Other namespaces are not blocked.
 //
 // force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as
 // LEASE_LOST. Default false. namespace: required.
@@ -2480,8 +2498,8 @@ type ListWorkersParams struct {
 
 // ListWorkers calls pgqueue.list_workers.
 //
-// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Scans every
-// task in the namespace. namespace: default 'default'.
+// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. namespace:
+// default 'default'.
 func ListWorkers(ctx context.Context, db DB, p ListWorkersParams) ([]WorkerSession, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2498,9 +2516,9 @@ type MaintainParams struct {
 
 // Maintain calls pgqueue.maintain.
 //
-// Runs one bounded round of maintenance: reap_lost, prune with release_stale, and wake_step. It does not call run_schedules.
-// Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit per step;
-// default each step's own. namespace: default all. Errors: 22023 bad argument.
+// Runs one bounded round of maintenance: reap_lost, archive_step, prune with release_stale, and wake_step. It does not call
+// run_schedules. Workers and pg_cron can call it concurrently. retention, failed_retention: as in prune. max_tasks: the limit
+// per step; default each step's own. namespace: default all. Errors: 22023 bad argument.
 func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2736,8 +2754,8 @@ type PruneParams struct {
 //
 // discarded_retention, lost_retention: deprecated, use failed_retention. They override it for DISCARDED and LOST tasks.
 //
-// max_tasks: default 10000. after: the previous batch's last_id, to avoid rescanning kept rows; default start at the oldest
-// task. namespace: default all; pass one when using after. Errors: 22023 bad argument.
+// max_tasks: default 10000. after: deprecated and ignored, because kept tasks are not scanned. namespace: default all. Errors:
+// 22023 bad argument.
 func Prune(ctx context.Context, db DB, p PruneParams) (Pruned, error) {
 	var a args
 	optional(&a, "retention", "interval", p.Retention)
@@ -2757,9 +2775,10 @@ type PruneStepParams struct {
 
 // PruneStep calls pgqueue.prune_step.
 //
-// Runs the next step of incremental pruning. Go workers call it every few seconds. Call it again immediately if it deleted
-// tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not
-// grow with the number of workers. namespace: default 'default'.
+// Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Go workers
+// call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs
+// in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. namespace: default
+// 'default'.
 func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2777,11 +2796,16 @@ type QueueActivityParams struct {
 
 // QueueActivity calls pgqueue.queue_activity.
 //
-// Returns recent throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total.
-// Empty buckets are omitted, and pruned tasks are not counted. Scans every task in the namespace.
+// Returns throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total. Empty
+// buckets are omitted. Counts are exact and percentiles are within 5%. A retried task counts each time it finishes.
 //
-// since: default one hour ago. step: bucket width, at least one second; default one minute. Buckets start at multiples of it.
-// queue, task_name: filters; default all. namespace: default 'default'. Errors: 22023 bad argument.
+// Whole minutes of the last 30 days come from stored statistics, which include pruned tasks. Anything else is read from the
+// tasks that are still kept, which is slower: a partial first minute, older times, or everything if step is not a multiple of a
+// minute. For long periods, use a step of whole hours or days.
+//
+// since: default the first whole minute of the last hour. step: bucket width, at least one second; default one minute. Buckets
+// start at multiples of it, in UTC. queue, task_name: filters; default all. namespace: default 'default'. Errors: 22023 bad
+// argument.
 func QueueActivity(ctx context.Context, db DB, p QueueActivityParams) ([]Activity, error) {
 	var a args
 	optional(&a, "since", "timestamptz", p.Since)
@@ -2799,8 +2823,8 @@ type QueueStatsParams struct {
 
 // QueueStats calls pgqueue.queue_stats.
 //
-// Counts a namespace's tasks by queue and state, and reports when the oldest claimable task became due. Scans every task in the
-// namespace.
+// Counts a namespace's tasks by queue and state, and reports when the oldest claimable task became due. The counts are exact.
+// It reads pending tasks, but no archived ones.
 func QueueStats(ctx context.Context, db DB, p QueueStatsParams) ([]QueueStat, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -2830,6 +2854,22 @@ func ReapLost(ctx context.Context, db DB, p ReapLostParams) (Reaped, error) {
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, reapedColumns, "pgqueue.reap_lost", &a, reapedTargets)
+}
+
+// RecountTasksParams are the arguments of pgqueue.recount_tasks. What is nil is left out and takes the function's default.
+type RecountTasksParams struct {
+	Namespace *string
+}
+
+// RecountTasks calls pgqueue.recount_tasks.
+//
+// Corrects the counts of finished tasks after rows of pgqueue.task were deleted, changed or imported by hand. It scans the
+// namespace's history without blocking other calls. Returns by how many tasks the counts were wrong. namespace: default
+// 'default'.
+func RecountTasks(ctx context.Context, db DB, p RecountTasksParams) (int64, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.recount_tasks", &a, value[int64])
 }
 
 // ReleaseStaleParams are the arguments of pgqueue.release_stale. What is nil is left out and takes the function's default.
