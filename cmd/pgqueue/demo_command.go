@@ -61,7 +61,7 @@ everything else to stderr.`,
 	f.IntVar(&o.Producers, "producers", 4, "number of concurrent producers")
 	f.IntVar(&o.Workers, "workers", 3, "number of worker processes, one of which is killed")
 	f.IntVar(&o.Redeliver, "redeliver", -1, "percentage of lines to redeliver; -1 means 10 for a package log and 0 for NDJSON")
-	f.DurationVar(&o.Spread, "spread", 0, "spread deliveries over this duration; 0 picks 4s to 10s by input size")
+	f.Var((*duration)(&o.Spread), "spread", "spread deliveries over this duration; 0 picks 4s to 10s by input size")
 	cmd.AddCommand(newDemoWorkerCommand())
 	return cmd
 }

@@ -142,7 +142,7 @@ const simple = `([\w.:-]+)`
 // resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
 const resourceKey = `('[\w.:*-]+')`
 
-// commands do the same as the SQL of a remedy.
+// commands do the same as the SQL of a remedy. A positional argument that can start with a dash comes right after the command.
 var commands = []struct {
 	sql     *regexp.Regexp
 	command string
@@ -152,7 +152,7 @@ var commands = []struct {
 	{regexp.MustCompile("`select pgqueue.(retry|discard)[^`]* pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simple + "'[,)][^`]*`"), "$1 --status $2 --name $3"},
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
-	{regexp.MustCompile("`select pgqueue.end_schedule\\(('(?:[^']|'')*'), '[^`]*`"), "schedules $1 --end"},
+	{regexp.MustCompile("`select pgqueue.end_schedule\\(('[^']*'), '[^`]*`"), "schedules $1 --end"},
 	{regexp.MustCompile("`select pgqueue.cancel\\('([0-9a-f-]+)', [^`]*force => true\\)`"), "cancel --force $1"},
 	{regexp.MustCompile("`select pgqueue.reap_lost\\(\\)`"), "reap"},
 	{regexp.MustCompile("`call pgqueue.maintain_all\\(\\)`"), "prune"},
@@ -164,13 +164,36 @@ func inCommands(f pgqueue.Finding) string {
 	if f.Namespace != nil && *f.Namespace != "default" {
 		program += "--namespace " + *f.Namespace + " "
 	}
-	remedy := *f.Remedy
-	if f.Namespace == nil || regexp.MustCompile("^"+simple+"$").MatchString(*f.Namespace) {
+	simpleNamespace := f.Namespace == nil || regexp.MustCompile("^"+simple+"$").MatchString(*f.Namespace)
+	return codeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
+		sql = sqlString.ReplaceAllStringFunc(sql, revealInSQL)
 		for _, c := range commands {
-			remedy = c.sql.ReplaceAllString(remedy, "`"+program+c.command+"`")
+			if simpleNamespace && c.sql.FindString(sql) == sql {
+				command := c.sql.ReplaceAllString(sql, c.command)
+				if _, arguments, _ := strings.Cut(c.command, " "); strings.HasPrefix(arguments, "$1") {
+					command = dashedArgument.ReplaceAllString(command, "$1$3 -- $2")
+				}
+				return "`" + program + command + "`"
+			}
 		}
+		return sql
+	})
+}
+
+var (
+	// codeSpan matches a command between backticks. Its quoted names can contain backticks too.
+	codeSpan  = regexp.MustCompile("`(?:'[^']*'|\"[^\"]*\"|[^`'\"])*`")
+	sqlString = regexp.MustCompile(`E?(?:'[^']*')+`)
+	// dashedArgument captures a command, an argument that would be taken for a flag, and the flags.
+	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
+)
+
+// revealInSQL is reveal for a string literal from quote_literal. The literal keeps its value.
+func revealInSQL(literal string) string {
+	if !disguises.MatchString(literal) {
+		return literal
 	}
-	return remedy
+	return "E" + reveal(strings.TrimPrefix(literal, "E"))
 }
 
 func summary(counts map[pgqueue.Severity]int64) string {
@@ -203,7 +226,7 @@ func (a *app) readingWidth() int {
 }
 
 // A command between backticks stays in one piece, to be copied.
-var wrapped = regexp.MustCompile("`[^`]*`\\S*|\\S+")
+var wrapped = regexp.MustCompile(codeSpan.String() + `\S*|\S+`)
 
 // wrap breaks a text that begins in a column into lines that begin there too.
 func wrap(text string, width, column int) string {

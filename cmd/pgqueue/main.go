@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	_ "time/tzdata" // region names must work without a system zone database
 )
 
 func main() { os.Exit(run(os.Args[1:])) }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
 // output remembers the first error, so that a full disk under a redirected stdout does not pass for success.
@@ -70,7 +72,7 @@ func age(d time.Duration) string {
 
 // when writes a time for people.
 func when(t time.Time) string {
-	text := t.Local().Format("2006-01-02 15:04:05.000 MST")
+	text := parse.FormatTime(t.Local())
 	if d := time.Since(t); d >= 0 {
 		return text + " (" + age(d) + " ago)"
 	} else if d < -time.Second {

@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"regexp"
+	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
@@ -51,7 +52,7 @@ var endOfID = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
 
 func checkIDs(args []string) error {
 	for _, arg := range args {
-		if !endOfID.MatchString(arg) {
+		if _, err := parse.ID(arg); err != nil && !endOfID.MatchString(strings.TrimSpace(arg)) {
 			return usagef("%q is not a task ID (0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e) or ID suffix (1b2c3d4e)", arg)
 		}
 	}
@@ -63,8 +64,8 @@ func wholeIDs(ctx context.Context, c *pgqueue.Client, args []string) ([]pgqueue.
 	ids := make([]pgqueue.TaskID, len(args))
 	for i, arg := range args {
 		var err error
-		if ids[i], err = uuid.Parse(arg); err != nil {
-			ids[i], err = c.ExpandID(ctx, arg)
+		if ids[i], err = parse.ID(arg); err != nil {
+			ids[i], err = c.ExpandID(ctx, strings.TrimSpace(arg))
 		}
 		if err != nil {
 			return nil, err
