@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -20,6 +20,7 @@ func newEnqueueCommand(a *app) *cobra.Command {
 	given := request{}
 	var file string
 	var failFast bool
+	var resourceKeys []string
 	cmd := &cobra.Command{
 		Use:   "enqueue [TASK]",
 		Short: "Enqueue a task, or one for each line of a file",
@@ -36,6 +37,9 @@ With --ndjson, each line of the file (- for stdin) is a JSON object:
   {"task":"mail","payload":{"to":"a@b.c"},"active_key":"a@b.c","delay":"10m"}
 
 The fields are the flag names with _ instead of -, plus lease and resource_keys.
+SQL's task_name and window_length work too. The file can also be a JSON array,
+which enqueues nothing if it has a syntax error, and UTF-16 with a BOM.
+
 TASK and the flags set defaults. Lines are enqueued in order, each in its own
 transaction, and each prints one of:
 
@@ -68,11 +72,21 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 				}
 				given["task"] = name
 			}
+			if len(resourceKeys) > 0 {
+				if !utf8.ValidString(strings.Join(resourceKeys, " ")) {
+					return usagef("--resource-key: it is not valid UTF-8")
+				}
+				keys, err := json.Marshal(resourceKeys)
+				if err != nil {
+					return err
+				}
+				given["resource_keys"] = keys
+			}
 			if string(given["payload"]) == "-" {
 				if file == "-" {
 					return usagef("--payload - and --ndjson - cannot both read stdin")
 				}
-				payload, err := io.ReadAll(a.in)
+				payload, err := parse.Text(a.in)
 				if err != nil {
 					return fmt.Errorf("read stdin: %w", err)
 				}
@@ -114,7 +128,8 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 			f.NoOptDefVal = "true"
 		}
 	}
-	flags.StringVar(&file, "ndjson", "", "enqueue a task for each line of this `file`, or of stdin (-)")
+	flags.StringArrayVar(&resourceKeys, "resource-key", nil, "a `key` whose concurrency and rate limits apply; repeat for several")
+	flags.StringVar(&file, "ndjson", "", "enqueue a task for each line or array item of this `file`, or of stdin (-)")
 	complete(cmd, "queue", a.queueNames)
 	flags.BoolVar(&failFast, "fail-fast", false, "with --ndjson, stop at the first line that fails")
 	return cmd
@@ -144,17 +159,12 @@ func (f *memberFlag) Set(text string) error {
 		return errors.New("it is not valid UTF-8")
 	}
 	value := json.RawMessage(text)
-	switch f.member.kind {
-	case kindText, kindSpan, kindTime:
+	if f.member.kind != kindJSON {
 		quoted, err := json.Marshal(text)
 		if err != nil {
 			return err
 		}
 		value = quoted
-	case kindInt, kindBool:
-		if text == "null" {
-			value = json.RawMessage(`""`)
-		}
 	}
 	f.request[f.member.name] = value
 	return f.member.set(&pgqueue.Request{}, value)

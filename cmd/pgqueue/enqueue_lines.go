@@ -1,18 +1,15 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
-
-const maxLine = 64 << 20
 
 // batch enqueues the lines of a file.
 type batch struct {
@@ -20,10 +17,9 @@ type batch struct {
 	client   *pgqueue.Client
 	defaults request
 
-	number                  int // of the line
+	record                  parse.Record // the current one
 	lines                   int64
 	created, reused, failed int64
-	bytes                   int64
 	progress                *progress
 }
 
@@ -70,7 +66,11 @@ func (s stopped) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.er
 func (s stopped) Unwrap() error { return s.err }
 
 func (b *batch) summary() string {
-	return plural(b.lines, "line") + " tried: " + b.counts()
+	noun := "line"
+	if b.record.Item > 0 {
+		noun = "item"
+	}
+	return plural(b.lines, noun) + " tried: " + b.counts()
 }
 
 func (b *batch) counts() string {
@@ -78,38 +78,43 @@ func (b *batch) counts() string {
 }
 
 func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(make([]byte, 0, 64<<10), maxLine)
-	for lines.Scan() {
-		b.number++
-		line := lines.Bytes()
-		b.bytes += int64(len(line)) + 1
-		if b.number == 1 {
-			line = bytes.TrimPrefix(line, []byte("\ufeff"))
+	counted := &countingReader{Reader: in}
+	for record, err := range parse.Records(counted) {
+		if errors.Is(err, parse.ErrFormat) {
+			return fmt.Errorf("%w; nothing was enqueued", err)
 		}
-		if line = bytes.TrimSpace(line); len(line) == 0 {
-			continue
+		if err != nil {
+			return err
 		}
+		b.record = record
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		b.lines++
-		refused, err := b.enqueue(ctx, line)
+		refused, err := b.enqueue(ctx, record.JSON)
 		if err != nil {
 			return err
 		}
 		if refused && failFast {
 			return nil
 		}
-		b.progress.show(b.counts(), b.bytes)
-	}
-	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("line %d is longer than %d MiB", b.number+1, maxLine>>20)
-	}
-	if lines.Err() != nil {
-		return fmt.Errorf("read after line %d: %w", b.number, lines.Err())
+		if record.Item > 0 {
+			b.progress.total = 0 // the whole file is already read, so bytes do not measure progress
+		}
+		b.progress.show(b.counts(), counted.bytes)
 	}
 	return nil
+}
+
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.bytes += int64(n)
+	return n, err
 }
 
 // enqueue handles one line. An error is one that the lines after it would meet as well.
@@ -132,16 +137,19 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err err
 		return true, b.refuse(err)
 	default:
 		b.lines--
-		return true, stopped{b.number, b.summary(), err}
+		return true, stopped{b.record.Line, b.summary(), err}
 	}
-	return false, b.app.printReceipt(b.number, receipt)
+	return false, b.app.printReceipt(b.record.Line, receipt)
 }
 
 // refuse prints the line of output of a line that failed.
 func (b *batch) refuse(err error) error {
 	b.failed++
 	p := explain(err)
-	out := enqueued{Line: b.number, Error: &p}
+	if b.record.Item > 0 { // a line can hold many
+		p.Message = fmt.Sprintf("item %d: %s", b.record.Item, p.Message)
+	}
+	out := enqueued{Line: b.record.Line, Error: &p}
 	var queue *pgqueue.Error
 	if errors.As(err, &queue) && (errors.Is(err, pgqueue.ErrConflict) || errors.Is(err, pgqueue.ErrCompositionConflict)) {
 		out.ConflictID, out.HolderID = queue.TaskID, queue.HolderID
@@ -150,9 +158,9 @@ func (b *batch) refuse(err error) error {
 		return b.app.printJSON(out)
 	}
 	if out.ConflictID != nil {
-		b.app.printf("CONFLICT %s line %d: %s\n", out.ConflictID, b.number, p.Message)
+		b.app.printf("CONFLICT %s line %d: %s\n", out.ConflictID, b.record.Line, p.Message)
 		return nil
 	}
-	b.app.printf("ERROR line %d: %s\n", b.number, p.Message)
+	b.app.printf("ERROR line %d: %s\n", b.record.Line, p.Message)
 	return nil
 }

@@ -5,14 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -29,6 +28,7 @@ type member struct {
 
 const (
 	kindText = "text"
+	kindKey  = "key"
 	kindJSON = "JSON"
 	kindInt  = "number"
 	kindSpan = "duration"
@@ -40,8 +40,8 @@ var members = []member{
 	{"task", kindText, func(r *pgqueue.Request) any { return &r.TaskName }, "", ""},
 	{"payload", kindJSON, func(r *pgqueue.Request) any { return &r.Payload }, "", "any JSON value, or - to read it from stdin (default null)"},
 	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "deduplicate against pending tasks with the same name, queue and payload"},
-	{"active_key", kindText, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "deduplicate against pending tasks with this key"},
-	{"window_key", kindText, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "idempotency key: deduplicate requests for the duration of --window"},
+	{"active_key", kindKey, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "deduplicate against pending tasks with this key"},
+	{"window_key", kindKey, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "idempotency key: deduplicate requests for the duration of --window"},
 	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
 	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
@@ -62,52 +62,25 @@ var members = []member{
 
 func (m member) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
 
-// set reads a JSON value into the member's field.
-func (m member) set(r *pgqueue.Request, value json.RawMessage) (err error) {
-	var text string
-	switch field := m.field(r).(type) {
-	case *json.RawMessage:
-		*field = value // the text, so that no digit of a number is lost
-	case *string:
-		if json.Unmarshal(value, field) != nil {
-			return errors.New("it must be a string")
+// fromSQL translates a field of an enqueue_many item to a member. Other fields pass unchanged.
+func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error) {
+	switch name {
+	case "task_name":
+		return "task", value, nil
+	case "window_length":
+		return "window", value, nil
+	case "on_duplicate":
+		if strings.EqualFold(strings.TrimSpace(unquoted(value)), "LATEST") {
+			value = json.RawMessage("true")
+		} else if string(value) != "null" {
+			// A Request cannot override a type's LATEST, so reading REUSE as "not latest" could replace a payload.
+			return "", nil, errors.New("on_duplicate: only LATEST can be set here; omit it for the task type's setting, which defaults to REUSE")
 		}
-		if hasLoneSurrogate(value, *field) {
-			return errors.New(`it has a \u escape that is an unpaired surrogate`)
-		}
-	case *[]string:
-		if json.Unmarshal(value, field) != nil || hasLoneSurrogate(value, *field...) {
-			return errors.New("it must be an array of strings")
-		}
-	case *time.Duration:
-		if json.Unmarshal(value, &text) != nil {
-			return errors.New(`it must be a string such as "30s", "10m" or "7d"`)
-		}
-		*field, err = parseDuration(text)
-	case *time.Time:
-		if err = json.Unmarshal(value, &text); err == nil {
-			*field, err = time.Parse(time.RFC3339Nano, text)
-		}
-		if err != nil {
-			return errors.New(`it must be a time with its zone, such as "2030-01-31T09:00:00Z"`)
-		}
-	case *bool:
-		if json.Unmarshal(value, field) != nil {
-			return errors.New("it must be true or false")
-		}
-	default: // int, or a pointer to one
-		if json.Unmarshal(value, field) != nil {
-			return errors.New("it must be a whole number")
-		}
+		return "latest", value, nil
+	case "after", "needs_success":
+		return "", nil, fmt.Errorf("%s: the tasks of a file are enqueued separately; use pgqueue.enqueue_many for dependencies", name)
 	}
-	return err
-}
-
-// hasLoneSurrogate looks for what the decoder turned into U+FFFD, which would make one key of many.
-func hasLoneSurrogate(value json.RawMessage, decoded ...string) bool {
-	plain := bytes.ReplaceAll(value, []byte(`\\`), nil)
-	given := bytes.Count(plain, []byte("\ufffd")) + bytes.Count(bytes.ToLower(plain), []byte(`\ufffd`))
-	return strings.Count(strings.Join(decoded, ""), "\ufffd") > given
+	return name, value, nil
 }
 
 // parseLine reads a JSON object strictly: every member must be known, and there only once. null leaves a member open, unless it
@@ -134,6 +107,9 @@ func parseLine(line []byte) (request, error) {
 		if err := d.Decode(&value); err != nil {
 			return nil, err
 		}
+		if name, value, err = fromSQL(name, value); err != nil {
+			return nil, err
+		}
 		if seen[name] {
 			return nil, fmt.Errorf("duplicate field %q", name)
 		}
@@ -158,16 +134,11 @@ func unknownMember(name string) error {
 }
 
 func syntaxError(text []byte) error {
-	var v any
-	var syntax *json.SyntaxError
-	err := json.Unmarshal(text, &v)
-	switch {
-	case errors.As(err, &syntax) && syntax.Offset >= int64(len(text)) || errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it is not valid JSON: it ends too early")
-	case syntax != nil:
-		return fmt.Errorf("it is not valid JSON: %s, at byte %d", syntax.Error(), syntax.Offset)
+	offset, cause := parse.JSONError(text)
+	if offset == len(text) {
+		return fmt.Errorf("it is not valid JSON: %s", cause)
 	}
-	return errors.New("it is not valid JSON")
+	return fmt.Errorf("it is not valid JSON: %s, at byte %d", cause, offset+1)
 }
 
 // over lays the members of a line over the defaults.
