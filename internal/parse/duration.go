@@ -17,6 +17,8 @@ var (
 	unitTerm  = regexp.MustCompile(`^([+-]?)` + amountPattern + ` ?(\pL+)(?:,? and |, | )?`)
 	clockTerm = regexp.MustCompile(`^([+-]?)(?:(\d+) )?(\d+):([0-5]\d)(?::([0-5]\d(?:\.\d+)?))?$`)
 	bareTerm  = regexp.MustCompile(`^[+-]?` + amountPattern + `$`)
+	// mixedSigns matches IntervalStyle sql_standard's years-months and days, as in +0-0 +1 -1:00:00.
+	mixedSigns = regexp.MustCompile(`^([+-])(\d+)-(\d+) ([+-]\d+) `)
 	// isoDuration captures the sign, then one amount for each of isoUnits.
 	isoDuration = regexp.MustCompile(strings.ReplaceAll(
 		`^(?i)([+-]?)P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?$`, "#", `(-?\d+(?:\.\d+)?)`))
@@ -40,6 +42,7 @@ type term struct{ sign, amount, unit string }
 
 func readDuration(text string) (time.Duration, error) {
 	text, ago := cutAgo(strings.TrimPrefix(text, "@ "))
+	text = mixedSigns.ReplaceAllString(text, "$1$2 years $1$3 months $4 days ")
 	split := splitTerms
 	if isoDuration.MatchString(text) {
 		split = splitISO

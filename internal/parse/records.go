@@ -154,6 +154,10 @@ func JSONError(text []byte) (offset int, cause string) {
 		return len(before) - 1, fmt.Sprintf("trailing comma before %c", c)
 	case c == ',' && (len(before) == 0 || json.Valid(before)):
 		return offset, "trailing comma outside an array"
+	case bytes.HasPrefix(text[offset:], []byte("NaN")) || bytes.HasPrefix(text[offset:], []byte("Infinity")):
+		return offset, "JSON has no NaN or Infinity"
+	case c == '#' || bytes.HasPrefix(text[offset:], []byte("//")):
+		return offset, "JSON has no comments"
 	}
 	return offset, syntax.Error()
 }

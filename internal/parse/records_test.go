@@ -53,6 +53,8 @@ var wrongFiles = map[string]string{
 	"[\n{},\n{},\n]":    "line 3: trailing comma before ]",
 	"[\n{},\n{}\n":      "line 3: it ends too early",
 	"[{}\n{}\n]":        "line 2: invalid character '{'",
+	"[{},NaN]":          "no NaN",
+	"[\n// a\n{}]":      "line 2: JSON has no comments",
 	"[{}]]":             "line 1: invalid character ']'",
 	"{},\n{}\n":         "line 1: trailing comma outside an array",
 	"{\n}\n{\"a\":\n{}": "line 4: it ends too early",

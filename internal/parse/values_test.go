@@ -15,7 +15,7 @@ var durations = map[time.Duration][]string{
 		"0 years 0 mons 0 days 1 hours 30 mins 0.0 secs"},
 	26 * time.Hour:          {"1d2h", "1d 02h", "1 day 02:00:00", "1 day, 2:00:00", "1 2:00:00", "26:00:00", "@ 1 day 2 hours", "P1DT2H"},
 	-26 * time.Hour:         {"-1d2h", "-1 days -02:00:00", "-1 2:00:00", "-26:00:00", "@ 1 day 2 hours ago", "P-1DT-2H", "-P1DT2H"},
-	-22 * time.Hour:         {"-1 days +02:00:00", "@ 1 day -2 hours ago"},
+	-22 * time.Hour:         {"-1 days +02:00:00", "+0-0 -1 +2:00:00", "@ 1 day -2 hours ago"},
 	1500 * time.Microsecond: {"1.5ms", "1500\u00b5s", "1500\u03bcs", "00:00:00.0015"},
 	14 * 24 * time.Hour:     {"2w", "2 Weeks", "P2W"},
 }
