@@ -105,6 +105,7 @@
 {{ template "scope/close_scope.sql" . }}
 {{ template "scope/_running.sql" . }}
 {{ template "scope/_scope_state.sql" . }}
+{{ template "scope/get_scope.sql" . }}
 {{ template "scope/explain_scope.sql" . }}
 {{ template "scope/list_scopes.sql" . }}
 {{ template "scope/guard.sql" . }}
@@ -152,6 +153,7 @@
 {{ template "group/_never_joined.sql" . }}
 {{ template "group/seal_group.sql" . }}
 {{ template "group/group_results.sql" . }}
+{{ template "group/group_graph.sql" . }}
 {{ template "group/_advance_groups.sql" . }}
 {{ template "group/_check_later.sql" . }}
 {{ template "group/_decide_group.sql" . }}
@@ -258,7 +260,16 @@
 {{ template "task/list_settled.sql" . }}
 {{ template "task/expand_id.sql" . }}
 {{ template "task/_error_kind.sql" . }}
+{{ template "task/_error_line.sql" . }}
+{{ template "task/_error_pattern.sql" . }}
+{{ template "task/_cause_id.sql" . }}
+{{ template "task/_in_states.sql" . }}
+{{ template "task/_failed_tasks.sql" . }}
+{{ template "task/_history_candidates.sql" . }}
+{{ template "task/_search_step.sql" . }}
 {{ template "task/find_tasks.sql" . }}
+{{ template "task/count_waiting.sql" . }}
+{{ template "task/list_causes.sql" . }}
 {{ template "task/list_errors.sql" . }}
 {{ template "task/list_tasks.sql" . }}
 {{ template "task/list_attempts.sql" . }}
@@ -267,6 +278,7 @@
 {{ template "task/discard.sql" . }}
 {{ template "task/retry.sql" . }}
 {{ template "task/reschedule.sql" . }}
+{{ template "task/run_now.sql" . }}
 {{ template "task/explain_task.sql" . }}
 
 -- schedule

@@ -255,6 +255,46 @@ func claimedTaskTargets(r *ClaimedTask) []any {
 	}
 }
 
+// ErrorCause is a row of pgqueue.error_cause.
+//
+// Tasks whose last errors have the same cause; see list_causes.
+type ErrorCause struct {
+	// A short hash of the pattern, for find_tasks.
+	Cause string
+	// The error with IDs and numbers replaced by #, except status codes.
+	Pattern string
+	// The most recent error, up to 300 characters, on one line and without color codes.
+	Example string
+	// The number of tasks that wait for another attempt.
+	Retrying int64
+	// The number of FAILED and LOST tasks.
+	Failed int64
+	// The earliest of the tasks' last failures.
+	FirstAt time.Time
+	// The most recent failure.
+	LastAt time.Time
+	// The affected task types.
+	TaskNames []string
+	// The affected queues.
+	Queues []string
+	// The task that the example is from.
+	LastTaskID uuid.UUID
+	// The number of causes on all pages.
+	Causes int64
+	// True in every row if max_tasks was reached. Counts are then lower bounds, and causes may be missing.
+	Truncated bool
+}
+
+const errorCauseColumns = "r.cause, r.pattern, r.example, r.retrying, r.failed, r.first_at, r.last_at, r.task_names, r.queues, " +
+	"r.last_task_id, r.causes, r.truncated"
+
+func errorCauseTargets(r *ErrorCause) []any {
+	return []any{
+		&r.Cause, &r.Pattern, &r.Example, &r.Retrying, &r.Failed, &r.FirstAt, &r.LastAt, &r.TaskNames, &r.Queues,
+		(*[16]byte)(&r.LastTaskID), &r.Causes, &r.Truncated,
+	}
+}
+
 // ErrorGroup is a row of pgqueue.error_group.
 //
 // Tasks that finished with the same error; see list_errors.
@@ -326,6 +366,30 @@ const findingColumns = "r.check_name, r.severity, r.namespace, r.description, r.
 func findingTargets(r *Finding) []any {
 	return []any{
 		&r.CheckName, &r.Severity, &r.Namespace, &r.Description, &r.Remedy,
+	}
+}
+
+// GraphNode is a row of pgqueue.graph_node.
+//
+// A task in a dependency graph; see group_graph.
+type GraphNode struct {
+	// The task's ID.
+	TaskID uuid.UUID
+	// The task type; null if the task was deleted without a record.
+	Name *string
+	// The task's status; null if the task was deleted without a record.
+	Status TaskStatus
+	// The returned tasks that this one depends on.
+	Members []uuid.UUID
+	// True if it has members or dependents that were not returned.
+	Truncated bool
+}
+
+const graphNodeColumns = "r.task_id, r.name, r.status, r.members, r.truncated"
+
+func graphNodeTargets(r *GraphNode) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.Name, (*label)(&r.Status), &r.Members, &r.Truncated,
 	}
 }
 
@@ -650,6 +714,30 @@ func retriedTargets(r *Retried) []any {
 	}
 }
 
+// RunNowResult is a row of pgqueue.run_now_result.
+//
+// What run_now did to a task.
+type RunNowResult struct {
+	// The task's ID.
+	TaskID uuid.UUID
+	// The task's status; null if it does not exist.
+	Status TaskStatus
+	// When the task is due; null if it was skipped because it is not READY or another transaction has locked it.
+	RunAfter *time.Time
+	// What still blocks the task, as in task_view.
+	WaitsFor *string
+	// Whether its queue is paused.
+	Paused bool
+}
+
+const runNowResultColumns = "r.task_id, r.status, r.run_after, r.waits_for, r.paused"
+
+func runNowResultTargets(r *RunNowResult) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), (*label)(&r.Status), &r.RunAfter, &r.WaitsFor, &r.Paused,
+	}
+}
+
 // ScheduleState is a row of pgqueue.schedule_state.
 //
 // A schedule's definition and current state; see declare_schedule.
@@ -691,6 +779,28 @@ func scheduleStateTargets(r *ScheduleState) []any {
 	return []any{
 		&r.Name, &r.Owner, (*[]byte)(&r.Task), &r.Cron, &r.Zone, &r.Every, &r.CatchUp, &r.Paused, &r.NextAt, &r.LastAt,
 		nullUUID{&r.LastTaskID}, (*label)(&r.LastDisposition), &r.Error, &r.Errors,
+	}
+}
+
+// ScopeDeclaration is a row of pgqueue.scope_declaration.
+//
+// The limits set on a resource key or class itself; see get_scope.
+type ScopeDeclaration struct {
+	// The maximum number of concurrent tasks.
+	Capacity *int
+	// The maximum number of starts per period.
+	Rate *int
+	// The period of the rate.
+	Per *time.Duration
+	// When the key reopens; null if it is not closed.
+	ClosedUntil *time.Time
+}
+
+const scopeDeclarationColumns = "r.capacity, r.rate, r.per, r.closed_until"
+
+func scopeDeclarationTargets(r *ScopeDeclaration) []any {
+	return []any{
+		&r.Capacity, &r.Rate, &r.Per, &r.ClosedUntil,
 	}
 }
 
@@ -1024,6 +1134,28 @@ func violationTargets(r *Violation) []any {
 	}
 }
 
+// WaitingCount is a row of pgqueue.waiting_count.
+//
+// The READY tasks of a queue, by why they wait; see count_waiting.
+type WaitingCount struct {
+	// The queue's name.
+	Queue string
+	// Tasks that have used an attempt and wait for the next, whether or not it is due.
+	Retrying int64
+	// Tasks whose first attempt is not due yet.
+	Scheduled int64
+	// Tasks that wait for a resource key, a group or an older task. They can also be retrying or scheduled.
+	Blocked int64
+}
+
+const waitingCountColumns = "r.queue, r.retrying, r.scheduled, r.blocked"
+
+func waitingCountTargets(r *WaitingCount) []any {
+	return []any{
+		&r.Queue, &r.Retrying, &r.Scheduled, &r.Blocked,
+	}
+}
+
 // WorkerSession is a row of pgqueue.worker_session.
 //
 // A worker's lease and its running tasks; see list_workers.
@@ -1285,6 +1417,21 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	optionalSlice(&a, "results", "jsonb[]", p.Results)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
+}
+
+// CountWaitingParams are the arguments of pgqueue.count_waiting. What is nil is left out and takes the function's default.
+type CountWaitingParams struct {
+	Namespace *string
+}
+
+// CountWaiting calls pgqueue.count_waiting.
+//
+// Counts the retrying, scheduled and blocked tasks of each queue that has READY tasks. find_tasks lists them. Reads every
+// pending task, but no history. namespace: default 'default'.
+func CountWaiting(ctx context.Context, db DB, p CountWaitingParams) ([]WaitingCount, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, waitingCountColumns, "pgqueue.count_waiting", &a, waitingCountTargets)
 }
 
 // CronWarningParams are the arguments of pgqueue.cron_warning. What is nil is left out and takes the function's default.
@@ -2029,28 +2176,43 @@ func FailMany(ctx context.Context, db DB, p FailManyParams) ([]Failure, error) {
 
 // FindTasksParams are the arguments of pgqueue.find_tasks. What is nil is left out and takes the function's default.
 type FindTasksParams struct {
-	Statuses      []string
-	TaskName      *string
-	Queue         *string
-	ActiveKey     *string
-	Error         *string
-	Payload       *string
-	CreatedFrom   *time.Time
-	CreatedBefore *time.Time
-	MaxTasks      *int
-	Before        *uuid.UUID
-	Namespace     *string
+	Statuses         []string
+	TaskName         *string
+	Queue            *string
+	ActiveKey        *string
+	Error            *string
+	Payload          *string
+	CreatedFrom      *time.Time
+	CreatedBefore    *time.Time
+	MaxTasks         *int
+	Before           *uuid.UUID
+	Namespace        *string
+	ErrorContains    *string
+	Cause            *string
+	PayloadContains  json.RawMessage
+	MetadataContains json.RawMessage
+	ResourceKey      *string
+	TimeLimit        *time.Duration
 }
 
 // FindTasks calls pgqueue.find_tasks.
 //
-// Searches for tasks, newest first, and returns their IDs; use list_tasks for details. Each call scans for at most about 20 ms,
-// or roughly 10,000 cached tasks, so a page can be short or empty. Continue until next_id is null.
+// Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or
+// time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending
+// tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 //
-// statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: exact matches; default any. explain_key finds
-// a key's holder faster. error: the last attempt's error, as returned by list_errors. payload: a substring of the payload's
-// text, such as "order_id": 42. created_from, created_before: inclusive and exclusive bounds on the creation time. max_tasks: 1
-// to 10000, default 50. before: the previous page's next_id. namespace: default 'default'. Errors: 22023 bad argument.
+// statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does.
+// task_name, queue, active_key: exact matches; default any. explain_key finds a key's holder faster. resource_key: a key that
+// the task has, or a class such as tenant:*.
+//
+// error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error's
+// cause, from list_causes. error: the whole last error as masked by list_errors.
+//
+// payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload's
+// text. created_from, created_before: inclusive and exclusive bounds on the creation time.
+//
+// max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page's next_id. namespace:
+// default 'default'. Errors: 22023 bad argument.
 func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) {
 	var a args
 	optionalSlice(&a, "statuses", "text[]", p.Statuses)
@@ -2064,6 +2226,12 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "before", "uuid", p.Before)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "error_contains", "text", p.ErrorContains)
+	optional(&a, "cause", "text", p.Cause)
+	optionalSlice(&a, "payload_contains", "jsonb", p.PayloadContains)
+	optionalSlice(&a, "metadata_contains", "jsonb", p.MetadataContains)
+	optional(&a, "resource_key", "text", p.ResourceKey)
+	optional(&a, "time_limit", "interval", p.TimeLimit)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
@@ -2142,6 +2310,24 @@ func GetResult(ctx context.Context, db DB, p GetResultParams) ([]TaskResult, err
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, taskResultColumns, "pgqueue.get_result", &a, taskResultTargets)
+}
+
+// GetScopeParams are the arguments of pgqueue.get_scope. What is nil is left out and takes the function's default.
+type GetScopeParams struct {
+	Key string
+
+	Namespace *string
+}
+
+// GetScope calls pgqueue.get_scope.
+//
+// Returns what declare_scope and close_scope have set on exactly this resource key or class, with null for the rest.
+// explain_scope returns the limits in effect, including inherited ones. namespace: default 'default'.
+func GetScope(ctx context.Context, db DB, p GetScopeParams) (ScopeDeclaration, error) {
+	var a args
+	a.add("key", "text", p.Key)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, scopeDeclarationColumns, "pgqueue.get_scope", &a, scopeDeclarationTargets)
 }
 
 // GetTaskParams are the arguments of pgqueue.get_task. What is nil is left out and takes the function's default.
@@ -2259,6 +2445,31 @@ func GrantWorker(ctx context.Context, db DB, p GrantWorkerParams) error {
 	return exec(ctx, db, "pgqueue.grant_worker", &a)
 }
 
+// GroupGraphParams are the arguments of pgqueue.group_graph. What is nil is left out and takes the function's default.
+type GroupGraphParams struct {
+	TaskID uuid.UUID
+
+	MaxTasks     *int
+	MaxNeighbors *int
+	Namespace    *string
+}
+
+// GroupGraph calls pgqueue.group_graph.
+//
+// Returns a task and the tasks connected to it by dependencies in either direction, nearest first. An unknown task returns no
+// rows.
+//
+// max_tasks: 1 to 200, default 50. max_neighbors: how many members and how many dependents to follow from each task, preferring
+// failed and pending members; 1 to 200, default 12. namespace: default 'default'. Errors: 22023 bad argument.
+func GroupGraph(ctx context.Context, db DB, p GroupGraphParams) ([]GraphNode, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "max_neighbors", "integer", p.MaxNeighbors)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, graphNodeColumns, "pgqueue.group_graph", &a, graphNodeTargets)
+}
+
 // GroupResultsParams are the arguments of pgqueue.group_results. What is nil is left out and takes the function's default.
 type GroupResultsParams struct {
 	GroupID uuid.UUID
@@ -2319,6 +2530,39 @@ func ListAttempts(ctx context.Context, db DB, p ListAttemptsParams) ([]Attempt, 
 	return many(ctx, db, attemptColumns, "pgqueue.list_attempts", &a, attemptTargets)
 }
 
+// ListCausesParams are the arguments of pgqueue.list_causes. What is nil is left out and takes the function's default.
+type ListCausesParams struct {
+	Since     *time.Time
+	TaskName  *string
+	Queue     *string
+	MaxCauses *int
+	Skip      *int
+	MaxTasks  *int
+	Namespace *string
+}
+
+// ListCauses calls pgqueue.list_causes.
+//
+// Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. Errors that differ only in IDs,
+// addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to
+// get its tasks.
+//
+// since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any.
+// max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many
+// retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. namespace: default 'default'.
+// Errors: 22023 bad argument.
+func ListCauses(ctx context.Context, db DB, p ListCausesParams) ([]ErrorCause, error) {
+	var a args
+	optional(&a, "since", "timestamptz", p.Since)
+	optional(&a, "task_name", "text", p.TaskName)
+	optional(&a, "queue", "text", p.Queue)
+	optional(&a, "max_causes", "integer", p.MaxCauses)
+	optional(&a, "skip", "integer", p.Skip)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, errorCauseColumns, "pgqueue.list_causes", &a, errorCauseTargets)
+}
+
 // ListErrorsParams are the arguments of pgqueue.list_errors. What is nil is left out and takes the function's default.
 type ListErrorsParams struct {
 	Since     *time.Time
@@ -2329,8 +2573,9 @@ type ListErrorsParams struct {
 
 // ListErrors calls pgqueue.list_errors.
 //
-// Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers the newest 10,000
-// tasks that have had a failure. Pass an error to find_tasks to get its tasks.
+// Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers up to 10,000
+// tasks, preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to
+// get its tasks.
 //
 // since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace:
 // default 'default'.
@@ -3056,6 +3301,36 @@ func RevokeGrants(ctx context.Context, db DB, p RevokeGrantsParams) (int, error)
 	a.add("role_name", "text", p.RoleName)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.revoke_grants", &a, value[int])
+}
+
+// RunNowParams are the arguments of pgqueue.run_now. What is nil is left out and takes the function's default.
+type RunNowParams struct {
+	TaskIDs []uuid.UUID
+
+	Spread    *time.Duration
+	Delay     *time.Duration
+	Namespace *string
+}
+
+// RunNow calls pgqueue.run_now.
+//
+// Ends the backoff or delay of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts,
+// dependencies, resource key limits and pauses still apply. It skips tasks in other states and tasks that another transaction
+// has locked.
+//
+// task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service;
+// default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With
+// either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace:
+// default 'default'.
+//
+// Errors: 22023 bad argument.
+func RunNow(ctx context.Context, db DB, p RunNowParams) ([]RunNowResult, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "spread", "interval", p.Spread)
+	optional(&a, "delay", "interval", p.Delay)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, runNowResultColumns, "pgqueue.run_now", &a, runNowResultTargets)
 }
 
 // RunScheduleNowParams are the arguments of pgqueue.run_schedule_now. What is nil is left out and takes the function's default.

@@ -69,6 +69,7 @@ var bystanderCalls = map[string][]string{
 	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 
 	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
+	"count_waiting": {``}, "list_causes": {``}, "get_scope": {`'{type} run 1'`}, "group_graph": {`'{group}'`}, "run_now": {`array['{ready}']::uuid[], '1 minute'`},
 	"guard": {`'{run 1}', 1`}, "wake_step": {``}, "explain_scope": {`'{type} run 1'`}, "list_scopes": {``},
 	"declare_scope": {`'{type} run 1', 2`, `'{type}:*', rate => 2, per => '1 second'`}, "close_scope": {`'{type} run 1', delay => '1 hour'`},
 	"pause_queue": {`'{type}'`}, "resume_queue": {`'{type} paused'`}, "forget_window": {`'{type}', '{old window}'`},

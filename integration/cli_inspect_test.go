@@ -112,7 +112,7 @@ func cliScopes(t *testing.T, bin string) {
 	taken := "Its only slot is in use: task " + running + " has run for "
 	shows("task "+waiting, "\nwaits for     resource key tenant:42. "+taken)
 	shows("tasks --status READY", "  waits for key tenant:42\n")
-	shows("scopes tenant:42", "capacity      1\n", taken, "waiting       2 tasks\n")
+	shows("scopes tenant:42", "capacity      1\n", taken, "waiting       2 tasks or more\n")
 	shows("scopes tenant:* --capacity 1 --rate 5 --per 90m", "capacity      1\nrate          5 in 1h30m\n")
 	shows("scopes tenant:42 --close 2h", "rate          5 in 1h30m\n", "No task may start for another 1h59m")
 	listed := lines(s.run(t, "", "scopes"))
@@ -166,7 +166,7 @@ func cliCauses(t *testing.T, bin string) {
 			t.Fatal(err)
 		}
 	}
-	listed := lines(s.run(t, "", "errors", "--since", "1h"))
+	listed := lines(s.run(t, "", "errors", "--causes=false", "--since", "1h"))
 	if len(listed) != 3 || listed[1][0] != "2" || fmt.Sprint(listed[1][3:]) != "[send order #: no]" || listed[2][0] != "1" {
 		t.Errorf("errors prints %q", listed)
 	}

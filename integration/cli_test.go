@@ -44,6 +44,7 @@ func TestCommandLine(t *testing.T) {
 		"killed worker":  cliKilledWorker,
 		"life":           cliLife,
 		"migrate":        cliMigrate,
+		"outage":         cliOutage,
 		"prune":          cliPrune,
 		"queues":         cliQueues,
 		"result":         cliResult,

@@ -55,17 +55,16 @@ func TestUI_Escapes(t *testing.T) {
 		"/keys?" + query:                          {"key" + evil, "window" + evil},
 		"/keys?resource=" + url.QueryEscape(evil): {"Resource key <code>" + evil},
 		"/schedules":                              {"schedule" + evil, "owner" + evil},
-		"/workers":                                {"worker" + evil},
-		"/operate?do=retry&id=" + id.String():     {evil},
-		"/operate?do=discard&id=" + id.String():   {evil},
-		"/operate?do=" + url.QueryEscape(evil):    {"There is no action"},
-		"/tasks?status=" + url.QueryEscape(evil):  {"There is no status"},
-		"/tasks/" + url.PathEscape(evil):          {"is not a task"},
+		"/errors":                                 {"error" + evil},
+		"/tasks?error_contains=" + url.QueryEscape(evil): {id.String()},
+		"/workers":                               {"worker" + evil},
+		"/operate?do=retry&id=" + id.String():    {evil},
+		"/operate?do=discard&id=" + id.String():  {evil},
+		"/operate?do=" + url.QueryEscape(evil):   {"There is no action"},
+		"/tasks?status=" + url.QueryEscape(evil): {"There is no status"},
+		"/tasks/" + url.PathEscape(evil):         {"is not a task"},
 	} {
-		eventually(t, func() bool {
-			return !strings.Contains(site.ask(t, http.MethodGet, path, nil, nil).body, "Counting…")
-		}, func() string { return "the counts of " + path + " do not come" })
-		body := site.ask(t, http.MethodGet, path, nil, nil).body
+		body := site.loaded(t, path).body
 		for _, tag := range []string{"<script>", "<img", "</script><"} {
 			if strings.Contains(body, tag) {
 				t.Errorf("%s has the tag %s:\n%s", path, tag, body)
@@ -317,7 +316,7 @@ func TestUI_Errors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	const each = 20
-	causes := []string{"dial tcp 10.0.%d.7:5432: refused", "order %d: no such customer 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "card declined%.0d"}
+	causes := []string{"dial tcp 10.0.%d.7:5432: refused", "order %d: no such customer 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", "card %d declined"}
 	lease := e.lease(t, time.Hour)
 	for i := range each * len(causes) {
 		e.create(t, request{TaskName: "charge", Payload: fmt.Appendf(nil, `{"order": %d}`, i), MaxAttempts: ptr(1), Namespace: &e.ns})
@@ -334,8 +333,8 @@ func TestUI_Errors(t *testing.T) {
 	}
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	eventually(t, func() bool { return strings.Contains(site.get(t, "/errors", http.StatusOK), "Retry these") }, func() string { return "no errors" })
-	body := site.get(t, "/errors", http.StatusOK, "dial tcp #.#.#.#:#: refused", "order #: no such customer #", "card declined")
-	retry := regexp.MustCompile(`href="(sweeps[^"]*refused[^"]*)"`).FindStringSubmatch(body)
+	body := site.get(t, "/errors", http.StatusOK, ".7:5432: refused", "order #: no such customer #", "card # declined")
+	retry := regexp.MustCompile(`(?s)refused.*?href="(sweeps[^"]*)"`).FindStringSubmatch(body)
 	if len(retry) == 0 || strings.Count(body, "Retry these") != len(causes) {
 		t.Fatalf("want %d causes:\n%s", len(causes), body)
 	}
@@ -371,7 +370,7 @@ func TestUI_Errors(t *testing.T) {
 	site.get(t, "/sweeps/unknown", http.StatusNotFound, "Search again")
 	reading := e.ui(t, pgqueueui.Options{})
 	reading.get(t, "/sweeps?do=retry", http.StatusForbidden, "The web UI is read-only")
-	eventually(t, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card declined") }, func() string { return "no errors" })
+	eventually(t, func() bool { return strings.Contains(reading.get(t, "/errors", http.StatusOK), "card # declined") }, func() string { return "no errors" })
 	if body := reading.get(t, "/errors", http.StatusOK); strings.Contains(body, "sweeps") {
 		t.Error("a page that only reads offers a retry")
 	}

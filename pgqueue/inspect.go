@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -51,9 +52,40 @@ func known[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, &Error{Code: codeUnknownTask, Message: fmt.Sprintf("unknown task: there is no task %s in namespace %q", id, c.namespace), err: ErrUnknownTask}
+		return nil, c.unknownTask(id)
 	}
 	return &found[0], nil
+}
+
+func (c *Client) unknownTask(id TaskID) error {
+	return &Error{Code: codeUnknownTask, Message: fmt.Sprintf("unknown task: there is no task %s in namespace %q", id, c.namespace), err: ErrUnknownTask}
+}
+
+// Dependency is a task in a dependency graph. Name and Status are empty if the task was deleted without a record.
+type Dependency struct {
+	TaskID TaskID
+	Name   string
+	Status TaskStatus
+	// Members are the returned tasks that this one depends on.
+	Members []TaskID
+	// Truncated reports that it has members or dependents that were not returned.
+	Truncated bool
+}
+
+// Dependencies returns a task and the nearest tasks connected to it by dependencies, within the default limits of pgqueue.group_graph.
+// Errors: ErrUnknownTask.
+func (c *Client) Dependencies(ctx context.Context, id TaskID) ([]Dependency, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.GraphNode, error) {
+		return gen.GroupGraph(ctx, db, gen.GroupGraphParams{TaskID: id, Namespace: &c.namespace})
+	})
+	if _, err := known(c, id, rows, err); err != nil {
+		return nil, err
+	}
+	nodes := make([]Dependency, len(rows))
+	for i, r := range rows {
+		nodes[i] = Dependency{r.TaskID, value(r.Name), r.Status, r.Members, r.Truncated}
+	}
+	return nodes, nil
 }
 
 // ExpandID expands an ID suffix to the full task ID. It scans every task ID in the namespace.
@@ -84,6 +116,16 @@ type TaskFilter struct {
 	// CreatedFrom (inclusive) and CreatedBefore (exclusive) bound the creation time.
 	CreatedFrom   time.Time
 	CreatedBefore time.Time
+	// WaitStates selects READY tasks in these states, in addition to any Statuses.
+	WaitStates []WaitState
+	// ErrorContains matches part of the last error, in any letter case.
+	ErrorContains string
+	// Cause is the ID of the last error's cause; see Client.Causes.
+	Cause string
+	// PayloadContains and MetadataContains match by JSON containment, like PostgreSQL's @> operator.
+	PayloadContains, MetadataContains json.RawMessage
+	// ResourceKey is a key that the task has, or a class such as "tenant:*".
+	ResourceKey string
 }
 
 // FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
@@ -93,7 +135,12 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
 		Error: optional(filter.Error), Payload: optional(filter.Payload),
 		CreatedFrom: optional(filter.CreatedFrom), CreatedBefore: optional(filter.CreatedBefore),
+		ErrorContains: optional(filter.ErrorContains), Cause: optional(filter.Cause), ResourceKey: optional(filter.ResourceKey),
+		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains,
 		MaxTasks: &most, Before: before, Namespace: &c.namespace,
+	}
+	for _, state := range filter.WaitStates {
+		p.Statuses = append(p.Statuses, string(state))
 	}
 	for _, status := range filter.Statuses {
 		p.Statuses = append(p.Statuses, string(status))
@@ -170,7 +217,8 @@ func (c *Client) Workers(ctx context.Context) ([]WorkerSession, error) {
 }
 
 // Errors groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. It
-// covers the newest 10,000 tasks that have had a failure. Use TaskFilter.Error to find a group's tasks.
+// covers up to 10,000 tasks. Use TaskFilter.Error to find a group's tasks. [Client.Causes] groups more precisely
+// and includes retrying tasks.
 func (c *Client) Errors(ctx context.Context, options ErrorsOptions) (groups []ErrorGroup, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return nil, err

@@ -32,6 +32,21 @@ func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration
 	return err
 }
 
+// ScopeDeclaration holds what was set on a resource key or class itself. Nil fields are inherited or have their default.
+type ScopeDeclaration struct {
+	Capacity, Rate *int
+	Per            *time.Duration
+	ClosedUntil    *time.Time
+}
+
+// DeclaredScope returns what DeclareScope and CloseScope have set on exactly this key. ExplainScope returns the limits in effect.
+func (c *Client) DeclaredScope(ctx context.Context, key string) (ScopeDeclaration, error) {
+	declared, err := call(ctx, c, func(db gen.DB) (gen.ScopeDeclaration, error) {
+		return gen.GetScope(ctx, db, gen.GetScopeParams{Key: key, Namespace: &c.namespace})
+	})
+	return ScopeDeclaration(declared), err
+}
+
 // ExplainScope returns a resource key's limits, its running tasks, the number waiting and when it reopens.
 func (c *Client) ExplainScope(ctx context.Context, key string) (ScopeState, error) {
 	return call(ctx, c, func(db gen.DB) (ScopeState, error) {

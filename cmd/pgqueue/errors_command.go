@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -14,21 +15,46 @@ import (
 func newErrorsCommand(a *app) *cobra.Command {
 	var name, queue filled
 	var since moment
+	var byCause bool
+	var options pgqueue.CausesOptions
 	cmd := &cobra.Command{
 		Use:   "errors",
-		Short: "Group failed tasks by error",
-		Long: `Groups FAILED and LOST tasks by their last error, most frequent first. Numbers
-and IDs in an error are replaced by #. Pass an error to pgqueue retry --error to
-retry only its tasks. Covers the newest 10,000 tasks that have had a failure.`,
+		Short: "Group retrying and failed tasks by cause",
+		Long: `Groups retrying, FAILED and LOST tasks by the cause of their last error, most
+frequent first, with the most recent error as an example. Errors that differ
+only in IDs or numbers have the same cause, but status codes stay apart. Pass a
+CAUSE to --cause of pgqueue tasks, run-now, retry or discard.
+
+--causes=false lists only FAILED and LOST tasks, by the masked text that --error
+takes. For compatibility, that is the default with --json.`,
 		Example: `  pgqueue errors --since 24h
-  pgqueue retry --error 'dial tcp #.#.#.#:#: connect: connection refused'`,
+  pgqueue errors --causes --json
+  pgqueue run-now --cause 3f2a9c1b7d40 --spread 5m`,
 		Args: flagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			changed := cmd.Flags().Changed
+			implied := a.json && !changed("causes")
+			byCause = byCause && !implied
+			switch {
+			case !byCause && (changed("limit") || changed("offset") || changed("max-tasks")):
+				return usagef("--limit, --offset and --max-tasks need --causes")
+			case options.Limit < 0 || options.Offset < 0:
+				return usagef("--limit and --offset must not be negative")
+			case options.MaxTasks < 1 || options.MaxTasks > 1_000_000:
+				return usagef("--max-tasks must be from 1 to 1000000")
+			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
 				// It knows how to count an age from the server's clock.
 				filter, err := a.taskFilter(cmd.Context(), &filterFlags{since: since})
 				if err != nil {
 					return err
+				}
+				if byCause {
+					options.Since, options.TaskName, options.Queue = filter.CreatedFrom, string(name), string(queue)
+					return a.listCauses(cmd.Context(), c, options)
+				}
+				if implied {
+					a.note("add --causes to group by cause and include retrying tasks")
 				}
 				return a.listErrors(cmd.Context(), c, pgqueue.ErrorsOptions{Since: given(filter.CreatedFrom), TaskName: given(string(name)), Queue: given(string(queue))})
 			})
@@ -38,7 +64,11 @@ retry only its tasks. Covers the newest 10,000 tasks that have had a failure.`,
 	flags.SortFlags = false
 	flags.Var(&name, "name", "only tasks of this type")
 	flags.Var(&queue, "queue", "only tasks in this queue")
-	flags.Var(&since, "since", "only tasks that finished since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
+	flags.Var(&since, "since", "only tasks that last failed since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
+	flags.BoolVar(&byCause, "causes", true, "group by cause and include retrying tasks")
+	flags.IntVar(&options.Limit, "limit", 25, "maximum `number` of causes; 0 for all")
+	flags.IntVar(&options.Offset, "offset", 0, "skip this `number` of causes")
+	flags.IntVar(&options.MaxTasks, "max-tasks", 10000, "read at most this `number` of retrying tasks, and as many failed ones")
 	complete(cmd, "queue", a.queueNames)
 	return cmd
 }
@@ -49,6 +79,57 @@ func given[T comparable](v T) *T {
 		return nil
 	}
 	return &v
+}
+
+// causeOut is a pgqueue.Cause as JSON.
+type causeOut struct {
+	ID         string         `json:"cause"`
+	Pattern    string         `json:"pattern"`
+	Example    string         `json:"example"`
+	Retrying   int64          `json:"retrying"`
+	Failed     int64          `json:"failed"`
+	FirstAt    time.Time      `json:"first_at"`
+	LastAt     time.Time      `json:"last_at"`
+	TaskNames  []string       `json:"task_names"`
+	Queues     []string       `json:"queues"`
+	LastTaskID pgqueue.TaskID `json:"last_task_id"`
+}
+
+func (a *app) listCauses(ctx context.Context, c *pgqueue.Client, options pgqueue.CausesOptions) error {
+	if options.Limit == 0 {
+		options.Limit = 2 * options.MaxTasks
+	}
+	page, err := c.Causes(ctx, options)
+	if err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, g := range page.Causes {
+		if !a.json {
+			rows = append(rows, []string{
+				g.ID, strconv.FormatInt(g.Retrying, 10), strconv.FormatInt(g.Failed, 10), age(time.Since(g.FirstAt)), age(time.Since(g.LastAt)),
+				strings.Join(g.TaskNames, " "), g.Example,
+			})
+		} else if err := a.printJSON(causeOut(g)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case a.json:
+	case len(rows) > 0:
+		listing(a.out, []string{"CAUSE", "RETRYING", "FAILED", "FIRST", "LAST", "TYPES", "EXAMPLE"}, rows)
+	case options.Offset > 0:
+		a.note("no more causes")
+	default:
+		a.note("no task has failed or is retrying")
+	}
+	if next := options.Offset + len(page.Causes); next < page.Total {
+		a.note(fmt.Sprintf("showing %d of %d causes; continue with --offset %d", len(page.Causes), page.Total, next))
+	}
+	if page.Truncated {
+		a.note("counting stopped early, so counts are lower bounds and causes may be missing; raise --max-tasks")
+	}
+	return nil
 }
 
 // errorOut is an error and its tasks as JSON.

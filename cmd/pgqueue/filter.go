@@ -2,15 +2,16 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -21,21 +22,29 @@ type filterFlags struct {
 	lastError, payload     filled
 	since, before          moment
 	limit                  int
+
+	errorContains, cause, resourceKey filled
+	payloadContains, metadataContains jsonFilter
 }
 
 func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST")
+	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST; RETRYING, SCHEDULED and BLOCKED select among READY tasks")
 	flags.Var(&f.name, "name", "only tasks of this type")
 	flags.Var(&f.queue, "queue", "only tasks in this queue")
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
-	flags.Var(&f.lastError, "error", "only tasks with this last error, as printed by pgqueue errors")
+	flags.Var(&f.resourceKey, "resource-key", "only tasks with this resource key, or with one of a class such as 'tenant:*'")
+	flags.Var(&f.cause, "cause", "only tasks whose last error has this cause `ID` from pgqueue errors")
+	flags.Var(&f.errorContains, "error-contains", "only tasks whose last error contains this text, in any letter case")
+	flags.Var(&f.lastError, "error", "only tasks with this whole last error, as printed by pgqueue errors --causes=false")
+	flags.Var(&f.payloadContains, "payload-contains", `only tasks whose payload contains this JSON, such as '{"tenant":"t35"}'`)
+	flags.Var(&f.metadataContains, "metadata-contains", "only tasks whose metadata contains this JSON")
 	flags.Var(&f.payload, "payload", "only tasks whose payload contains this `text`")
 	flags.Var(&f.since, "since", "only tasks created since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
 	flags.Var(&f.before, "before", "only tasks created before this age or time")
 	flags.IntVar(&f.limit, "limit", f.limit, "maximum `number` of tasks, newest first; 0 for all")
-	complete(cmd, "status", func(*cobra.Command) []string { return texts(allStatuses) })
+	complete(cmd, "status", func(*cobra.Command) []string { return texts(states.All) })
 	complete(cmd, "queue", a.queueNames)
 }
 
@@ -49,7 +58,8 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 
 // given tells whether the flags leave out any task for what it is.
 func (f *filterFlags) given() bool {
-	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{}
+	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
+		f.errorContains+f.cause+f.resourceKey != "" || f.payloadContains != nil || f.metadataContains != nil
 }
 
 var errNegativeLimit = usagef("--limit must not be negative")
@@ -59,7 +69,7 @@ const serverClock = "select pg_catalog.clock_timestamp()" //sql:connection
 // taskFilter is what the flags say. An age counts from the server's clock, which may differ from this machine's.
 func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilter, error) {
 	now := time.Time{}
-	if f.since.age+f.before.age > 0 {
+	if f.since.Age > 0 || f.before.Age > 0 {
 		if err := a.pool.QueryRow(ctx, serverClock).Scan(&now); err != nil {
 			return pgqueue.TaskFilter{}, err
 		}
@@ -67,7 +77,9 @@ func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilte
 	return pgqueue.TaskFilter{
 		Statuses: f.statuses, TaskName: string(f.name), Queue: string(f.queue), ActiveKey: string(f.activeKey),
 		Error: string(f.lastError), Payload: string(f.payload),
-		CreatedFrom: f.since.from(now), CreatedBefore: f.before.from(now),
+		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey),
+		PayloadContains: json.RawMessage(f.payloadContains), MetadataContains: json.RawMessage(f.metadataContains),
+		CreatedFrom: f.since.From(now), CreatedBefore: f.before.From(now),
 	}, nil
 }
 
@@ -90,13 +102,22 @@ func (s *statuses) String() string { return strings.Join(texts(*s), ",") }
 func (s *statuses) Type() string   { return "state" }
 
 func (s *statuses) Set(text string) error {
-	for name := range strings.SplitSeq(text, ",") {
-		status := pgqueue.TaskStatus(strings.ToUpper(strings.TrimSpace(name)))
-		if !slices.Contains(allStatuses, status) {
-			return fmt.Errorf("unknown state %q, expected one of %s", name, strings.Join(texts(allStatuses), ", "))
-		}
-		*s = append(*s, status)
+	named, err := parse.Statuses(text, states.All)
+	*s = append(*s, named...)
+	return err
+}
+
+// jsonFilter is a flag for a JSON value.
+type jsonFilter json.RawMessage
+
+func (j *jsonFilter) String() string { return string(*j) }
+func (j *jsonFilter) Type() string   { return "json" }
+
+func (j *jsonFilter) Set(text string) error {
+	if !utf8.ValidString(text) || !json.Valid([]byte(text)) {
+		return errors.New(`it must be JSON, such as '{"tenant":"t35"}'`)
 	}
+	*j = jsonFilter(text)
 	return nil
 }
 
@@ -118,40 +139,21 @@ func (f *filled) Set(text string) error {
 }
 
 // moment is a flag for a time, or for how long ago it was.
-type moment struct {
-	age time.Duration
-	at  time.Time
-}
-
-// from is the time itself, counted from now on where it is an age.
-func (m *moment) from(now time.Time) time.Time {
-	if m.age > 0 {
-		return now.Add(-m.age)
-	}
-	return m.at
-}
+type moment struct{ parse.Moment }
 
 func (m *moment) Type() string { return "time" }
 
 func (m *moment) String() string {
 	switch {
-	case m.age > 0:
-		return m.age.String()
-	case !m.at.IsZero():
-		return m.at.Format(time.RFC3339Nano)
+	case m.Age > 0:
+		return m.Age.String()
+	case !m.At.IsZero():
+		return m.At.Format(time.RFC3339Nano)
 	}
 	return ""
 }
 
-func (m *moment) Set(text string) error {
-	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
-		*m = moment{at: at}
-		return nil
-	}
-	age, err := parseDuration(text)
-	if err != nil || age <= 0 {
-		return errors.New("it must be an age such as 30m, 2h or 7d, or a time with its zone such as 2030-01-31T09:00:00Z")
-	}
-	*m = moment{age: age}
-	return nil
+func (m *moment) Set(text string) (err error) {
+	m.Moment, err = parse.TimeOrAge(text, time.Local)
+	return err
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -17,18 +19,22 @@ import (
 // operation is what a command does to each of several tasks.
 type operation struct {
 	name string
+	// verb replaces name in sentences.
+	verb string
 	// takes are the states that it is for; unasked are those that it takes where no state was asked for.
 	takes, unasked []pgqueue.TaskStatus
 	do             func(context.Context, *pgqueue.Client, pgqueue.TaskID) (operated, error)
 	// retry is set instead of do for a retry; see sweep.prepare.
 	retry *pgqueue.RetryOptions
+	// batch is set instead of do for an operation that takes all tasks together.
+	batch func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, report func(operated) error) error
 }
 
 func newRetryCommand(a *app) *cobra.Command {
 	var options pgqueue.RetryOptions
 	cmd := a.operation("Run FAILED, LOST or DISCARDED tasks again",
 		`Makes each task READY, with at least one more attempt. Without --status, a
-filter selects FAILED and LOST tasks.
+filter selects FAILED and LOST tasks. For tasks in backoff, use pgqueue run-now.
 
 A task runs with its stored payload, even if a newer task has superseded it. If
 a newer task holds its active key, both run. A task that was waiting for others
@@ -101,6 +107,11 @@ Use pgqueue retry to run the task again.`,
 
 // operation is the command that does it, to tasks by id or to those that a filter finds.
 func (a *app) operation(short, long string, op operation) *cobra.Command {
+	op.verb = cmp.Or(op.verb, op.name)
+	how := "concurrently (tune\nwith pool_max_conns=16 in the URL)"
+	if op.batch != nil {
+		how = "in batches, each in\nits own transaction,"
+	}
 	s := sweep{app: a, operation: op}
 	cmd := &cobra.Command{
 		Use:   op.name + " [ID...]",
@@ -109,8 +120,7 @@ func (a *app) operation(short, long string, op operation) *cobra.Command {
 
 Pass IDs or ID suffixes to get one line of output per task. With filter flags
 instead, the command previews the matching tasks, asks for confirmation, acts on
-exactly those tasks and prints a summary. It processes them concurrently (tune
-with pool_max_conns=16 in the URL) and continues after errors. The exit code is
+exactly those tasks and prints a summary. It processes them ` + how + ` and continues after errors. The exit code is
 1 if the operation failed for any task.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(checkIDs(args), s.check(len(args) > 0)); err != nil {
@@ -148,7 +158,7 @@ func (s *sweep) check(byID bool) error {
 	case byID && filtered:
 		return usagef("pass IDs or a filter, not both")
 	case !byID && !s.filter.given() && !s.all:
-		return usagef("expected at least one task ID, a filter such as --status %s, or --all", s.takes[0])
+		return usagef("expected at least one task ID, a filter such as --status %s, or --all", s.unasked[0])
 	case s.filter.limit < 0:
 		return errNegativeLimit
 	case s.yes && s.dryRun:
@@ -157,7 +167,7 @@ func (s *sweep) check(byID bool) error {
 		return usagef("--json cannot prompt: add --yes to confirm, or --dry-run to list the tasks")
 	}
 	for _, status := range s.filter.statuses {
-		if !slices.Contains(s.takes, status) {
+		if !states.Within(status, s.takes...) {
 			return usagef("--status: %s applies to %s tasks, not %s", s.name, either(s.takes), status)
 		}
 	}
@@ -166,6 +176,9 @@ func (s *sweep) check(byID bool) error {
 
 func either(all []pgqueue.TaskStatus) string {
 	last := len(all) - 1
+	if last == 0 {
+		return string(all[0])
+	}
 	return strings.Join(texts(all[:last]), ", ") + " or " + string(all[last])
 }
 
@@ -180,11 +193,21 @@ type operated struct {
 	WaitsFor     *string         `json:"waits_for,omitempty"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by,omitempty"`
 	Error        *problem        `json:"error,omitempty"`
+	RunAfter     *time.Time      `json:"run_after,omitempty"`
+	Paused       bool            `json:"paused,omitempty"`
+
+	within time.Duration // the period of --spread
 }
 
 // remark is what else there is to say of a task to which it was done.
 func (o operated) remark() string {
 	var remarks []string
+	if o.within > 0 {
+		remarks = append(remarks, "within "+o.within.String())
+	}
+	if o.Paused {
+		remarks = append(remarks, "its queue is paused")
+	}
 	if o.WaitsFor != nil {
 		remarks = append(remarks, "waits for "+printable(waits.Parse(o.WaitsFor).String()))
 	}
@@ -218,14 +241,12 @@ func (s *sweep) try(ctx context.Context, id pgqueue.TaskID) (operated, error) {
 	return o, err
 }
 
-// eachID does it to one task after the other, with a line of output for each.
-func (s *sweep) eachID(ctx context.Context, ids []pgqueue.TaskID) error {
-	rounds, err := s.prepare(ctx, ids)
-	if err != nil {
-		return err
+// inOrder applies the operation to tasks sequentially.
+func (s *sweep) inOrder(ctx context.Context, ids []pgqueue.TaskID, report func(operated) error) error {
+	if s.batch != nil {
+		return s.batch(ctx, s.client, ids, report)
 	}
-	failed := false
-	for _, id := range slices.Concat(rounds...) {
+	for _, id := range ids {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -233,21 +254,38 @@ func (s *sweep) eachID(ctx context.Context, ids []pgqueue.TaskID) error {
 		if err != nil {
 			return err
 		}
+		if err := report(o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachID does it to one task after the other, with a line of output for each.
+func (s *sweep) eachID(ctx context.Context, ids []pgqueue.TaskID) error {
+	rounds, err := s.prepare(ctx, ids)
+	if err != nil {
+		return err
+	}
+	failed := false
+	report := func(o operated) error {
 		failed = failed || o.Error != nil
 		switch {
 		case s.app.json:
-			if err := s.app.printJSON(o); err != nil {
-				return err
-			}
+			return s.app.printJSON(o)
 		case o.Error != nil:
 			writeProblem(s.app.errOut, *o.Error)
 		default:
-			line := fmt.Sprintf("%s %s%s", o.Done, id, o.remark())
+			line := fmt.Sprintf("%s %s%s", o.Done, o.ID, o.remark())
 			if isTerminal(s.app.out) {
 				line = indent(wrap(line, s.app.readingWidth()-2, 0), 2)
 			}
 			s.app.printf("%s\n", line)
 		}
+		return nil
+	}
+	if err := s.inOrder(ctx, slices.Concat(rounds...), report); err != nil {
+		return err
 	}
 	if failed {
 		return errSilent

@@ -38,7 +38,7 @@ func (s *sweep) preview(ctx context.Context, ids []pgqueue.TaskID) error {
 	if found == 0 {
 		return nil
 	}
-	s.app.printf("%s to %s:\n\n", plural(found, "task"), s.name)
+	s.app.printf("%s to %s:\n\n", plural(found, "task"), s.verb)
 	s.app.printCounts(counts)
 	const shown = 5
 	if found > shown {

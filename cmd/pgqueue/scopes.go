@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/limits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
@@ -33,8 +34,11 @@ Flags change the limits of KEY for all workers. KEY can be a class such as
 'tenant:*', whose limits apply to each key with that prefix that has none of its
 own. A key without any limits runs one task at a time.
 
---capacity, --rate and --per together replace the previous declaration. Running
-tasks are not affected.`,
+--capacity, --rate and --per together replace the previous declaration, and the
+command reports any limit that this removes. Running tasks are not affected.
+
+WAITING is a lower bound: a task counts once a claim has found its key full.
+pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 		Example: `  pgqueue scopes
   pgqueue scopes tenant:42
   pgqueue scopes 'tenant:*' --capacity 10
@@ -47,7 +51,7 @@ tasks are not affected.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			change, err := f.change(cmd.Flags().Changed)
+			change, err := f.change(cmd.Flags().Changed, a.note)
 			switch {
 			case err != nil:
 				return err
@@ -82,7 +86,7 @@ tasks are not affected.`,
 }
 
 // change is what the flags ask for; nil when they ask for nothing.
-func (f *scopeFlags) change(given func(flag string) bool) (func(context.Context, *pgqueue.Client, string) error, error) {
+func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (func(context.Context, *pgqueue.Client, string) error, error) {
 	var options pgqueue.ScopeOptions
 	if given("capacity") {
 		options.Capacity = &f.capacity
@@ -109,7 +113,11 @@ func (f *scopeFlags) change(given func(flag string) bool) (func(context.Context,
 	case declare || f.forget:
 		return func(ctx context.Context, c *pgqueue.Client, key string) error {
 			options.Key = key
-			return c.DeclareScope(ctx, options)
+			removed, err := limits.Replace(ctx, c, options)
+			for _, limit := range removed {
+				note("removed " + limit)
+			}
+			return err
 		}, nil
 	}
 	return func(ctx context.Context, c *pgqueue.Client, key string) error {
@@ -190,7 +198,11 @@ func (a *app) printScope(ctx context.Context, c *pgqueue.Client, name string) er
 		a.fact("rate", "%s", starts)
 	}
 	a.sentences("state", key.State(age))
-	a.fact("waiting", "%s", plural(key.Waiting, "task"))
+	waiting := plural(key.Waiting, "task")
+	if key.Waiting > 0 {
+		waiting += " or more"
+	}
+	a.fact("waiting", "%s", waiting)
 	if len(key.Tasks) > 1 {
 		rows := make([][]string, len(key.Tasks))
 		for i, t := range key.Tasks {

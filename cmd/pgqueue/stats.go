@@ -17,8 +17,12 @@ func newStatsCommand(a *app) *cobra.Command {
 		Use:   "stats",
 		Short: "Count tasks by queue and state",
 		Long: `Counts the namespace's tasks by queue and state, and shows retention periods.
-OLDEST is how long the oldest claimable task has been due. The command scans
-every task that has not been pruned.`,
+OLDEST is how long the oldest claimable task has been due.
+
+READY tasks are due. SCHEDULED tasks are not yet due for their first attempt.
+RETRYING tasks wait for another attempt, and BLOCKED ones for a resource key or
+other tasks; both also count as READY while due. In JSON these three are under
+waiting, and the top-level scheduled counts every task that is not due.`,
 		Example: `  pgqueue stats
   pgqueue stats --watch 2s
   pgqueue stats --json | jq 'select(.failed > 0)'`,
@@ -34,8 +38,27 @@ every task that has not been pruned.`,
 	return cmd
 }
 
-func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration) error {
+type queueCounts struct {
+	pgqueue.QueueStat
+
+	waiting pgqueue.WaitingCount
+}
+
+func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
 	stats, err := c.Stats(ctx)
+	if err != nil {
+		return nil, err
+	}
+	waiting, err := c.CountWaiting(ctx)
+	counts := make([]queueCounts, len(stats))
+	for i, s := range stats {
+		counts[i] = queueCounts{s, waiting[s.Queue]}
+	}
+	return counts, err
+}
+
+func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration) error {
+	stats, err := readStats(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -53,14 +76,14 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 			return nil
 		case <-time.After(watch):
 		}
-		if stats, err = c.Stats(ctx); ctx.Err() != nil {
+		if stats, err = readStats(ctx, c); ctx.Err() != nil {
 			return nil
 		}
 	}
 }
 
 // printFrame writes the stats in place of those before, or below them where there is no terminal.
-func (a *app) printFrame(stats []pgqueue.QueueStat, namespace string, watch time.Duration, first bool) error {
+func (a *app) printFrame(stats []queueCounts, namespace string, watch time.Duration, first bool) error {
 	if !a.json {
 		if isTerminal(a.out) {
 			a.printf("\x1b[H\x1b[2J")
@@ -84,14 +107,21 @@ type queueStat struct {
 	Discarded     int64      `json:"discarded"`
 	OldestReadyAt *time.Time `json:"oldest_ready_at"`
 	Paused        bool       `json:"paused"`
+	Waiting       waitingOut `json:"waiting"`
 }
 
-func (a *app) printStats(stats []pgqueue.QueueStat, namespace string) error {
+type waitingOut struct {
+	Retrying  int64 `json:"retrying"`
+	Scheduled int64 `json:"scheduled"`
+	Blocked   int64 `json:"blocked"`
+}
+
+func (a *app) printStats(stats []queueCounts, namespace string) error {
 	now := time.Now()
 	if a.json {
 		for _, s := range stats {
 			err := a.printJSON(queueStat{
-				now, s.Queue, s.Ready, s.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded, s.OldestReadyAt, s.Paused,
+				now, s.Queue, s.Ready, s.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded, s.OldestReadyAt, s.Paused, waitingOut(s.waiting),
 			})
 			if err != nil {
 				return err
@@ -113,11 +143,11 @@ func (a *app) printStats(stats []pgqueue.QueueStat, namespace string) error {
 			oldest = age(now.Sub(*s.OldestReadyAt))
 		}
 		rows[i] = []string{name}
-		for _, n := range []int64{s.Ready, s.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded} {
+		for _, n := range []int64{s.Ready, s.waiting.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded} {
 			rows[i] = append(rows[i], strconv.FormatInt(n, 10))
 		}
-		rows[i] = append(rows[i], oldest)
+		rows[i] = append(rows[i], oldest, strconv.FormatInt(s.waiting.Retrying, 10), strconv.FormatInt(s.waiting.Blocked, 10))
 	}
-	table(a.out, []string{"QUEUE", "READY", "SCHEDULED", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED", "OLDEST"}, rows)
+	table(a.out, []string{"QUEUE", "READY", "SCHEDULED", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED", "OLDEST", "RETRYING", "BLOCKED"}, rows)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -25,24 +26,10 @@ type sweep struct {
 // run looks for the tasks, unless they are given, and goes on as far as the flags and the person at the terminal allow.
 func (s *sweep) run(ctx context.Context, ids []pgqueue.TaskID) error {
 	if len(ids) == 0 {
-		filter, err := s.app.taskFilter(ctx, &s.filter)
-		if err != nil {
+		var err error
+		if ids, err = s.find(ctx); err != nil || len(ids) == 0 {
 			return err
 		}
-		if filter.Statuses == nil {
-			filter.Statuses = s.unasked
-		}
-		err = s.app.search(ctx, s.client, filter, s.filter.limit, func(found []pgqueue.TaskID) error {
-			ids = append(ids, found...)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	if len(ids) == 0 {
-		s.app.note("no task matches")
-		return nil
 	}
 	if s.dryRun && s.app.json {
 		return summaries(ctx, s.client, ids, s.app.printTaskLines)
@@ -57,11 +44,43 @@ func (s *sweep) run(ctx context.Context, ids []pgqueue.TaskID) error {
 		return err
 	}
 	if !s.yes {
-		if err := s.app.confirm(ctx, fmt.Sprintf("\n%s%s %s?", strings.ToUpper(s.name[:1]), s.name[1:], plural(int64(len(ids)), "task"))); err != nil {
+		if err := s.app.confirm(ctx, fmt.Sprintf("\n%s%s %s?", strings.ToUpper(s.verb[:1]), s.verb[1:], plural(int64(len(ids)), "task"))); err != nil {
 			return err
 		}
 	}
 	return s.each(ctx, rounds, len(ids))
+}
+
+// find returns the tasks that the flags select.
+func (s *sweep) find(ctx context.Context) (ids []pgqueue.TaskID, err error) {
+	filter, err := s.app.taskFilter(ctx, &s.filter)
+	if err != nil {
+		return nil, err
+	}
+	if filter.Statuses == nil {
+		filter.Statuses = s.unasked
+	}
+	err = s.app.search(ctx, s.client, filter, s.filter.limit, func(found []pgqueue.TaskID) error {
+		ids = append(ids, found...)
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(ids) == 0:
+		s.app.noMatch(filter)
+	case len(ids) == s.filter.limit:
+		s.app.note(fmt.Sprintf("the search stopped at the newest %d; more tasks may match", len(ids)))
+	}
+	if s.retry == nil || len(s.filter.statuses) > 0 {
+		return ids, nil
+	}
+	filter.Statuses = []pgqueue.TaskStatus{states.Retrying}
+	retrying, err := s.client.FindTasks(ctx, filter, 1, nil)
+	if len(retrying.TaskIDs) > 0 {
+		s.app.note("matching tasks that are still retrying are left out; use pgqueue run-now for those")
+	}
+	return ids, err
 }
 
 // each does it to every task in a call of its own, several at once, and sums up.
@@ -101,6 +120,9 @@ func (s *sweep) each(ctx context.Context, rounds [][]pgqueue.TaskID, total int) 
 
 // round applies the operation to tasks concurrently.
 func (s *sweep) round(ctx context.Context, ids []pgqueue.TaskID, report func(operated) error) error {
+	if s.batch != nil {
+		return s.inOrder(ctx, ids, report)
+	}
 	calls, going := errgroup.WithContext(ctx)
 	calls.SetLimit(int(s.app.pool.Config().MaxConns))
 	for _, id := range ids {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -165,6 +166,11 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
 	if a.json {
 		return a.printJSON(out)
+	}
+	if key, err := limits.Blocking(ctx, c, t); err != nil {
+		return err
+	} else if key != nil {
+		out.WaitsForAll = []string{*waits.ForKey(key.Key)}
 	}
 	reasons, err := describeWaits(ctx, c, out)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -29,6 +30,7 @@ shortened to suffixes, which all commands accept. Piped output has full IDs and
 one line per task.`,
 		Example: `  pgqueue tasks --status FAILED,LOST --since 24h
   pgqueue tasks --name send_invoice --queue billing --before 2h --limit 10
+  pgqueue tasks --status RETRYING --error-contains 'connection refused'
   pgqueue tasks --status READY --limit 0 --json | jq -r .id`,
 		Args: flagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,6 +64,10 @@ func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.Task
 	for before := (*pgqueue.TaskID)(nil); total < limit; {
 		page, err := c.FindTasks(ctx, filter, min(limit-total, searchPage), before)
 		if err != nil {
+			if before != nil {
+				p.end()
+				a.note("the search stopped early: it did not reach tasks created before " + createdAt(*before))
+			}
 			return err
 		}
 		total += len(page.TaskIDs)
@@ -73,9 +79,22 @@ func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.Task
 		if before = page.NextID; before == nil {
 			return nil
 		}
-		p.show(fmt.Sprintf("%s found, back to %s", plural(int64(total), "task"), time.Unix(before.Time().UnixTime()).Format(time.DateTime)), 0)
+		p.show(fmt.Sprintf("%s found, back to %s", plural(int64(total), "task"), createdAt(*before)), 0)
 	}
 	return nil
+}
+
+func createdAt(id pgqueue.TaskID) string { return parse.FormatTime(time.Unix(id.Time().UnixTime())) }
+
+// noMatch reports an empty search, and suggests the flag that was probably meant.
+func (a *app) noMatch(filter pgqueue.TaskFilter) {
+	a.note("no task matches")
+	if filter.Error != "" {
+		a.note("--error compares the whole error with its numbers masked; --error-contains matches a part of the real text")
+	}
+	if filter.Payload != "" {
+		a.note("--payload compares text, including spaces; --payload-contains matches JSON")
+	}
 }
 
 // summaries hands over the tasks with these ids, in parts that are quick to read.
@@ -97,7 +116,14 @@ func summaries(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, eac
 
 func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) error {
 	var all []pgqueue.TaskID
+	total := 0
+	defer func() {
+		if total > 0 && total == limit {
+			a.note(fmt.Sprintf("showing the newest %d; raise --limit for more", limit))
+		}
+	}()
 	searched := a.search(ctx, c, filter, limit, func(ids []pgqueue.TaskID) error {
+		total += len(ids)
 		if a.json {
 			return summaries(ctx, c, ids, a.printTaskLines)
 		}
@@ -111,11 +137,8 @@ func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.T
 	if err := a.printTaskTable(context.WithoutCancel(ctx), c, all); err != nil || searched != nil {
 		return errors.Join(searched, err)
 	}
-	switch len(all) {
-	case 0:
-		a.note("no task matches")
-	case limit:
-		a.note(fmt.Sprintf("showing the newest %d; raise --limit for more", limit))
+	if len(all) == 0 {
+		a.noMatch(filter)
 	}
 	return nil
 }

@@ -9,7 +9,13 @@ create or replace function pgqueue.find_tasks(
 	created_before timestamptz default null,
 	max_tasks integer default null,
 	before uuid default null,
-	namespace text default null)
+	namespace text default null,
+	error_contains text default null,
+	cause text default null,
+	payload_contains jsonb default null,
+	metadata_contains jsonb default null,
+	resource_key text default null,
+	time_limit interval default null)
 returns pgqueue.task_page
 language plpgsql
 stable
@@ -17,70 +23,88 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('find_tasks', find_tasks.namespace);
-	v_statuses text[] := coalesce(find_tasks.statuses, enum_range(null::pgqueue.task_status)::text[]);
+	v_now timestamptz := pgqueue._now();
+	v_known text[] := enum_range(null::pgqueue.task_status)::text[] || array['RETRYING', 'SCHEDULED', 'BLOCKED'];
+	v_statuses text[] := coalesce(find_tasks.statuses, v_known);
+	v_unknown text[] := array(select unnest(v_statuses) except select unnest(v_known));
 	v_max integer := coalesce(find_tasks.max_tasks, 50);
-	v_unknown text[] := array(select unnest(v_statuses) except select unnest(enum_range(null::pgqueue.task_status))::text);
-	-- These have attempts, and few others do.
-	v_by_attempts boolean := v_statuses <@ array['FAILED', 'LOST'];
+	v_limit interval := coalesce(find_tasks.time_limit, interval '20 milliseconds');
+	v_cause text := lower(btrim(find_tasks.cause));
+	v_words text := lower(pgqueue._error_line(find_tasks.error_contains));
+	v_class text := substring(find_tasks.resource_key from '^([^:]*:)\*$');
+	v_by_error boolean := num_nonnulls(find_tasks.error, v_words, v_cause) > 0;
 	v_from uuid := pgqueue._first_id(coalesce(find_tasks.created_from, 'epoch'));
 	v_before uuid := least(find_tasks.before, pgqueue._first_id(coalesce(find_tasks.created_before, '9999-01-01')));
-	-- No index knows the status, so a call looks at one stretch of tasks after the other until its time is up. A stretch is short
-	-- because each of its tasks may be a read from the disk.
-	v_stretch constant integer := 250;
-	v_until timestamptz := pgqueue._now() + interval '20 milliseconds';
+	v_error text := case
+		when v_max not between 1 and 10000 then format('max_tasks is %s, it must be from 1 to 10000', v_max)
+		when cardinality(v_unknown) > 0 then format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]), array_to_string(v_known, ', '))
+		when btrim(v_words) = '' then 'error_contains is blank, which would match every error'
+		when v_cause !~ '^[0-9a-f]{12}$' then format('cause is %s, it must be the 12-character ID from the list of errors', to_jsonb(find_tasks.cause))
+		when v_limit not between interval '0' and interval '1 minute' then format('time_limit is %s, it must be from 0 to 1 minute', v_limit)
+	end;
+	v_candidates uuid[];
+	v_live uuid[];
+	v_history uuid[];
 	v_found uuid[];
 	v_page pgqueue.task_page := (array[]::uuid[], null::uuid);
 begin
-	if v_max not between 1 and 10000 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_max);
-	elsif cardinality(v_unknown) > 0 then
-		raise exception using errcode = '22023', message = format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]),
-			array_to_string(enum_range(null::pgqueue.task_status), ', '));
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
 	end if;
+	v_candidates := pgqueue._history_candidates(v_namespace, v_statuses, find_tasks.task_name, find_tasks.queue, find_tasks.active_key);
 	loop
-		select
-			array_agg(c.id order by c.id desc) filter (where c.status::text = any (v_statuses)
-				and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
-				and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
-				and (find_tasks.payload is null or position(find_tasks.payload in c.payload::text) > 0)
-				and (find_tasks.error is null or find_tasks.error = (
-					select pgqueue._error_kind(h.error) from pgqueue.attempt h where h.namespace = v_namespace and h.task_id = c.id order by h.lease_number desc limit 1))),
-			(array_agg(c.id order by c.id desc))[v_stretch]
-		into v_found, v_page.next_id
+		select s.live, s.history, s.next_id into v_live, v_history, v_page.next_id
+		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}', 'SUCCESSFUL' = any (v_statuses), v_candidates) s;
+		select array_agg(c.id order by c.id desc) into v_found
 		from (
-			(
-				select t.id, t.status, t.name, t.queue, t.active_key, t.payload
-				from pgqueue.task t
-				where not v_by_attempts and t.namespace = v_namespace and t.id >= v_from and t.id < v_before
-				order by t.id desc
-				limit v_stretch
-			)
+			select t.* from unnest(v_live) i (id)
+			cross join lateral (
+				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
+				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
+			) t
 			union all
-			select a.task_id, t.status, t.name, t.queue, t.active_key, t.payload
-			from (
-				select distinct n.task_id
-				from pgqueue.attempt n
-				where v_by_attempts and n.namespace = v_namespace and n.task_id >= v_from and n.task_id < v_before
-				order by n.task_id desc
-				limit v_stretch
-			) a
-			left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = a.task_id limit 1) t on true
-		) c;
+			select t.* from unnest(v_history) i (id)
+			cross join lateral (
+				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
+				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
+			) t
+		) c
+		where pgqueue._in_states(v_statuses, c.status, c.attempt, c.run_after, c.waits_for, v_now)
+			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
+			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
+			and (find_tasks.payload is null or position(find_tasks.payload in c.payload::text) > 0)
+			and (find_tasks.payload_contains is null or c.payload @> find_tasks.payload_contains)
+			and (find_tasks.metadata_contains is null or c.metadata @> find_tasks.metadata_contains)
+			and (find_tasks.resource_key is null or find_tasks.resource_key = any (c.resource_keys)
+				or v_class is not null and exists (select from unnest(c.resource_keys) k where starts_with(k, v_class)))
+			and (not v_by_error or (
+				select (find_tasks.error is null or find_tasks.error = pgqueue._error_kind(h.error))
+					and (v_words is null or position(v_words in lower(pgqueue._error_line(h.error))) > 0)
+					and (v_cause is null or v_cause = pgqueue._cause_id(pgqueue._error_pattern(h.error)))
+				from pgqueue.attempt h
+				where h.namespace = v_namespace and h.task_id = c.id
+				order by h.lease_number desc
+				limit 1));
 		v_page.task_ids := v_page.task_ids || v_found;
 		if cardinality(v_page.task_ids) >= v_max then
 			v_page.task_ids := v_page.task_ids[:v_max];
 			v_page.next_id := v_page.task_ids[v_max];
 			return v_page;
 		end if;
-		exit when v_page.next_id is null or pgqueue._now() > v_until;
+		exit when v_page.next_id is null or pgqueue._now() > v_now + v_limit;
 		v_before := v_page.next_id;
 	end loop;
 	return v_page;
 end
 $$;
 comment on function pgqueue.find_tasks is
-'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. Each call scans for at most about 20 ms, or roughly 10,000 cached tasks, so a page can be short or empty. Continue until next_id is null.
-statuses: for example {FAILED,LOST}; default all. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. error: the last attempt''s error, as returned by list_errors. payload: a substring of the payload''s text, such as "order_id": 42. created_from, created_before: inclusive and exclusive bounds on the creation time. max_tasks: 1 to 10000, default 50. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument.';
+'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
+statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. resource_key: a key that the task has, or a class such as tenant:*.
+error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
+payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text. created_from, created_before: inclusive and exclusive bounds on the creation time.
+max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -57,6 +57,9 @@ func Parse(waitsFor *string) Reason {
 	return Reason{Kind: Unknown, text: *waitsFor}
 }
 
+// ForKey returns the waits_for value of a task that waits for a resource key.
+func ForKey(key string) *string { return new("key " + key) }
+
 // ParseAll parses the reasons that explain_task returns.
 func ParseAll(waitsFor []string) []Reason {
 	reasons := make([]Reason, len(waitsFor))

@@ -83,13 +83,6 @@ func (c *cache[T]) fill() {
 	c.running = nil
 }
 
-// glance returns the last count without asking for a new one.
-func (c *cache[T]) glance() *T {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.last
-}
-
 // expire lets the next read count anew, because something was changed.
 func (c *cache[T]) expire() {
 	c.mu.Lock()

@@ -18,6 +18,7 @@ import (
 type counts struct {
 	At       time.Time
 	Queues   []pgqueue.QueueStat
+	Waiting  map[string]pgqueue.WaitingCount
 	Workers  []workerLine
 	Findings []pgqueue.Finding // that somebody should do something about, the worst first
 }
@@ -40,6 +41,9 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 	c := &counts{At: time.Now()}
 	var err error
 	if c.Queues, err = client.Stats(ctx); err != nil {
+		return nil, err
+	}
+	if c.Waiting, err = client.CountWaiting(ctx); err != nil {
 		return nil, err
 	}
 	if c.Findings, err = findings(ctx, client); err != nil {

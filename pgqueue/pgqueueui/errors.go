@@ -1,51 +1,53 @@
 package pgqueueui
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"net/http"
-	"net/url"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// causes are the errors with which tasks ended.
-type causes struct{ Groups []errorRow }
+const causesPerPage = 25
 
-// errorRow is a cause, with the ways to its tasks and to a retry of just these.
-type errorRow struct {
-	pgqueue.ErrorGroup
-
-	Look, Retry string
-}
+type causes = pgqueue.CausePage
 
 type errorsData struct {
 	causes
 
 	Counted bool
 	Err     string
+	// Pages count from 1.
+	Page, Pages int
 }
+
+// Previous and Next are the neighboring pages, or 0 at the ends.
+func (d errorsData) Previous() int { return d.Page - 1 }
+func (d errorsData) Next() int     { return (d.Page + 1) % (d.Pages + 1) }
 
 func (s *Handler) errors(r *http.Request) (view, error) {
-	var data errorsData
+	page, err := parse.Int(cmp.Or(r.URL.Query().Get("page"), "1"))
+	if err != nil || page < 1 {
+		return view{}, failure{http.StatusBadRequest, "The page must be a positive number."}
+	}
+	var d errorsData
 	found, err := s.causes.read(r.Context())
 	if err != nil {
-		data.Err = s.options.Explain(err)
+		d.Err = s.options.Explain(err)
 	}
 	if found != nil {
-		data.causes, data.Counted = *found, true
+		d.causes, d.Counted = *found, true
+		d.Pages = max(1, (d.Total+causesPerPage-1)/causesPerPage)
+		d.Page = min(page, d.Pages) // the list shrinks while it is open
+		d.Causes = d.Causes[(d.Page-1)*causesPerPage : min(d.Page*causesPerPage, d.Total)]
 	}
-	return view{template: "errors", title: "Errors", data: data}, nil
+	return view{template: "errors", title: "Errors", data: d}, nil
 }
 
+// countCauses reads all pages at once, because each costs the database as much as all of them.
 func countCauses(ctx context.Context, client *pgqueue.Client) (*causes, error) {
-	groups, err := client.Errors(ctx, pgqueue.ErrorsOptions{})
-	if err != nil {
-		return nil, err
-	}
-	found := &causes{make([]errorRow, len(groups))}
-	for i, g := range groups {
-		query := url.Values{"status": {string(pgqueue.Failed), string(pgqueue.Lost)}, "error": {g.Error}}.Encode()
-		found.Groups[i] = errorRow{g, "tasks?" + query, "sweeps?do=retry&" + query}
-	}
-	return found, nil
+	found, err := client.Causes(ctx, pgqueue.CausesOptions{Limit: math.MaxInt32})
+	return &found, err
 }

@@ -2,9 +2,17 @@ package pgqueueui
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"time"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
 )
+
+var terminalCodes = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]`)
+
+// plain removes color codes and other control characters, which a browser draws as boxes.
+func plain(text string) string { return terminalCodes.ReplaceAllString(text, "") }
 
 // number groups the digits of a count.
 func number[T int | int64](n T) string {
@@ -67,7 +75,7 @@ func clock(at time.Time) string {
 	return at.Format("2 Jan 15:04:05")
 }
 
-func full(at time.Time) string { return at.Local().Format("2006-01-02 15:04:05.000 MST") }
+func full(at time.Time) string { return parse.FormatTime(at.Local()) }
 
 // moment writes a length of time that there may not be.
 func moment(d *time.Duration) string {

@@ -13,6 +13,10 @@ const windowsShown, scopesShown = 100, 100
 type keysData struct {
 	Name, Active, Window, Resource string
 
+	Done string // what was just changed
+	// Own are the limits that Asked does not inherit.
+	Own pgqueue.ScopeDeclaration
+
 	Answers []pgqueue.KeyExplanation
 	Asked   *resource.Key // the resource key that was asked for
 	Scopes  []resource.Key
@@ -25,7 +29,10 @@ func (d keysData) MoreWindows() bool { return len(d.Windows) == windowsShown }
 
 func (s *Handler) keys(r *http.Request) (view, error) {
 	query := r.URL.Query()
-	d := keysData{Name: query.Get("name"), Active: query.Get("active"), Window: query.Get("window"), Resource: query.Get("resource")}
+	return s.showKeys(r, keysData{Name: query.Get("name"), Active: query.Get("active"), Window: query.Get("window"), Resource: query.Get("resource")})
+}
+
+func (s *Handler) showKeys(r *http.Request, d keysData) (view, error) {
 	var err error
 	switch asked := d.Active != "" || d.Window != ""; {
 	case asked && d.Name == "":
@@ -41,6 +48,9 @@ func (s *Handler) keys(r *http.Request) (view, error) {
 			return view{}, err
 		}
 		d.Asked = &key
+		if d.Own, err = s.client.DeclaredScope(r.Context(), d.Resource); err != nil {
+			return view{}, err
+		}
 	}
 	scopes, err := s.client.ListScopes(r.Context(), scopesShown)
 	if err != nil {

@@ -6,8 +6,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"time"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -21,7 +24,7 @@ type action struct {
 	Done  string
 	// From are the states that a task may be in.
 	From []pgqueue.TaskStatus
-	// do is nil for retry, which needs all tasks first; see prepare.
+	// do is nil for retry and run, which need all tasks first; see prepare.
 	do func(*pgqueue.Client, context.Context, pgqueue.TaskID) error
 }
 
@@ -29,6 +32,11 @@ var actions = map[string]action{
 	"retry": {
 		"retry", "Retry", "Each task becomes READY, with its stored payload and at least one more attempt.", "The task was retried.",
 		[]pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
+		nil,
+	},
+	"run": {
+		"run", "Run now", "Each task becomes due, ending its backoff or delay. Dependencies, limits and pauses still apply.", "The task is due now.",
+		[]pgqueue.TaskStatus{pgqueue.Ready},
 		nil,
 	},
 	"discard": {
@@ -46,6 +54,59 @@ var actions = map[string]action{
 	},
 }
 
+// Spreads reports whether the action is "Run now", which can spread its tasks over a period.
+func (a action) Spreads() bool { return a.Name == "run" }
+
+// For names the action on a number of tasks.
+func (a action) For(tasks int) string {
+	if a.Spreads() {
+		return "Run " + tasksText(tasks) + " now"
+	}
+	return a.Label + " " + tasksText(tasks)
+}
+
+func spreadOf(form url.Values) (time.Duration, error) {
+	spread, err := field(form, "spread", parse.Duration)
+	if spread != nil && (*spread < 0 || *spread > pgqueue.MaxSpread) {
+		err = failure{http.StatusBadRequest, "The period must be from 0 to 30 days."}
+	}
+	return orZero(spread), err
+}
+
+// apply performs the action on tasks with up to this many concurrent calls. A task that is rejected, because it has changed meanwhile, does not stop it.
+func (s *Handler) apply(ctx context.Context, o order, form url.Values, concurrency int, report func(operated)) error {
+	defer s.counts.expire()
+	defer s.causes.expire()
+	explained := func(result operated, err error) {
+		if err != nil {
+			result.Err = s.options.Explain(err)
+		}
+		report(result)
+	}
+	if o.Spreads() {
+		spread, err := spreadOf(form)
+		if err != nil {
+			return err
+		}
+		_, err = s.client.RunNow(ctx, o.ids, pgqueue.RunNowOptions{Spread: spread, OnResult: func(r pgqueue.RunNowResult) error {
+			explained(operated{ID: r.TaskID, Waits: waits.Parse(r.WaitsFor), Paused: r.Paused}, r.Err)
+			return nil
+		}})
+		return err
+	}
+	p, err := o.prepare(ctx, s.client, o.ids, form)
+	if err != nil {
+		return err
+	}
+	for _, round := range p.rounds {
+		concurrently(ctx, round, concurrency, func(id pgqueue.TaskID) {
+			done, err := p.do(id)
+			explained(operated{ID: id, Beside: done.KeyHolderID, Waits: waits.Parse(done.WaitsFor)}, err)
+		})
+	}
+	return ctx.Err()
+}
+
 // warnings count the tasks whose retry needs a note before it is confirmed; see retry.Plan.
 type warnings struct{ Superseded, Dependent int }
 
@@ -58,6 +119,9 @@ type prepared struct {
 
 // prepare changes nothing. form is the submitted confirmation, or nil before it.
 func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, form url.Values) (prepared, error) {
+	if a.Spreads() {
+		return prepared{}, nil
+	}
 	if a.do != nil {
 		return prepared{rounds: [][]pgqueue.TaskID{ids}, do: func(id pgqueue.TaskID) (retry.Result, error) { return retry.Result{}, a.do(c, ctx, id) }}, nil
 	}
@@ -71,8 +135,8 @@ func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.Ta
 // actionsFor lists what can be done to tasks that are in one of these states, or in any where none is named.
 func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 	var fit []action
-	for _, name := range []string{"retry", "discard", "cancel"} {
-		fits := func(status pgqueue.TaskStatus) bool { return slices.Contains(actions[name].From, status) }
+	for _, name := range []string{"run", "retry", "discard", "cancel"} {
+		fits := func(status pgqueue.TaskStatus) bool { return states.Within(status, actions[name].From...) }
 		if len(statuses) == 0 || slices.ContainsFunc(statuses, fits) {
 			fit = append(fit, actions[name])
 		}
@@ -154,7 +218,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 			d.Beside = keys[0].TaskID
 		}
 	}
-	return view{template: "confirm", title: fmt.Sprintf("%s %s?", o.Label, tasksText(len(d.Fit))), data: d}, nil
+	return view{template: "confirm", title: o.For(len(d.Fit)) + "?", data: d}, nil
 }
 
 // operated is what came of an order for one task.
@@ -162,6 +226,7 @@ type operated struct {
 	ID     pgqueue.TaskID
 	Err    string
 	Waits  waits.Reason
+	Paused bool
 	Beside *pgqueue.TaskID
 }
 
@@ -173,28 +238,27 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	p, err := o.prepare(r.Context(), s.client, o.ids, r.PostForm)
-	if err != nil {
-		return view{}, err
-	}
-	results := make([]operated, len(o.ids))
+	var results []operated
 	failed := 0
-	for i, id := range slices.Concat(p.rounds...) {
-		done, err := p.do(id)
-		results[i] = operated{ID: id, Beside: done.KeyHolderID, Waits: waits.Parse(done.WaitsFor)}
-		if err != nil {
+	err = s.apply(r.Context(), o, r.PostForm, 1, func(result operated) {
+		results = append(results, result)
+		if result.Err != "" {
 			failed++
-			results[i].Err = s.options.Explain(err)
 		}
+	})
+	if err != nil && len(results) == 0 {
+		return view{}, err
+	} else if err != nil {
+		return view{template: "operated", title: fmt.Sprintf("%s stopped after %s: %s", o.Label, tasksText(len(results)), s.options.Explain(err)), data: results}, nil
 	}
-	if len(o.ids) == 1 && failed == 0 {
+	if len(o.ids) == 1 && failed == 0 && !results[0].Paused {
 		query := url.Values{"done": {o.Name}}
 		if results[0].Beside != nil {
 			query.Set("beside", results[0].Beside.String())
 		}
 		return view{location: "tasks/" + o.ids[0].String() + "?" + query.Encode()}, nil
 	}
-	return view{template: "operated", title: fmt.Sprintf("%s: %d done, %d rejected", o.Label, len(o.ids)-failed, failed), data: results}, nil
+	return view{template: "operated", title: fmt.Sprintf("%s: %d done, %d rejected", o.Label, len(results)-failed, failed), data: results}, nil
 }
 
 func tasksText(n int) string {

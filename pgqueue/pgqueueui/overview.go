@@ -69,6 +69,7 @@ type queueRow struct {
 	rates
 
 	Hour    pgqueue.Activity
+	Waiting pgqueue.WaitingCount
 	Waits   time.Duration // the oldest due task
 	Workers []string
 }
@@ -103,6 +104,7 @@ func (d *overviewData) arrange() {
 		if d.Type != "" && i < 0 || d.Queue != "" && d.Queue != stat.Queue {
 			continue
 		}
+		row.Waiting = d.Counted.Waiting[stat.Queue]
 		if stat.OldestReadyAt != nil {
 			row.Waits = d.Counted.At.Sub(*stat.OldestReadyAt)
 		}
@@ -116,12 +118,14 @@ func (d *overviewData) arrange() {
 	}
 	d.Shown.Hour, d.Shown.rates = d.Activity.Total, d.Activity.rates[""]
 	d.All = len(d.Rows)
-	d.Rows = busiest(d.Rows, func(r queueRow) int64 { return r.Ready + r.Running + r.Hour.Created })
+	d.Rows = busiest(d.Rows, func(r queueRow) int64 { return r.Ready + r.Waiting.Retrying + r.Running + r.Hour.Created })
 }
 
 func (q *queueRow) add(other queueRow) {
 	q.Ready += other.Ready
-	q.Scheduled += other.Scheduled
+	q.Waiting.Retrying += other.Waiting.Retrying
+	q.Waiting.Scheduled += other.Waiting.Scheduled
+	q.Waiting.Blocked += other.Waiting.Blocked
 	q.Running += other.Running
 	q.Waits = max(q.Waits, other.Waits)
 	q.Paused = other.Paused

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -46,6 +48,9 @@ type sweepState struct {
 	Changed, Refused        int
 	// Waiting counts the changed tasks that cannot start yet.
 	Waiting int
+	// Paused counts those in a paused queue.
+	Paused int
+	Spread time.Duration
 	// Refusal is the first, Err what broke it off.
 	Refusal, Err string
 }
@@ -74,6 +79,9 @@ func (s *Handler) beginSweep(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	if what.Spreads() && !query.Has("status") {
+		query.Set("status", string(states.Retrying)) // scheduled tasks run early only on request
+	}
 	filter, err := filterFrom(query)
 	if err != nil {
 		return view{}, err
@@ -81,7 +89,7 @@ func (s *Handler) beginSweep(r *http.Request) (view, error) {
 	if filter.Statuses == nil {
 		filter.Statuses = what.From
 	}
-	filter.Statuses = slices.DeleteFunc(slices.Clone(filter.Statuses), func(status pgqueue.TaskStatus) bool { return !slices.Contains(what.From, status) })
+	filter.Statuses = slices.DeleteFunc(slices.Clone(filter.Statuses), func(status pgqueue.TaskStatus) bool { return !states.Within(status, what.From...) })
 	if len(filter.Statuses) == 0 {
 		return view{}, failure{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, either(what.From))}
 	}
@@ -129,9 +137,9 @@ func (s *Handler) sweep(r *http.Request) (view, error) {
 	}
 	one.mu.Lock()
 	defer one.mu.Unlock()
-	title := fmt.Sprintf("%s %s?", one.Label, tasksText(one.Found))
-	if one.Started {
-		title = fmt.Sprintf("%s %s", one.Label, tasksText(one.Found))
+	title := one.For(one.Found)
+	if !one.Started {
+		title += "?"
 	}
 	return view{template: "sweep", title: title, data: sweepData{one.action, one.sweepState, r.PathValue("id")}}, nil
 }
@@ -146,10 +154,14 @@ func (s *Handler) startSweep(r *http.Request) (view, error) {
 		return view{}, failure{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
 	}
 	form := r.PostForm
+	spread, err := spreadOf(form)
+	if err != nil {
+		return view{}, err
+	}
 	one.mu.Lock()
 	defer one.mu.Unlock()
 	if one.Counted && !one.Started {
-		one.Started = true
+		one.Started, one.Spread = true, spread
 		s.background.all.Go(func() { one.run(s.background.ctx, s, form) })
 	}
 	return view{location: "sweeps/" + r.PathValue("id")}, nil
@@ -194,39 +206,38 @@ func (o *sweep) find(ctx context.Context, client *pgqueue.Client) ([]pgqueue.Tas
 	}
 }
 
-// run goes through the tasks. What is refused, because a task has changed meanwhile, does not stop it.
+// run applies the action and records its progress.
 func (o *sweep) run(ctx context.Context, s *Handler, form url.Values) {
-	p, err := o.prepare(ctx, s.client, o.ids, form)
-	if err != nil {
-		o.change(func() { o.Err = s.options.Explain(err) })
-		return
-	}
-	for _, round := range p.rounds {
-		o.runRound(ctx, s, p, round)
-	}
-	o.change(func() { o.Ended = true })
-	s.causes.expire()
-	s.counts.expire()
+	err := s.apply(ctx, order{o.action, o.ids}, form, callsOfSweeps, func(result operated) { o.change(func() { o.add(result) }) })
+	o.change(func() {
+		if o.Ended = err == nil; err != nil {
+			o.Err = fmt.Sprintf("Stopped after changing %s: %s", tasksText(o.Changed), s.options.Explain(err))
+		}
+	})
 }
 
-func (o *sweep) runRound(ctx context.Context, s *Handler, p prepared, round []pgqueue.TaskID) {
+func (s *sweepState) add(result operated) {
+	if result.Err != "" {
+		s.Refused++
+		s.Refusal = cmp.Or(s.Refusal, result.Err)
+		return
+	}
+	s.Changed++
+	if result.Waits.Kind != waits.None {
+		s.Waiting++
+	}
+	if result.Paused {
+		s.Paused++
+	}
+}
+
+func concurrently(ctx context.Context, round []pgqueue.TaskID, concurrency int, do func(pgqueue.TaskID)) {
 	ids := make(chan pgqueue.TaskID)
 	var calls sync.WaitGroup
-	for range callsOfSweeps {
+	for range concurrency {
 		calls.Go(func() {
 			for id := range ids {
-				done, err := p.do(id)
-				o.change(func() {
-					if err == nil {
-						o.Changed++
-						if done.WaitsFor != nil {
-							o.Waiting++
-						}
-						return
-					}
-					o.Refused++
-					o.Refusal = cmp.Or(o.Refusal, s.options.Explain(err))
-				})
+				do(id)
 			}
 		})
 	}
@@ -243,11 +254,14 @@ func (o *sweep) runRound(ctx context.Context, s *Handler, p prepared, round []pg
 // links lead from a search to what can be done to all that it finds.
 func links(query url.Values, statuses []pgqueue.TaskStatus) (all []link) {
 	query = maps.Clone(query)
-	for _, name := range []string{"before", "found", "looks", "id"} {
+	for _, name := range []string{"before", "found", "shown", "looks", "id"} {
 		query.Del(name)
 	}
 	for _, a := range actionsFor(statuses...) {
 		query.Set("do", a.Name)
+		if a.Spreads() && len(statuses) == 0 {
+			a.Label = "Run retrying now"
+		}
 		all = append(all, link{a.Label, "sweeps?" + query.Encode()})
 	}
 	return all

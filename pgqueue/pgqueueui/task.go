@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"slices"
+	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/pgqueue/pgqueue/internal/limits"
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
@@ -28,6 +30,7 @@ type taskData struct {
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
 	Group     group.Group
+	Graph     graph
 	Documents []document
 	Actions   []action
 	Done      string
@@ -58,6 +61,13 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	blocking, err := limits.Blocking(r.Context(), s.client, info)
+	if err != nil {
+		return view{}, err
+	}
+	if blocking != nil {
+		info.WaitsFor = waits.ForKey(blocking.Key)
+	}
 	attempts, err := s.client.Attempts(r.Context(), id)
 	if err != nil {
 		return view{}, err
@@ -71,13 +81,15 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if info.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}
-	if name, found := resource.WaitedFor(info.Status, info.WaitsFor); found {
-		key, err := resource.Explain(r.Context(), s.client, name)
-		if err != nil {
-			return view{}, err
-		}
-		data.KeptBack = &key
+	data.KeptBack = blocking
+	if time.Until(info.RunAfter) <= 0 {
+		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
 	}
+	connected, err := s.client.Dependencies(r.Context(), id)
+	if err != nil {
+		return view{}, err
+	}
+	data.Graph = layOut(connected)
 	if data.Group, err = group.Read(r.Context(), s.client, id); err != nil {
 		return view{}, err
 	}
@@ -96,7 +108,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if done, found := actions[r.URL.Query().Get("done")]; found {
 		data.Done = done.Done
 	}
-	if beside, err := uuid.Parse(r.URL.Query().Get("beside")); err == nil {
+	if beside, err := parse.ID(r.URL.Query().Get("beside")); err == nil {
 		data.Beside = &beside
 	}
 	return view{template: "task", title: info.Name, data: data}, nil

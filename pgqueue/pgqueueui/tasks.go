@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/internal/states"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -20,8 +20,6 @@ const (
 	// lookOn is how many times a search goes on by itself while it has found less than a page.
 	lookOn = 200
 )
-
-var statuses = []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded}
 
 // ages are the choices of when a task was created.
 var ages = []creation{
@@ -42,11 +40,15 @@ type creation struct {
 
 // tasksData is a search and what it has found.
 type tasksData struct {
-	Filter   pgqueue.TaskFilter
+	Filter pgqueue.TaskFilter
+	Form   url.Values
+	// Total is the number of matches at the last count, or 0 if unknown.
+	Total    int64
 	Age      string
 	Queues   []string
 	Tasks    []pgqueue.TaskSummary
-	Found    int
+	Found    int    // since the user last asked for more
+	Shown    int    // in all
 	Further  string // where the search goes on; empty at the end
 	LookedTo time.Time
 	ByItself bool // goes on without being asked
@@ -55,7 +57,7 @@ type tasksData struct {
 }
 
 // Statuses and Ages are the choices of the form.
-func (tasksData) Statuses() []pgqueue.TaskStatus { return statuses }
+func (tasksData) Statuses() []pgqueue.TaskStatus { return states.All }
 func (tasksData) Ages() []creation               { return ages }
 
 // Wants tells whether the filter names the status.
@@ -67,7 +69,7 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		parsed, err := taskID(id)
 		return view{location: "tasks/" + parsed.String()}, err
 	}
-	data := tasksData{Age: query.Get("created")}
+	data := tasksData{Form: r.URL.Query(), Age: query.Get("created")}
 	var err error
 	if data.Filter, err = filterFrom(query); err != nil {
 		return view{}, err
@@ -89,7 +91,9 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data.goOn(query, page.NextID)
-	if counted := s.counts.glance(); counted != nil {
+	// The list does not depend on the counts, and the overview reports their errors.
+	if counted, err := s.counts.read(r.Context()); err == nil && counted != nil {
+		data.Total = counted.total(data.Form, data.Filter.Statuses)
 		for _, q := range counted.Queues {
 			data.Queues = append(data.Queues, q.Queue)
 		}
@@ -101,7 +105,8 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	looks, _ := strconv.Atoi(query.Get("looks"))
-	d.Found = found + len(d.Tasks)
+	shown, _ := strconv.Atoi(query.Get("shown"))
+	d.Found, d.Shown = found+len(d.Tasks), shown+len(d.Tasks)
 	if next == nil {
 		return
 	}
@@ -109,6 +114,7 @@ func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
 	d.LookedTo = time.Unix(seconds, nanoseconds)
 	d.ByItself = d.Found < perPage && looks < lookOn
 	query.Set("before", next.String())
+	query.Set("shown", strconv.Itoa(d.Shown))
 	query.Del("found")
 	query.Del("looks")
 	if d.ByItself {
@@ -118,38 +124,26 @@ func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
 	d.Further = "tasks?" + query.Encode()
 }
 
-func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
-	f := pgqueue.TaskFilter{
-		TaskName: query.Get("name"), Queue: query.Get("queue"), ActiveKey: query.Get("key"),
-		Error: query.Get("error"), Payload: query.Get("payload"),
-	}
-	for _, text := range query["status"] {
-		status := pgqueue.TaskStatus(text)
-		if !slices.Contains(statuses, status) {
-			return f, failure{http.StatusBadRequest, "There is no status " + strconv.Quote(text) + "."}
-		}
-		f.Statuses = append(f.Statuses, status)
-	}
-	if text := query.Get("created"); text != "" {
-		i := slices.IndexFunc(ages, func(a creation) bool { return a.Value == text })
-		if i < 0 {
-			return f, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(text) + " for the creation time filter."}
-		}
-		if at := time.Now().Add(-ages[i].span); ages[i].older {
-			f.CreatedBefore = at
-		} else {
-			f.CreatedFrom = at
-		}
-	}
-	return f, nil
-}
-
 func taskID(text string) (pgqueue.TaskID, error) {
-	id, err := uuid.Parse(text)
+	id, err := parse.ID(text)
 	if err != nil {
 		return id, failure{http.StatusBadRequest, strconv.Quote(text) + " is not a task ID, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
 	}
 	return id, nil
+}
+
+// stateOf is a task's status or, for a READY task, why it waits.
+func stateOf(t pgqueue.TaskSummary) pgqueue.TaskStatus {
+	switch {
+	case t.Status != pgqueue.Ready:
+	case t.WaitsFor != nil:
+		return states.Blocked
+	case t.Attempt > 0:
+		return states.Retrying
+	case time.Until(t.RunAfter) > 0:
+		return states.Scheduled
+	}
+	return t.Status
 }
 
 // waitText says what keeps a task back, or had it discarded, besides its time; empty for nothing.

@@ -24,7 +24,7 @@ const requestTimeout = 10 * time.Second
 
 // Options configure the web UI.
 type Options struct {
-	// AllowWrite lets users retry, discard and cancel tasks, pause queues and change schedules.
+	// AllowWrite lets users run, retry, discard and cancel tasks, pause queues, and change limits and schedules.
 	AllowWrite bool
 	// SignOut is the path that the "Sign out" button posts to. If empty, the button is hidden.
 	SignOut string
@@ -73,6 +73,7 @@ func New(client *pgqueue.Client, options Options) *Handler {
 	pages.Handle("GET /tasks/{id}", s.page(s.task))
 	pages.HandleFunc("GET /tasks/{id}/{document}", s.document)
 	pages.Handle("GET /keys", s.page(s.keys))
+	pages.Handle("POST /keys", s.page(s.changeLimits))
 	pages.Handle("GET /schedules", s.page(s.schedules))
 	pages.Handle("POST /schedules", s.page(s.changeSchedule))
 	pages.Handle("GET /workers", s.page(s.workers))

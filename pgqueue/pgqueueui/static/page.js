@@ -37,11 +37,18 @@ document.getElementById("all")?.addEventListener("change", (event) => {
   for (const box of document.querySelectorAll("#found tbody input")) box.checked = event.target.checked;
 });
 
+// A wide dependency graph starts at the task that the page is about.
+const current = document.querySelector(".graph [aria-current]");
+if (current) {
+  const view = current.closest(".graph");
+  view.scrollLeft = current.getBoundingClientRect().right - view.getBoundingClientRect().right + 16;
+}
+
 const charts = new Map();
 const looks = [
   { colour: "--created", dash: [4, 3] }, { colour: "--successful", fill: true }, { colour: "--failed", width: 2 },
-  { colour: "--waited", fill: true }, { colour: "--waited", dash: [6, 2] }, { colour: "--lost" },
-  { colour: "--ran", fill: true }, { colour: "--ran", dash: [6, 2] }, { colour: "--lost" },
+  { colour: "--waited", fill: true }, { colour: "--successful", dash: [6, 2] }, { colour: "--lost" },
+  { colour: "--ran", fill: true }, { colour: "--waited", dash: [6, 2] }, { colour: "--lost" },
 ];
 const formats = {
   tasks: (n) => n.toLocaleString("en"),

@@ -1,0 +1,7 @@
+-- The short name of an error pattern, which needs no quoting in a shell or a URL.
+create or replace function pgqueue._cause_id(p_pattern text)
+returns text
+language sql
+stable
+parallel safe
+as $$ select left(encode(sha256(convert_to(p_pattern, 'UTF8')), 'hex'), 12) $$;

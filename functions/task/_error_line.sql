@@ -1,0 +1,7 @@
+-- An error as lists show it: on one line and without color codes.
+create or replace function pgqueue._error_line(p_error text)
+returns text
+language sql
+immutable
+parallel safe
+as $$ select regexp_replace(regexp_replace(p_error, '\e\[[0-9;]*[A-Za-z]', '', 'g'), '[ \t\r\n]{2,}|[\t\r\n]', ' ', 'g') $$;

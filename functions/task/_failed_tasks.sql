@@ -1,0 +1,52 @@
+-- Up to p_limit FAILED and LOST tasks, preferring recent ones. In the history, each queue, type and status gets an equal share of the limit, and small
+-- ones pass on what they do not need, so a flood of one type does not hide the others.
+create or replace function pgqueue._failed_tasks(
+	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[], out truncated boolean)
+returns record
+language plpgsql
+stable
+as $$
+declare
+	v_since timestamptz := coalesce(p_since, '-infinity');
+	v_kind record;
+	v_share integer;
+	v_part pgqueue._failed_task[];
+begin
+	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+	from (
+		select t.id, t.name, t.queue, t.status, t.finished_at
+		from (
+			select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_live o where o.namespace = p_namespace
+			union all
+			-- Tasks kept for a pending group are not in the index that the loop reads.
+			(select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_history o
+			where o.namespace = p_namespace and o.kept_for is not null order by o.kept_for offset 0)
+		) t
+		where t.status in ('FAILED', 'LOST') and t.finished_at >= v_since
+			and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
+		order by t.finished_at desc
+		limit p_limit + 1
+	) f;
+	tasks := v_part[:p_limit];
+	truncated := cardinality(v_part) > p_limit;
+	for v_kind in
+		select c.queue, c.name, c.status, row_number() over (order by c.tasks desc) as remaining
+		from pgqueue._archived c
+		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST') and c.name = coalesce(p_task_name, c.name) and c.queue = coalesce(p_queue, c.queue)
+		order by remaining desc
+	loop
+		v_share := (p_limit - cardinality(tasks)) / v_kind.remaining;
+		select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+		from (
+			select t.id, t.name, t.queue, t.status, t.finished_at
+			from pgqueue.task_history t
+			where t.namespace = p_namespace and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status and t.kept_for is null
+				and t.finished_at >= v_since
+			order by t.finished_at desc
+			limit v_share + 1
+		) f;
+		tasks := tasks || v_part[:v_share];
+		truncated := truncated or cardinality(v_part) > v_share;
+	end loop;
+end
+$$;

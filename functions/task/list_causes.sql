@@ -1,0 +1,73 @@
+create or replace function pgqueue.list_causes(
+	since timestamptz default null,
+	task_name text default null,
+	queue text default null,
+	max_causes integer default null,
+	skip integer default null,
+	max_tasks integer default null,
+	namespace text default null)
+returns setof pgqueue.error_cause
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('list_causes', list_causes.namespace);
+	v_max_causes integer := coalesce(list_causes.max_causes, 50);
+	v_max_tasks integer := coalesce(list_causes.max_tasks, 10000);
+	v_skip integer := coalesce(list_causes.skip, 0);
+	v_error text := case
+		when v_max_causes < 1 then format('max_causes is %s, it must be positive', v_max_causes)
+		when v_skip < 0 then format('skip is %s, it must not be negative', v_skip)
+		when v_max_tasks not between 1 and 1000000 then format('max_tasks is %s, it must be from 1 to 1000000', v_max_tasks)
+	end;
+	v_tasks pgqueue._failed_task[];
+	v_retrying pgqueue._failed_task[];
+	v_truncated boolean;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	select f.tasks, f.truncated into v_tasks, v_truncated
+	from pgqueue._failed_tasks(v_namespace, list_causes.since, list_causes.task_name, list_causes.queue, v_max_tasks) f;
+	select coalesce(array_agg(row(r.id, r.name, r.queue, r.status, r.finished_at)::pgqueue._failed_task order by r.id desc), '{}') into v_retrying
+	from (
+		select t.id, t.name, t.queue, t.status, a.finished_at
+		from pgqueue.task_live t
+		cross join lateral (
+			select n.finished_at from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
+		) a
+		where t.namespace = v_namespace and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, null)
+			and t.name = coalesce(list_causes.task_name, t.name) and t.queue = coalesce(list_causes.queue, t.queue)
+			and a.finished_at >= coalesce(list_causes.since, '-infinity')
+		order by t.id desc
+		limit v_max_tasks + 1
+	) r;
+	v_tasks := v_tasks || v_retrying[:v_max_tasks];
+	v_truncated := v_truncated or cardinality(v_retrying) > v_max_tasks;
+	return query
+	select pgqueue._cause_id(g.pattern), g.pattern, coalesce(nullif(btrim(left(pgqueue._error_line(g.example), 300)), ''), g.pattern),
+		g.retrying, g.tasks - g.retrying, g.first_at, g.last_at, g.names, g.queues, g.last_id, g.causes, v_truncated
+	from (
+		select pgqueue._error_pattern(a.error) as pattern, count(*) as tasks, count(*) filter (where t.status = 'READY') as retrying,
+			min(t.finished_at) as first_at, max(t.finished_at) as last_at, array_agg(distinct t.name) as names, array_agg(distinct t.queue) as queues,
+			(array_agg(t.id order by t.finished_at desc, t.id desc))[1] as last_id,
+			(array_agg(left(a.error, 400) order by t.finished_at desc, t.id desc))[1] as example, count(*) over () as causes
+		from unnest(v_tasks) t
+		cross join lateral (
+			select n.error from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
+		) a
+		group by 1
+	) g
+	order by g.tasks desc, g.pattern
+	limit v_max_causes offset v_skip;
+end
+$$;
+comment on function pgqueue.list_causes is
+'Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
+since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any. max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. namespace: default ''default''. Errors: 22023 bad argument.';

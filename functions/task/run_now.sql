@@ -1,0 +1,68 @@
+create or replace function pgqueue.run_now(
+	task_ids uuid[],
+	spread interval default null,
+	delay interval default null,
+	namespace text default null)
+returns setof pgqueue.run_now_result
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('run_now', run_now.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_spread interval := coalesce(run_now.spread, interval '0');
+	v_delay interval := coalesce(run_now.delay, interval '0');
+	v_ids uuid[] := array(select distinct i from unnest(run_now.task_ids) i order by i);
+	v_error text := case
+		when cardinality(v_ids) > 10000 then format('task_ids has %s tasks, the limit is 10000', cardinality(v_ids))
+		when array_position(v_ids, null) is not null then 'task_ids contains null'
+		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
+		when v_delay not between interval '0' and interval '30 days' then format('delay is %s, it must be from 0 to 30 days', v_delay)
+	end;
+	v_paused text[] := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
+	v_queues text[] := array[]::text[];
+	v_queue text;
+	v_id uuid;
+	v_due timestamptz;
+	v_result pgqueue.run_now_result;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	for v_index in 1 .. cardinality(v_ids) loop
+		v_id := v_ids[v_index];
+		select t.status, t.run_after, t.waits_for, t.queue into v_result.status, v_result.run_after, v_result.waits_for, v_queue
+		from pgqueue.task_live t
+		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY'
+		for no key update skip locked;
+		if not found then
+			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
+		elsif v_result.run_after > v_now or v_spread + v_delay > interval '0' then
+			v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
+			update pgqueue.task_live t set run_after = v_due where t.namespace = v_namespace and t.id = v_id;
+			v_result.run_after := v_due;
+			if pgqueue._is_wait(v_result.waits_for, 'key') then -- only due tasks queue for a key; the next claim checks it again
+				perform pgqueue._set_waits(v_namespace, v_id, null);
+				v_result.waits_for := null;
+			end if;
+			v_queues := array_remove(v_queues, v_queue) || v_queue;
+		end if;
+		v_result.task_id := v_id;
+		v_result.paused := coalesce(v_queue = any (v_paused), false);
+		return next v_result;
+	end loop;
+	foreach v_queue in array v_queues loop
+		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
+	end loop;
+end
+$$;
+comment on function pgqueue.run_now is
+'Ends the backoff or delay of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply. It skips tasks in other states and tasks that another transaction has locked.
+task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
+Errors: 22023 bad argument.';

@@ -1,0 +1,113 @@
+package browser
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+var screenshots = flag.String("screenshots", "", "save a screenshot of every page in this `directory`")
+
+// outage puts tasks into an hour's backoff: half for HTTP 503, and a quarter each for HTTP 429 and a declined card.
+func (s *site) outage(tasks int) {
+	s.t.Helper()
+	s.enqueue("charge", tasks)
+	for range (tasks + 999) / 1000 {
+		s.exec(`select pgqueue.fail_many(array_agg(id), array_agg(lease_number), retry_after => array_agg(interval '1 hour'), errors => array_agg(format(
+				(array['POST /v1/charges/%s: HTTP 503', 'POST /v1/charges/%s: HTTP 503', 'POST /v1/charges/%s: HTTP 429', 'card declined for cus_%2$s'])[1 + payload::integer % 4],
+				payload, left(translate(encode(sha256(payload::text::bytea), 'base64'), '+/', ''), 14))))
+			from pgqueue.claim(pgqueue.open_lease('worker-1', '1 hour'), max_tasks => 1000)`)
+	}
+}
+
+func (s *site) text(query string) (text string) {
+	s.t.Helper()
+	if err := s.pool.QueryRow(s.t.Context(), query).Scan(&text); err != nil {
+		s.t.Fatal(err)
+	}
+	return text
+}
+
+// Three clicks from the overview run the tasks of one cause, and no others.
+func TestBrowser_Outage(t *testing.T) {
+	s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	s.outage(4000)
+	const others = "select md5(string_agg(t::text, '' order by id)) from pgqueue.task t where payload::integer % 4 >= 2"
+	before := s.text(others)
+	s.open("/")
+	s.shows("4,000")
+	s.click("#by-cause")
+	s.await("there are three causes", "document.querySelectorAll('.causes li').length === 3")
+	s.await("HTTP 503 is first", "/HTTP 503.*2,000 retrying/s.test(document.querySelector('.causes li').innerText)")
+	s.click(".causes li:first-child .button")
+	s.await("it asks", "document.querySelector('.sure')?.innerText === 'Run 2,000 tasks now'")
+	s.tabTo("Spread over")
+	s.press("1 minute")
+	eval[int](s, "document.activeElement.blur(), window.typed = Date.now()")
+	s.await("an update would have reset the form", "Date.now() - window.typed > 1500")
+	s.click(".sure")
+	s.shows("Done: 2,000 changed, due within 1m")
+	if due := s.text("select count(*)::text from pgqueue.task where run_after < now() + interval '1 minute'"); due != "2000" || s.text(others) != before {
+		t.Errorf("%s tasks are due, want only the 2000 of that cause", due)
+	}
+	s.noComplaints()
+}
+
+// During an outage, every page fits a phone and a desktop, and shows markup in names and errors as text.
+func TestBrowser_OutagePages(t *testing.T) {
+	s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	s.outage(12)
+	s.fail(s.enqueue("<i>mail</i>", 1)[0], "\x1b[31mdial tcp 10.0.0.7:25: connect: connection refused\x1b[0m <i>after</i> 3 tries")
+	s.exec(`select pgqueue.declare_scope('api:<i>acme</i>', 1, 100, '1 minute'), pgqueue.declare_scope('tenant:*', 10),
+		pgqueue.declare_schedule('<i>daily</i>', '{"task_name": "report"}', '0 9 * * *')`)
+	s.exec(`select pgqueue.enqueue_many('[{"task_name": "reserve", "resource_keys": ["api:<i>acme</i>"]}, {"task_name": "<i>check</i>", "resource_keys": ["api:<i>acme</i>"]},
+		{"task_name": "pay", "after": [1, 2]}, {"task_name": "print_the_shipping_label", "after": [2]}, {"task_name": "ship", "after": [1, 3, 4]}]')`)
+	s.exec("select pgqueue.claim(pgqueue.open_lease('<i>worker</i>', '1 hour'), max_tasks => 2)")
+	id := func(name string) string {
+		return s.text("select min(id::text) from pgqueue.task where name = '" + name + "'")
+	}
+	pages := map[string]string{
+		"overview": "/", "errors": "/errors", "tasks": "/tasks", "task": "/tasks/" + id("<i>mail</i>"), "group": "/tasks/" + id("pay"),
+		"ineligible": "/operate?do=retry&id=" + id("pay"),
+		"keys": "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
+	}
+	for name, path := range pages {
+		for _, width := range []int64{390, 1280} {
+			s.look(width, "light")
+			s.open(path)
+			s.await("the page has loaded", `!document.querySelector('[hx-trigger="every 1s"]')`)
+			if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
+				t.Errorf("%s is %d pixels wider than %d", name, over, width)
+			}
+			if body := eval[string](s, "document.body.innerText"); strings.Contains(body, "\x1b") || eval[bool](s, "!!document.querySelector('i')") {
+				t.Errorf("%s has a user's markup or color codes:\n%s", name, body)
+			}
+			if *screenshots != "" {
+				s.capture(name, width)
+			}
+		}
+	}
+	s.noComplaints()
+}
+
+func (s *site) capture(name string, width int64) {
+	s.t.Helper()
+	for _, colours := range []string{"light", "dark"} {
+		s.look(width, colours)
+		s.do("show the whole page", chromedp.EmulateViewport(width, eval[int64](s, "document.body.scrollHeight")))
+		image, err := chromedp.Run(s.tab, chromedp.CaptureScreenshot())
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(*screenshots, fmt.Sprintf("%s-%d-%s.png", name, width, colours)), image, 0o644); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+// Package limits changes and explains the limits of resource keys for the CLI and the web UI.
+package limits
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
+)
+
+// Replace calls DeclareScope and describes the limits that this removed, such as "the rate of 5 in 1m".
+func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOptions) (removed []string, err error) {
+	old, err := c.DeclaredScope(ctx, options.Key)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.DeclareScope(ctx, options); err != nil {
+		return nil, err
+	}
+	if old.Capacity != nil && options.Capacity == nil {
+		removed = append(removed, fmt.Sprintf("the capacity of %d", *old.Capacity))
+	}
+	if old.Rate != nil && options.Rate == nil {
+		removed = append(removed, "the rate of "+resource.Key{ScopeState: pgqueue.ScopeState{Rate: old.Rate, Per: old.Per}}.Starts())
+	}
+	return removed, nil
+}
+
+// Blocking returns the resource key that keeps a task from starting, or nil. A task records its key only when a claim reaches it,
+// so the keys of a task that looks claimable are checked too.
+func Blocking(ctx context.Context, c *pgqueue.Client, task *pgqueue.TaskInfo) (*resource.Key, error) {
+	var names []string
+	recorded, waits := resource.WaitedFor(task.Status, task.WaitsFor)
+	if waits {
+		names = []string{recorded}
+	} else if task.Status == pgqueue.Ready && task.WaitsFor == nil && time.Until(task.RunAfter) <= 0 {
+		names = task.ResourceKeys
+	}
+	for _, name := range names {
+		key, err := resource.Explain(ctx, c, name)
+		if errors.Is(err, pgqueue.ErrInvalidArgument) {
+			continue // a task can have a key, such as a*b, that explain_scope rejects
+		} else if err != nil {
+			return nil, err
+		}
+		if waits || key.OpensAt != nil || !key.Class() && *key.Running >= key.Capacity {
+			return &key, nil
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,159 @@
+package pgqueue
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// WaitState says why a READY task waits. A Blocked task can also be Retrying or Scheduled.
+type WaitState string
+
+const (
+	// Retrying tasks have used an attempt and wait for the next, whether or not it is due.
+	Retrying WaitState = "RETRYING"
+	// Scheduled tasks wait for their first attempt to become due.
+	Scheduled WaitState = "SCHEDULED"
+	// Blocked tasks wait for a resource key, a group or an older task.
+	Blocked WaitState = "BLOCKED"
+)
+
+// WaitingCount counts the tasks of a queue in each WaitState.
+type WaitingCount struct {
+	Retrying, Scheduled, Blocked int64
+}
+
+// CountWaiting counts retrying, scheduled and blocked tasks by queue. Use TaskFilter.WaitStates to list them.
+func (c *Client) CountWaiting(ctx context.Context) (map[string]WaitingCount, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.WaitingCount, error) {
+		return gen.CountWaiting(ctx, db, gen.CountWaitingParams{Namespace: &c.namespace})
+	})
+	if err != nil {
+		return nil, err
+	}
+	counts := make(map[string]WaitingCount, len(rows))
+	for _, r := range rows {
+		counts[r.Queue] = WaitingCount{r.Retrying, r.Scheduled, r.Blocked}
+	}
+	return counts, nil
+}
+
+// CausesOptions control Causes. Zero fields use the defaults of pgqueue.list_causes.
+type CausesOptions struct {
+	// Since selects tasks that last failed at or after this time.
+	Since           time.Time
+	TaskName, Queue string
+	// Limit is the page size, and Offset the number of causes before the page.
+	Limit, Offset int
+	// MaxTasks is how many retrying tasks, and how many failed ones, are read at most.
+	MaxTasks int
+}
+
+// Cause is a group of tasks whose last errors differ only in IDs, addresses or numbers other than status codes.
+type Cause struct {
+	// ID selects the tasks as TaskFilter.Cause.
+	ID string
+	// Pattern is the error with # for the parts that vary. Example is the start of the error of LastTaskID.
+	Pattern, Example string
+	// Failed includes LOST tasks.
+	Retrying, Failed  int64
+	FirstAt, LastAt   time.Time
+	TaskNames, Queues []string
+	LastTaskID        TaskID
+}
+
+// CausePage is a page of causes, most frequent first. Beyond the last cause, it is the zero value.
+type CausePage struct {
+	Causes []Cause
+	// Total is the number of causes on all pages.
+	Total int
+	// Truncated reports that MaxTasks was reached: counts are lower bounds, and causes may be missing.
+	Truncated bool
+}
+
+// Causes groups retrying, FAILED and LOST tasks by the cause of their last error.
+func (c *Client) Causes(ctx context.Context, options CausesOptions) (page CausePage, err error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.ErrorCause, error) {
+		return gen.ListCauses(ctx, db, gen.ListCausesParams{
+			Since: optional(options.Since), TaskName: optional(options.TaskName), Queue: optional(options.Queue),
+			MaxCauses: optional(options.Limit), Skip: optional(options.Offset), MaxTasks: optional(options.MaxTasks), Namespace: &c.namespace,
+		})
+	})
+	for _, r := range rows {
+		page.Total, page.Truncated = int(r.Causes), r.Truncated
+		page.Causes = append(page.Causes, Cause{r.Cause, r.Pattern, r.Example, r.Retrying, r.Failed, r.FirstAt, r.LastAt, r.TaskNames, r.Queues, r.LastTaskID})
+	}
+	return page, err
+}
+
+// MaxSpread is the limit of RunNowOptions.Spread.
+const MaxSpread = 30 * 24 * time.Hour
+
+// RunNowOptions control RunNow.
+type RunNowOptions struct {
+	// Spread makes the tasks due evenly over this period, oldest first, so that a recovering service is not flooded.
+	// A task can then become due later than it was.
+	Spread time.Duration
+	// OnResult, if set, is called for each task once its batch has committed. Returning an error stops RunNow.
+	OnResult func(RunNowResult) error
+}
+
+// RunNowResult is what RunNow did to a task.
+type RunNowResult struct {
+	TaskID TaskID
+	// Err says why the task was skipped: ErrUnknownTask, or ErrInvalidState if it is not READY or another transaction has locked it.
+	Err error
+	// RunAfter is when the task is due.
+	RunAfter time.Time
+	// WaitsFor is what still blocks the task, or nil.
+	WaitsFor *string
+	// Paused reports that its queue is paused.
+	Paused bool
+}
+
+// RunNow ends the backoff or delay of READY tasks, and returns how many it did not skip; see pgqueue.run_now. Dependencies, limits and pauses
+// still apply. It commits in batches, so after an error the counted tasks have been changed. It is safe to repeat.
+func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions) (done int, err error) {
+	const batchSize = 500
+	if options.Spread < 0 || options.Spread > MaxSpread {
+		return 0, invalidArgument("Spread must be from 0 to 30 days")
+	}
+	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
+	share := func(tasks int) *time.Duration {
+		return new((options.Spread / time.Duration(len(ids)) * time.Duration(tasks)).Round(time.Microsecond))
+	}
+	for first := 0; first < len(ids); first += batchSize {
+		batch := ids[first:min(first+batchSize, len(ids))]
+		rows, err := call(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
+			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: share(len(batch)), Delay: share(first), Namespace: &c.namespace})
+		})
+		for _, row := range rows {
+			if row.RunAfter != nil {
+				done++
+			}
+			if options.OnResult != nil && err == nil {
+				err = options.OnResult(RunNowResult{row.TaskID, c.whySkipped(row), value(row.RunAfter), row.WaitsFor, row.Paused})
+			}
+		}
+		if err != nil {
+			return done, err
+		}
+	}
+	return done, nil
+}
+
+func (c *Client) whySkipped(row gen.RunNowResult) error {
+	state := string(row.Status) + ", not READY"
+	switch {
+	case row.RunAfter != nil:
+		return nil
+	case row.Status == "":
+		return c.unknownTask(row.TaskID)
+	case row.Status == Ready:
+		state = "locked by another transaction"
+	}
+	return &Error{Code: "PQ009", Message: "invalid state: task " + row.TaskID.String() + " is " + state, err: ErrInvalidState}
+}

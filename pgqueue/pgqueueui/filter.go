@@ -1,0 +1,92 @@
+package pgqueueui
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// filterFrom reads the search form.
+func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
+	payload, badPayload := field(query, "payload_contains", jsonValue)
+	metadata, badMetadata := field(query, "metadata_contains", jsonValue)
+	since, badSince := field(query, "since", timeOrAge)
+	until, badUntil := field(query, "until", timeOrAge)
+	f := pgqueue.TaskFilter{
+		TaskName: query.Get("name"), Queue: query.Get("queue"), ActiveKey: query.Get("key"), ResourceKey: query.Get("resource"),
+		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
+		Payload: query.Get("payload"), PayloadContains: orZero(payload), MetadataContains: orZero(metadata),
+		CreatedFrom: orZero(since), CreatedBefore: orZero(until),
+	}
+	for _, text := range query["status"] {
+		named, err := parse.Statuses(text, states.All)
+		if err != nil {
+			return f, failure{http.StatusBadRequest, "There is no status " + strconv.Quote(text) + ": " + err.Error() + "."}
+		}
+		f.Statuses = append(f.Statuses, named...)
+	}
+	if text := query.Get("created"); text != "" {
+		i := slices.IndexFunc(ages, func(a creation) bool { return a.Value == text })
+		if i < 0 {
+			return f, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(text) + " for the creation time filter."}
+		}
+		if at := time.Now().Add(-ages[i].span); ages[i].older && (until == nil || at.Before(*until)) {
+			f.CreatedBefore = at
+		} else if !ages[i].older && at.After(f.CreatedFrom) {
+			f.CreatedFrom = at
+		}
+	}
+	return f, cmp.Or(badPayload, badMetadata, badSince, badUntil)
+}
+
+func jsonValue(text string) (json.RawMessage, error) {
+	if !json.Valid([]byte(text)) {
+		return nil, errors.New(`it must be JSON, such as {"tenant": "t35"}`)
+	}
+	return json.RawMessage(text), nil
+}
+
+func timeOrAge(text string) (time.Time, error) {
+	bound, err := parse.TimeOrAge(text, time.Local)
+	return bound.From(time.Now()), err
+}
+
+func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
+
+// total is the number of tasks that a search matches. It is 0 unless the search is by queue and status alone, which the counts can answer.
+func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64) {
+	for name := range query {
+		if name != "status" && name != "queue" && query.Get(name) != "" {
+			return 0
+		}
+	}
+	wants := func(s pgqueue.TaskStatus) bool { return len(statuses) == 0 || slices.Contains(statuses, s) }
+	if !wants(pgqueue.Ready) && wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
+		return 0 // these overlap
+	}
+	for _, q := range c.Queues {
+		waiting := c.Waiting[q.Queue]
+		if wants(pgqueue.Ready) {
+			waiting = pgqueue.WaitingCount{}
+		}
+		for state, tasks := range map[pgqueue.TaskStatus]int64{
+			pgqueue.Ready: q.Ready + q.Scheduled, pgqueue.Running: q.Running, pgqueue.Successful: q.Successful, pgqueue.Failed: q.Failed,
+			pgqueue.Lost: q.Lost, pgqueue.Discarded: q.Discarded,
+			states.Retrying: waiting.Retrying, states.Scheduled: waiting.Scheduled, states.Blocked: waiting.Blocked,
+		} {
+			if wants(state) && q.Queue == cmp.Or(query.Get("queue"), q.Queue) {
+				n += tasks
+			}
+		}
+	}
+	return n
+}

@@ -1,0 +1,116 @@
+package pgqueueui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/group"
+)
+
+// Sizes in pixels.
+const (
+	nodeWidth, nodeHeight = 150, 44
+	columnGap, rowGap     = 40, 12
+)
+
+// graph is a dependency graph laid out for SVG. Tasks are to the right of those they wait for.
+type graph struct {
+	Width, Height int
+	Nodes         []*graphNode
+	Edges         []string // path data
+	Truncated     bool
+}
+
+type graphNode struct {
+	pgqueue.Dependency
+
+	X, Y, Width, Height int
+	Label               string
+
+	members []*graphNode
+	visited bool
+	column  int
+}
+
+// place puts a node one column after its last member. On a cycle, the edge that closes it points backwards.
+func (n *graphNode) place() int {
+	if !n.visited {
+		n.visited = true
+		for _, m := range n.members {
+			n.column = max(n.column, m.place()+1)
+		}
+	}
+	return n.column
+}
+
+// pull is the mean height of a node's members. Ordering a column by it avoids most crossings.
+func (n *graphNode) pull() (y int) {
+	for _, m := range n.members {
+		y += m.Y
+	}
+	return y / max(len(n.members), 1)
+}
+
+func layOut(tasks []pgqueue.Dependency) (g graph) {
+	byID := map[pgqueue.TaskID]*graphNode{}
+	for _, task := range tasks {
+		n := &graphNode{Dependency: task, Width: nodeWidth, Height: nodeHeight, Label: nodeLabel(task.Name)}
+		n.Status = cmp.Or(n.Status, group.Deleted)
+		byID[task.TaskID], g.Truncated = n, g.Truncated || task.Truncated
+	}
+	for _, n := range byID {
+		for _, id := range n.Members {
+			n.members = append(n.members, byID[id])
+		}
+	}
+	var columns [][]*graphNode
+	for _, task := range tasks {
+		n := byID[task.TaskID]
+		for len(columns) <= n.place() {
+			columns = append(columns, nil)
+		}
+		columns[n.column] = append(columns[n.column], n)
+	}
+	for i, column := range columns {
+		slices.SortFunc(column, func(a, b *graphNode) int {
+			return cmp.Or(cmp.Compare(a.pull(), b.pull()), strings.Compare(a.TaskID.String(), b.TaskID.String()))
+		})
+		for row, n := range column {
+			n.X, n.Y = rowGap+i*(nodeWidth+columnGap), rowGap+row*(nodeHeight+rowGap)
+			g.Width, g.Height = n.X+nodeWidth+rowGap, max(g.Height, n.Y+nodeHeight+rowGap)
+		}
+		g.Nodes = append(g.Nodes, column...)
+	}
+	for _, n := range g.Nodes {
+		for _, m := range n.members {
+			g.Edges = append(g.Edges, edge(m, n))
+		}
+	}
+	return g
+}
+
+// edge connects two nodes. It passes the columns between them in the gap between two rows, so it never runs behind another node.
+func edge(from, to *graphNode) string {
+	curve := func(x, y1, y2 int) string {
+		return fmt.Sprintf("C%d %d %[1]d %[3]d %d %[3]d", x+columnGap/2, y1, y2, x+columnGap)
+	}
+	x, y := from.X+nodeWidth, from.Y+nodeHeight/2
+	path := fmt.Sprintf("M%d %d", x, y)
+	if to.column != from.column+1 {
+		lane := from.Y + nodeHeight + rowGap/2
+		path += curve(x, y, lane) + fmt.Sprintf("H%d", to.X-columnGap)
+		y = lane
+	}
+	return path + curve(to.X-columnGap, y, to.Y+nodeHeight/2)
+}
+
+func nodeLabel(name string) string {
+	const fits = 17
+	if runes := []rune(name); len(runes) > fits {
+		return string(runes[:fits-1]) + "…"
+	}
+	return name
+}

@@ -1,0 +1,80 @@
+package pgqueueui
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/internal/limits"
+	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// changeLimits changes a resource key and shows it, with what was changed.
+func (s *Handler) changeLimits(r *http.Request) (view, error) {
+	if err := s.writable("limits"); err != nil {
+		return view{}, err
+	}
+	d := keysData{Resource: r.PostFormValue("resource")}
+	var err error
+	switch do := r.PostFormValue("do"); do {
+	case "save":
+		d.Done, err = s.saveLimits(r, d.Resource)
+	case "close":
+		d.Done, err = "The key was closed.", s.closeKey(r, d.Resource)
+	case "open":
+		d.Done, err = "The key was reopened.", s.client.CloseScope(r.Context(), d.Resource, 0)
+	default:
+		err = failure{http.StatusBadRequest, "There is no action " + strconv.Quote(do) + "."}
+	}
+	if err != nil {
+		return view{}, err
+	}
+	s.counts.expire()
+	return s.showKeys(r, d)
+}
+
+func (s *Handler) saveLimits(r *http.Request, key string) (done string, err error) {
+	capacity, badCapacity := field(r.PostForm, "capacity", parse.Int)
+	rate, badRate := field(r.PostForm, "rate", parse.Int)
+	per, badPer := field(r.PostForm, "per", parse.Duration)
+	if err := cmp.Or(badCapacity, badRate, badPer); err != nil {
+		return "", err
+	}
+	if rate == nil {
+		per = nil
+	} else if per == nil {
+		return "", failure{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
+	}
+	removed, err := limits.Replace(r.Context(), s.client, pgqueue.ScopeOptions{Key: key, Capacity: capacity, Rate: rate, Per: per})
+	done = "The limits were saved."
+	if len(removed) > 0 {
+		done += " This removed " + strings.Join(removed, " and ") + "."
+	}
+	return done, err
+}
+
+func (s *Handler) closeKey(r *http.Request, key string) error {
+	length, err := field(r.PostForm, "duration", parse.Duration)
+	if err != nil {
+		return err
+	}
+	if length == nil || *length <= 0 {
+		return failure{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
+	}
+	return s.client.CloseScope(r.Context(), key, *length)
+}
+
+// field parses a form field. A blank one is nil.
+func field[T any](form url.Values, name string, read func(string) (T, error)) (*T, error) {
+	if strings.TrimSpace(form.Get(name)) == "" {
+		return nil, nil
+	}
+	value, err := read(form.Get(name))
+	if err != nil {
+		return nil, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(form.Get(name)) + " for " + name + ": " + err.Error() + "."}
+	}
+	return &value, nil
+}
