@@ -1,5 +1,6 @@
 -- The next tasks that a search must check, in each partition: every possible match with an ID from next_id up to p_before. next_id is null if that
--- covers everything from p_from. A step is short because each of its tasks may be a disk read.
+-- covers everything from p_from. A null list means all tasks in that range, which is cheaper to read. A list can reach beyond the range.
+-- A step is short because each of its tasks may be a disk read.
 --
 -- p_attempted: only tasks with a recorded attempt can match. p_successful: SUCCESSFUL tasks can match. p_candidates: see _history_candidates.
 create or replace function pgqueue._search_step(
@@ -12,18 +13,20 @@ as $$
 declare
 	v_step constant integer := 250;
 	v_attempted uuid[];
+	v_history_end uuid;
 begin
-	live := array(
-		select t.id from pgqueue.task_live t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc limit v_step);
-	if p_attempted and cardinality(live) = v_step then
-		-- Either list has all matches in its range, so take the one that reaches further back. This skips a backlog that has never run.
+	select t.id into next_id
+	from pgqueue.task_live t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc offset v_step - 1 limit 1;
+	if p_attempted and next_id is not null then
+		-- Either table has all matches in its range, so take the one that reaches further back. This skips a backlog that has never run.
 		v_attempted := array(
 			select distinct a.task_id from pgqueue.attempt a
 			where a.namespace = p_namespace and a.task_id >= p_from and a.task_id < p_before
 			order by a.task_id desc
 			limit v_step);
-		if coalesce(v_attempted[v_step] < live[v_step], true) then
+		if coalesce(v_attempted[v_step] < next_id, true) then
 			live := v_attempted;
+			next_id := live[v_step];
 		end if;
 	end if;
 	if p_candidates is not null then
@@ -41,13 +44,9 @@ begin
 			order by a.task_id desc
 			limit v_step);
 	else
-		history := array(
-			select t.id from pgqueue.task_history t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc limit v_step);
+		select t.id into v_history_end
+		from pgqueue.task_history t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc offset v_step - 1 limit 1;
 	end if;
-	next_id := greatest(live[v_step], history[v_step]);
-	if next_id is not null then
-		live := array(select i from unnest(live) i where i >= next_id);
-		history := array(select i from unnest(history) i where i >= next_id);
-	end if;
+	next_id := greatest(next_id, v_history_end, history[v_step]);
 end
 $$;

@@ -50,6 +50,7 @@ declare
 	v_candidates uuid[];
 	v_live uuid[];
 	v_history uuid[];
+	v_oldest uuid;
 	v_found uuid[];
 	v_page pgqueue.task_page := (array[]::uuid[], null::uuid);
 begin
@@ -60,6 +61,7 @@ begin
 	loop
 		select s.live, s.history, s.next_id into v_live, v_history, v_page.next_id
 		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}', 'SUCCESSFUL' = any (v_statuses), v_candidates) s;
+		v_oldest := coalesce(v_page.next_id, v_from);
 		select array_agg(c.id order by c.id desc) into v_found
 		from (
 			select t.* from unnest(v_live) i (id)
@@ -67,12 +69,20 @@ begin
 				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
 				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
+			where i.id >= v_oldest
 			union all
 			select t.* from unnest(v_history) i (id)
 			cross join lateral (
 				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
 				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
+			where i.id >= v_oldest
+			union all
+			(select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
+			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
+			union all
+			(select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys
+			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 		) c
 		where pgqueue._in_states(v_statuses, c.status, c.attempt, c.run_after, c.waits_for, v_now)
 			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
