@@ -210,6 +210,7 @@
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
+{{ template "batch/_created_receipts.sql" . }}
 {{ template "batch/_batch_plain.sql" . }}
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}

@@ -3,10 +3,12 @@
 --
 -- Most batches have only new keys, so it inserts them without a look. When somebody has one of them, that insert is rolled back, and the second one leaves out
 -- those that pending tasks hold. A batch that begins with such a key usually has more of them: it looks at once.
+--
+-- If every task is new it returns ids and created_at, for _created_receipts, and otherwise receipts. Arrays are unnested in select lists, where they
+-- stream: in FROM, each would be copied first.
 create or replace function pgqueue._batch_plain(
 	p_namespace text, p_task_names text[], p_payloads jsonb, p_queues text[], p_priorities integer[], p_active_keys text[], p_max_attempts integer[],
-	p_metadata jsonb, p_wait boolean)
-returns pgqueue.receipt[]
+	p_metadata jsonb, p_wait boolean, out ids uuid[], out created_at timestamptz, out receipts pgqueue.receipt[])
 language plpgsql
 volatile
 as $$
@@ -24,17 +26,18 @@ declare
 	v_held boolean[];
 	v_taken uuid[];
 	v_answers pgqueue.receipt[];
-	v_created pgqueue.receipt[];
 begin
 	if v_plain then
 		select bool_and(pgqueue._plain(p_namespace, i.task_name, i.queue, i.active_key, i.priority, i.max_attempts, i.payload, 0) and pgqueue._plain_extras(i.metadata, null)),
-			array_agg(encode(v_id || int4send(v_before + i.ordinal::integer), 'hex')::uuid), array_agg(pgqueue._lock_key(i.task_name, i.active_key))
+			array_agg(encode(v_id || int4send(v_before + i.ordinal), 'hex')::uuid), array_agg(pgqueue._lock_key(i.task_name, i.active_key))
 		into v_plain, v_ids, v_keys
-		from rows from (unnest(p_task_names, p_queues, p_active_keys, p_priorities, p_max_attempts), jsonb_array_elements(p_payloads), jsonb_array_elements(p_metadata))
-			with ordinality i (task_name, queue, active_key, priority, max_attempts, payload, metadata, ordinal);
+		from (
+			select unnest(p_task_names), unnest(p_queues), unnest(p_active_keys), unnest(p_priorities), unnest(p_max_attempts), jsonb_array_elements(p_payloads),
+				jsonb_array_elements(p_metadata), generate_series(1, cardinality(p_task_names))
+		) i (task_name, queue, active_key, priority, max_attempts, payload, metadata, ordinal);
 	end if;
 	if v_plain is not true then
-		return null;
+		return;
 	end if;
 	v_look := exists (select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_keys[1]);
 	loop
@@ -51,7 +54,7 @@ begin
 			if current_setting('citus.version', true) is null then
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				select p_namespace, i.key, i.id
-				from unnest(v_keys, v_ids, v_held) i (key, id, held)
+				from (select unnest(v_keys), unnest(v_ids), unnest(v_held)) i (key, id, held)
 				where i.key is not null and i.held is not true
 				order by i.key; -- as in _take_keys
 			else
@@ -68,11 +71,11 @@ begin
 		exception
 			when unique_violation then
 				if v_look then -- the key of a settled task, or one that the batch has twice
-					return null;
+					return;
 				end if;
 				v_look := true;
 			when lock_not_available then
-				return null;
+				return;
 		end;
 	end loop;
 
@@ -81,15 +84,19 @@ begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key, payload, metadata)
 	select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', true, coalesce(i.priority, 0), coalesce(i.max_attempts, 10), v_now, v_now,
 		i.key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null')
-	from rows from (unnest(v_ids, v_keys, v_held, p_task_names, p_queues, p_active_keys, p_priorities, p_max_attempts), jsonb_array_elements(p_payloads),
-		jsonb_array_elements(p_metadata)) i (id, key, held, task_name, queue, active_key, priority, max_attempts, payload, metadata)
+	from (
+		select unnest(v_ids), unnest(v_keys), unnest(v_held), unnest(p_task_names), unnest(p_queues), unnest(p_active_keys), unnest(p_priorities),
+			unnest(p_max_attempts), jsonb_array_elements(p_payloads), jsonb_array_elements(p_metadata)
+	) i (id, key, held, task_name, queue, active_key, priority, max_attempts, payload, metadata)
 	where i.held is not true;
-	v_created := array(
-		select row(i.ordinal, i.id, 'CREATED', null, false, coalesce(i.queue, 'default'), 'READY', coalesce(i.priority, 0), v_now, 0, v_now,
-			null, null, null, null, null)::pgqueue.receipt
-		from unnest(v_ids, v_held, p_queues, p_priorities) with ordinality i (id, held, queue, priority, ordinal)
-		where i.held is not true);
-	return case when v_answers is null then v_created
-		else array(select r from unnest(v_created || v_answers) r order by r.ordinal) end;
+	if v_answers is null then
+		ids := v_ids;
+		created_at := v_now;
+	else
+		receipts := array(
+			select r::pgqueue.receipt
+			from (select c.* from pgqueue._created_receipts(v_ids, v_held, p_queues, p_priorities, v_now) c union all select a.* from unnest(v_answers) a) r
+			order by r.ordinal);
+	end if;
 end
 $$;

@@ -48,18 +48,27 @@ declare
 		'payloads', pgqueue._array_length(enqueue_arrays.payloads), 'metadata', pgqueue._array_length(enqueue_arrays.metadata),
 		'resource_keys', pgqueue._array_length(enqueue_arrays.resource_keys))));
 	v_no_string constant jsonpath := jsonpath '$[*] ? (@.type() != "string" && @.type() != "null")';
-	v_receipts pgqueue.receipt[] := case when v_error is null and num_nonnulls(enqueue_arrays.run_afters, enqueue_arrays.delays, enqueue_arrays.window_keys,
-			enqueue_arrays.window_lengths, enqueue_arrays.backoffs, enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases,
-			enqueue_arrays.resource_keys, enqueue_arrays.scheduled_ats, enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques,
-			enqueue_arrays.group_id) = 0
-		then pgqueue._batch_plain(v_namespace, enqueue_arrays.task_names, enqueue_arrays.payloads, enqueue_arrays.queues,
-			enqueue_arrays.priorities, enqueue_arrays.active_keys, enqueue_arrays.max_attempts, enqueue_arrays.metadata,
-			coalesce(enqueue_arrays.wait, true)) end;
+	v_ids uuid[];
+	v_created_at timestamptz;
+	v_receipts pgqueue.receipt[];
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	if v_receipts is null then
+	if num_nonnulls(enqueue_arrays.run_afters, enqueue_arrays.delays, enqueue_arrays.window_keys, enqueue_arrays.window_lengths, enqueue_arrays.backoffs,
+			enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases, enqueue_arrays.resource_keys, enqueue_arrays.scheduled_ats,
+			enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.group_id) = 0 then
+		select b.ids, b.created_at, b.receipts into v_ids, v_created_at, v_receipts
+		from pgqueue._batch_plain(v_namespace, enqueue_arrays.task_names, enqueue_arrays.payloads, enqueue_arrays.queues, enqueue_arrays.priorities,
+			enqueue_arrays.active_keys, enqueue_arrays.max_attempts, enqueue_arrays.metadata, coalesce(enqueue_arrays.wait, true)) b;
+	end if;
+	if v_ids is not null then
+		perform pgqueue._notify(v_namespace, q)
+		from (select distinct coalesce(n, 'default') as queue from unnest(coalesce(enqueue_arrays.queues, '{default}')) n) c
+		cross join lateral pgqueue._listened(v_namespace, c.queue, v_created_at) q;
+		return query select r.* from pgqueue._created_receipts(v_ids, null, enqueue_arrays.queues, enqueue_arrays.priorities, v_created_at) r;
+		return;
+	elsif v_receipts is null then
 		v_receipts := pgqueue._batch(v_namespace, array(
 			select row(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key, i.window_length,
 				i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease,
