@@ -103,6 +103,9 @@ func (g group) counterpart(name string, systems ...string) (found string) {
 			found = system
 		}
 	}
+	if found == "" {
+		return ""
+	}
 	if state := name[max(0, strings.LastIndex(name, ", ")):]; g.samples(found+state) != nil {
 		return found + state
 	}

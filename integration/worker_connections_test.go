@@ -6,10 +6,12 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -74,5 +76,48 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	close(finish)
 	if task := h.awaitStatus(t, held, pgqueue.Successful); task.Attempt != 1 || task.LeaseNumber != 1 {
 		t.Errorf("the task whose handler held a connection: %+v", task)
+	}
+}
+
+// claimSessions is a tracer that records which sessions run claims, and which run a worker's other calls.
+type claimSessions struct{ claims, others sync.Map }
+
+func (s *claimSessions) TraceQueryStart(ctx context.Context, conn *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
+	switch {
+	case strings.Contains(query.SQL, "pgqueue.claim("):
+		s.claims.Store(conn, true)
+	case strings.Contains(query.SQL, "_lease("), strings.Contains(query.SQL, "_step("), strings.Contains(query.SQL, "pgqueue.complete_many("):
+		s.others.Store(conn, query.SQL)
+	}
+	return ctx
+}
+
+func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+// A session's first claim is slow, so other calls must not take the session whose plans are cached.
+func TestClaimsKeepTheirSession(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	sessions := &claimSessions{}
+	pool := h.db.DirectPool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = sessions })
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ListenConfig: h.listen})
+	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+	start(t, w)
+	for n := range 3 {
+		h.awaitStatus(t, h.enqueue(t, n), pgqueue.Successful)
+	}
+	traced := false
+	for conn := range sessions.claims.Range {
+		traced = true
+		if query, shared := sessions.others.Load(conn); shared {
+			t.Errorf("a session for claims also ran %s", query)
+		}
+	}
+	if !traced {
+		t.Error("no claim was traced")
 	}
 }

@@ -124,7 +124,7 @@ func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Du
 	claiming, cancel := context.WithTimeout(ctx, 3*w.callLimit())
 	defer cancel()
 	begun := time.Now()
-	tasks, err := call(claiming, w.own, func(db gen.DB) ([]gen.ClaimedTask, error) { return gen.Claim(claiming, db, p) })
+	tasks, err := call(claiming, w.claimer, func(db gen.DB) ([]gen.ClaimedTask, error) { return gen.Claim(claiming, db, p) })
 	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
 	switch {
 	case errors.Is(err, ErrInvalidState):

@@ -16,6 +16,7 @@ import (
 type link struct {
 	clients   *pgxpool.Pool // which it is for
 	pool      *pgxpool.Pool // the workers' own
+	claims    *pgxpool.Pool // only for claims
 	route     *route
 	workers   int
 	listeners map[*pgx.ConnConfig]*listener
@@ -38,11 +39,17 @@ func connect(ctx context.Context, clients *pgxpool.Pool) (*link, error) {
 	l := links.of[clients]
 	if l == nil {
 		route := routeOf(clients)
-		pool, err := route.newPool(ctx, ownConnections)
+		pool, err := route.newPool(ctx, ownConnections, 0)
 		if err != nil {
 			return nil, err
 		}
-		l = &link{clients: clients, route: route, pool: pool, listeners: make(map[*pgx.ConnConfig]*listener)}
+		// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new sessions.
+		claims, err := route.newPool(ctx, ownConnections, 1)
+		if err != nil {
+			pool.Close()
+			return nil, err
+		}
+		l = &link{clients: clients, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}
 		links.of[clients] = l
 	}
 	l.workers++
@@ -63,7 +70,10 @@ func (l *link) disconnect() {
 	}
 	closed := newSignal()
 	go func() {
-		l.pool.Close()
+		var closing sync.WaitGroup
+		closing.Go(l.pool.Close)
+		closing.Go(l.claims.Close)
+		closing.Wait()
 		closed.ring()
 	}()
 	closed.wait(context.Background(), time.Second)

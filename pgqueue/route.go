@@ -87,10 +87,11 @@ func (r *route) move() {
 	r.moved.send()
 }
 
-// newPool returns a pool with the user's settings and hooks that follows the primary and opens connections on demand.
-func (r *route) newPool(ctx context.Context, size int32) (*pgxpool.Pool, error) {
+// newPool returns a pool with the user's settings and hooks that follows the primary and opens connections on demand. It keeps at
+// least keep of them open.
+func (r *route) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
-	config.MaxConns, config.MinConns, config.MinIdleConns = size, 0, 0
+	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
 	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to close.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
@@ -222,7 +223,7 @@ func (r *route) probe(ctx context.Context) error {
 		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
 			return nil
 		}
-		spare, err := r.newPool(ctx, config.MaxConns)
+		spare, err := r.newPool(ctx, config.MaxConns, 0)
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 	}
 	asking, cancel := context.WithTimeout(ctx, w.callLimit())
 	defer cancel()
-	left, err := call(asking, w.own, func(db gen.DB) (time.Duration, error) {
+	left, err := call(asking, w.claimer, func(db gen.DB) (time.Duration, error) {
 		return gen.NextDue(asking, db, gen.NextDueParams{LeaseID: under.id, Since: &since, Namespace: &w.own.namespace})
 	})
 	if err != nil {

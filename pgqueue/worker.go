@@ -89,6 +89,7 @@ type Worker struct {
 
 	link     *link
 	own      *Client // for the worker's own calls
+	claimer  *Client // like own, on the connections for claims
 	leases   *leases
 	slots    *slots
 	outcomes *outcomes
@@ -201,6 +202,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		return advise(err, w.client.role, "grant_worker")
 	}
 	w.own.contact = &contact{log: w.log, lost: "database unavailable, retrying", back: "database available again"}
+	w.claimer = &Client{pool: w.link.claims, route: w.own.route, namespace: w.own.namespace, plain: w.own.plain, contact: w.own.contact}
 	types := any("all")
 	if w.taskNames != nil {
 		types = w.taskNames
