@@ -66,6 +66,13 @@ func bars(groups []group) []bar {
 			of(g, limit, rate, true, 0.4, "rate")
 			add(g, "peak memory of the worker, MB", median(pick(g.samples(mine), extra("worker_peak_bytes")))/1e6, false, 60)
 		case "W6":
+			if g.Name == alternating {
+				for _, p := range []string{"p50", "p99"} {
+					lead := func(s sample) float64 { return s.Extra[p+"_ms"] / s.Extra["peer_"+p+"_ms"] }
+					add(g, p+", pgqueue / "+peerTuned, median(pick(g.samples(mine), lead)), false, 1)
+				}
+				continue
+			}
 			of(g, peerTuned, extra("p50_ms"), false, 1, "p50")
 			of(g, peerTuned, extra("p99_ms"), false, 1, "p99")
 			if g.Name == trickle {
@@ -113,6 +120,15 @@ func bars(groups []group) []bar {
 			add(g, "queries a second", median(pick(g.samples(mine), extra("queries_per_second"))), false, 20)
 		case "W16":
 			add(g, "p50 after the due time, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 25)
+		case "W17":
+			own := func(name string) float64 { return median(pick(g.samples(mine), extra(name))) }
+			of(g, peerTuned, rate, true, 2, "rate")
+			of(g, graphileTunedSystem().name, rate, true, 1, "rate")
+			add(g, "rate, last minute / first", own("last_to_first_minute"), true, 0.9)
+			add(g, "peak table size, last quarter / second", own("table_growth"), false, 1.1)
+			add(g, "peak memory of the worker, MB", own("worker_peak_mb"), false, 50)
+			add(g, "pruning, seconds behind at the end", own("pruning_lag_s"), false, 60)
+			add(g, "archiving, seconds behind at the end", own("archiving_lag_s"), false, 60)
 		case "W15":
 			if g.Name == oneWorker {
 				add(g, "rate, members of one group / others", ratio(g.samples(grouped), g.samples(mine), rate), true, 0.85)

@@ -133,7 +133,9 @@ func workOff(ctx context.Context, t *testing.T, q queue, tasks int) {
 	defer stop()
 	handled := make(chan struct{}, tasks+workerConcurrency)
 	ended := make(chan error, 1)
-	go func() { ended <- q.work(working, workConfig{workerConcurrency, func() { handled <- struct{}{} }}) }()
+	go func() {
+		ended <- q.work(working, workConfig{concurrency: workerConcurrency, handle: func() { handled <- struct{}{} }})
+	}()
 	for range tasks {
 		select {
 		case <-handled:

@@ -63,22 +63,11 @@ func (s serverCPU) used() (time.Duration, error) {
 }
 
 func (s serverCPU) living() (total time.Duration, err error) {
-	entries, err := os.ReadDir("/proc")
+	found, err := children(s.postmaster)
 	if err != nil {
 		return 0, err
 	}
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		stat, err := readStat(pid)
-		if gone(err) || err == nil && stat.parent != s.postmaster {
-			continue
-		}
-		if err != nil {
-			return 0, err
-		}
+	for pid, stat := range found {
 		exact, err := readSchedstat(pid)
 		switch {
 		case err == nil:
@@ -140,8 +129,10 @@ func readSchedstat(pid int) (time.Duration, error) {
 }
 
 // memory returns the resident memory of this process and its peak, in bytes.
-func memory() (now, peak int64, err error) {
-	text, err := os.ReadFile("/proc/self/status")
+func memory() (now, peak int64, err error) { return memoryOf(os.Getpid()) }
+
+func memoryOf(pid int) (now, peak int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, 0, err
 	}
@@ -165,4 +156,39 @@ func memory() (now, peak int64, err error) {
 		*to *= 1024
 	}
 	return now, peak, nil
+}
+
+// workerMemory is the memory of a worker process, or of its child if it only relays for one, as it does for Node.
+func workerMemory(worker int) (now, peak int64, err error) {
+	found, err := children(worker)
+	if err != nil {
+		return 0, 0, err
+	}
+	for child := range found {
+		worker = child
+	}
+	return memoryOf(worker)
+}
+
+func children(parent int) (map[int]procStat, error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[int]procStat)
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		stat, err := readStat(pid)
+		if gone(err) || err == nil && stat.parent != parent {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		found[pid] = stat
+	}
+	return found, nil
 }

@@ -21,3 +21,6 @@ func memory() (now, peak int64, err error) {
 	runtime.ReadMemStats(&m)
 	return int64(m.Sys - m.HeapReleased), int64(m.Sys), nil
 }
+
+// workerMemory is unknown on this system.
+func workerMemory(int) (now, peak int64, err error) { return 0, 0, nil }

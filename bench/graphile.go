@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -201,7 +202,11 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 
 // work runs the library's own worker, which says how many handlers have begun.
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
-	options, err := json.Marshal(map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset})
+	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
+	if config.sample != nil {
+		settings["sampleEvery"] = sampleEvery
+	}
+	options, err := json.Marshal(settings)
 	if err != nil {
 		return err
 	}
@@ -217,11 +222,16 @@ func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	defer context.AfterFunc(ctx, func() { _ = in.Close() })() // it stops at the end of its input
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
-		begun, err := strconv.Atoi(lines.Text())
+		text, sampled := strings.CutPrefix(lines.Text(), "#")
+		n, err := strconv.Atoi(text)
 		if err != nil {
 			return errors.Join(fmt.Errorf("%s says %q", graphileModule, lines.Text()), cmd.Process.Kill(), cmd.Wait())
 		}
-		for range begun {
+		if sampled {
+			config.sample(n)
+			continue
+		}
+		for range n {
 			config.handle()
 		}
 	}

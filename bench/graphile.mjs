@@ -5,7 +5,8 @@
 //   node graphile.mjs work '{"concurrency": 100, "connections": 20, "preset": {}}'
 //
 // enqueue reads lines with a call's number and the numbers of its orders, and answers with the call's number and how many jobs it made.
-// The worker writes how many handlers have begun since its last line. Both stop at the end of their input.
+// The worker writes how many handlers have begun since its last line, and #NUMBER when a sampled order begins.
+// Both stop at the end of their input.
 import { createInterface } from "node:readline";
 import { Logger, makeWorkerUtils, run, runMigrations } from "graphile-worker";
 
@@ -30,13 +31,14 @@ async function enqueue({ connections, note }) {
   await utils.release();
 }
 
-async function work({ concurrency, connections, preset }) {
+async function work({ concurrency, connections, preset, sampleEvery }) {
   let begun = 0;
   const report = () => {
     process.stdout.write(`${begun}\n`);
     begun = 0;
   };
-  const order = () => {
+  const order = ({ number }) => {
+    if (sampleEvery && number % sampleEvery === 0) process.stdout.write(`#${number}\n`);
     if (begun++ === 0) setImmediate(report);
   };
   const runner = await run({

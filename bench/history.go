@@ -46,7 +46,7 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	}
 	working, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
-	if err := q.work(working, workConfig{1, stop}); err != nil {
+	if err := q.work(working, workConfig{concurrency: 1, handle: stop}); err != nil {
 		return err
 	}
 	const key = "pgqueue._lock_key('order', 'history:' || n)"
@@ -56,7 +56,9 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 		return errors.Join(
 			multiply(ctx, conn, "task", rows, "n", map[string]string{
 				"id": id, "lock_key": key, "active_key": "'history:' || n", "lease_id": "md5((n / 1000)::text)::uuid",
+				"claimable": "null", // puts them in task_history
 			}),
+			execute(ctx, conn, "select pgqueue.recount_tasks()"),
 			multiply(ctx, conn, "unique_window", rows, key, map[string]string{
 				"key": key, "task_id": id, "window_key": "'history:' || n", "expires_at": "expires_at + n * interval '1 millisecond'",
 			}),
@@ -160,7 +162,7 @@ func (i *instance) settle(ctx context.Context) error {
 	working, stop := context.WithTimeout(ctx, cellTimeout)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- q.work(working, workConfig{workerConcurrency, func() {}}) }()
+	go func() { ended <- q.work(working, workConfig{concurrency: workerConcurrency, handle: func() {}}) }()
 	for {
 		busy, err := q.busy(ctx)
 		if err != nil || !busy {

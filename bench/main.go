@@ -21,6 +21,8 @@ type options struct {
 	rounds      int
 	json        string
 	databaseURL string
+	steady      steadyScale
+	plot        string
 }
 
 func main() {
@@ -51,6 +53,9 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.rounds, "rounds", 0, "rounds of each cell (default 5, with --quick 3; slow workloads take fewer)")
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
+	f.DurationVar(&o.steady.length, "duration", 0, "how long W17 runs each system, such as 20m (default: skip W17)")
+	f.IntVar(&o.steady.history, "history", 3_000_000, "finished tasks that W17 starts with")
+	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 to, as SVG")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -59,6 +64,12 @@ func parse(args []string) (options, error) {
 	}
 	if o.rounds < 0 {
 		return o, fmt.Errorf("--rounds is %d", o.rounds)
+	}
+	if o.steady.history < 1 {
+		return o, fmt.Errorf("--history is %d, it must be positive", o.steady.history)
+	}
+	if wanted := o.steady.length != 0 || o.plot != "" || strings.Contains(strings.ToUpper(o.only), "W17"); wanted && o.steady.length < time.Second {
+		return o, errors.New("the steady-state workload (W17) needs a --duration of at least 1s")
 	}
 	return o, nil
 }
@@ -95,12 +106,14 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	r.Seconds = time.Since(began).Seconds()
 	r.Bars = bars(r.Groups)
+	err = r.writeMarkdown(os.Stdout)
 	if o.json != "" {
-		if err := r.writeJSON(o.json); err != nil {
-			return err
-		}
+		err = errors.Join(err, r.writeJSON(o.json))
 	}
-	return r.writeMarkdown(os.Stdout)
+	if o.plot != "" {
+		err = errors.Join(err, r.writePlot(o.plot))
+	}
+	return err
 }
 
 // choose returns the workloads that a list names, in their own order.

@@ -19,6 +19,7 @@ type sample struct {
 	Extra        map[string]float64 `json:"extra,omitempty"`
 	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
 	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // of all tables, at the end of each window
+	Timeline     []point            `json:"timeline,omitempty"`
 }
 
 // meter reads what the server and this process have used so far.

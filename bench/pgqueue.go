@@ -27,7 +27,7 @@ func pgqueueSystem() system {
 func pgqueueTables(ctx context.Context, conn *pgx.Conn) ([]string, error) {
 	// The query's error comes with the rows.
 	rows, _ := conn.Query(ctx, `select c.oid::regclass::text from pg_class c
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p') and c.relname not like 'schema\_%' and c.relname <> 'retention'`)
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and c.relname not like 'schema\_%' and c.relname <> 'retention'`)
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
@@ -111,7 +111,7 @@ func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, half bool, group
 }
 
 func (q *pgqueueQueue) busy(ctx context.Context) (busy bool, err error) {
-	err = q.pool.QueryRow(ctx, "select exists (select from pgqueue.task_view where status in ('READY', 'RUNNING'))").Scan(&busy)
+	err = q.pool.QueryRow(ctx, "select exists (select from pgqueue.task_live where status in ('READY', 'RUNNING'))").Scan(&busy)
 	return busy, err
 }
 
@@ -133,9 +133,14 @@ func (q *pgqueueQueue) count(ctx context.Context) (c counts, err error) {
 }
 
 func (q *pgqueueQueue) work(ctx context.Context, config workConfig) error {
+	if config.retention > 0 {
+		if err := q.client.SetRetention(ctx, pgqueue.RetentionOptions{Retention: &config.retention}); err != nil {
+			return err
+		}
+	}
 	w := pgqueue.NewWorker(q.client, pgqueue.WorkerConfig{Concurrency: config.concurrency})
-	pgqueue.Handle(w, plainOrder, func(context.Context, *pgqueue.Task[order]) error {
-		config.handle()
+	pgqueue.Handle(w, plainOrder, func(_ context.Context, task *pgqueue.Task[order]) error {
+		config.start(task.Args.Number)
 		return nil
 	})
 	return w.Run(ctx)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -29,6 +30,15 @@ func (r report) writeJSON(name string) error {
 		return err
 	}
 	return os.WriteFile(name, append(text, '\n'), 0o644)
+}
+
+func (r report) writePlot(name string) error {
+	for _, g := range r.Groups {
+		if g.Workload == "W17" {
+			return os.WriteFile(name, []byte(g.plot()), 0o644)
+		}
+	}
+	return errors.New("--plot: W17 did not run")
 }
 
 func (r report) writeMarkdown(w io.Writer) error {
@@ -127,6 +137,8 @@ func (g group) remarks(v variant) string {
 		say("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
 	case "W6":
 		say("p99 %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
+		say("tuned River p50 %.2f ms", median(pick(v.Samples, extra("peer_p50_ms"))))
+		say("p99 %.2f ms (WAL and CPU average both)", median(pick(v.Samples, extra("peer_p99_ms"))))
 	case "W10":
 		say("p99 before %.2f ms", median(pick(v.Samples, extra("baseline_p99_ms"))))
 		say("beside the pruners %.2f ms", median(pick(v.Samples, extra("p99_ms"))))
@@ -150,6 +162,13 @@ func (g group) remarks(v variant) string {
 	case "W16":
 		say("late by p50 %.1f ms", median(pick(v.Samples, extra("p50_ms"))))
 		say("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
+	case "W17":
+		for _, figure := range [][2]string{
+			{"p99_ms", "p99 %.0f ms"}, {"last_to_first_minute", "last minute / first %.2f"}, {"table_mb", "tables %.0f MB"}, {"kept", "%.0f tasks kept"},
+			{"retention_s", "retention %.0f s"}, {"pruning_lag_s", "pruning %.0f s behind"}, {"scrape_ms", "scrape %.0f ms"}, {"worker_peak_mb", "worker %.0f MB"},
+		} {
+			say(figure[1], median(pick(v.Samples, extra(figure[0]))))
+		}
 	case "W15":
 		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":

@@ -116,8 +116,8 @@ func (q *riverQueue) count(ctx context.Context) (c counts, err error) {
 
 func (q *riverQueue) work(ctx context.Context, config workConfig) error {
 	workers := river.NewWorkers()
-	err := river.AddWorkerSafely(workers, river.WorkFunc(func(context.Context, *river.Job[riverArgs]) error {
-		config.handle()
+	err := river.AddWorkerSafely(workers, river.WorkFunc(func(_ context.Context, job *river.Job[riverArgs]) error {
+		config.start(job.Args.Number)
 		return nil
 	}))
 	if err != nil {
@@ -126,7 +126,7 @@ func (q *riverQueue) work(ctx context.Context, config workConfig) error {
 	client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
 		Logger: quietLogger(), Workers: workers,
 		Queues:        map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: config.concurrency}},
-		FetchCooldown: q.cooldown,
+		FetchCooldown: q.cooldown, CompletedJobRetentionPeriod: config.retention,
 	})
 	if err != nil {
 		return err

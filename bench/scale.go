@@ -23,6 +23,7 @@ type scale struct {
 	schedules     int           // W13
 	awaited       int           // W14
 	members       int           // W15
+	steady        steadyScale   // W17
 }
 
 func newScale(o options) scale {
@@ -39,6 +40,7 @@ func newScale(o options) scale {
 			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, passes: 200, rated: 5 * time.Second, schedules: 1000, awaited: 2000, members: 10_000,
 		}
 	}
+	s.steady = o.steady
 	if o.rounds > 0 {
 		s.rounds, s.slowRounds, s.latencyRounds, s.budget = o.rounds, o.rounds, o.rounds, 0
 	}

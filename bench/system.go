@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -40,6 +41,20 @@ type queue interface {
 type workConfig struct {
 	concurrency int
 	handle      func()
+	// These are only for the systems of W17.
+	sample    func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
+	retention time.Duration    // of finished tasks; 0 for the default
+}
+
+// sampleEvery is prime, so that samples fall on every position of a batch.
+const sampleEvery = 101
+
+// start is the handler of a task.
+func (c workConfig) start(number int) {
+	if c.sample != nil && number%sampleEvery == 0 {
+		c.sample(number)
+	}
+	c.handle()
 }
 
 // counts are the tasks in the database. Settled is noHistory where they are deleted.

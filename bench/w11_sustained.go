@@ -58,7 +58,7 @@ func (e *env) last(ctx context.Context) (s sample, err error) {
 	errs := make([]error, lastingCallers+1)
 	var running sync.WaitGroup
 	running.Go(func() {
-		errs[lastingCallers] = q.work(working, workConfig{workerConcurrency, func() {
+		errs[lastingCallers] = q.work(working, workConfig{concurrency: workerConcurrency, handle: func() {
 			<-pending
 			if n := int(handled.Add(1)); n%(e.lasting/snapshotWindows) == 0 {
 				tenths <- time.Now()

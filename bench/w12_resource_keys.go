@@ -75,7 +75,7 @@ func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 		if _, err := pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => 10000)", lease); err != nil {
 			return err
 		}
-		if err := pool.QueryRow(ctx, "select exists (select from pgqueue.task where claimable)").Scan(&claimable); err != nil {
+		if err := pool.QueryRow(ctx, "select exists (select from pgqueue.task_live where claimable)").Scan(&claimable); err != nil {
 			return err
 		}
 	}
@@ -189,7 +189,7 @@ func (i *instance) workUntil(ctx context.Context, tasks int, handle func()) erro
 				return
 			}
 			defer pool.Close()
-			errs[w] = q.work(working, workConfig{idleConcurrency, func() {
+			errs[w] = q.work(working, workConfig{concurrency: idleConcurrency, handle: func() {
 				handle()
 				if int(handled.Add(1)) == tasks {
 					stop()

@@ -12,8 +12,9 @@ import (
 const idleConcurrency = 10
 
 const (
-	idlePickUp = "from the call of enqueue to the handler's start, tasks 30 to 60 ms apart"
-	trickle    = "the same, a task every 20 ms"
+	idlePickUp  = "from the call of enqueue to the handler's start, tasks 30 to 60 ms apart"
+	trickle     = "the same, a task every 20 ms"
+	alternating = "the same, alternating task by task with tuned River, 10 to 30 ms apart"
 )
 
 // W6: how long a task takes from the enqueue call to its handler when the worker is idle, and when tasks come in a trickle.
@@ -29,45 +30,31 @@ func workload6() workload {
 				return e.latency(ctx, s, func(took time.Duration) time.Duration { return 20*time.Millisecond - took })
 			}})
 		}
-		return []group{idle, steady}
+		// Commit latency drifts by more between rounds than the systems differ, so this cell exposes both to the same seconds.
+		paired := variant{Name: mine, run: func(ctx context.Context, round int) (sample, error) {
+			random := rand.New(rand.NewPCG(6, uint64(round)))
+			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())
+		}}
+		return []group{idle, steady, {Name: alternating, rounds: e.latencyRounds, Variants: []variant{paired}}}
 	}}
 }
 
 // latency enqueues one task after the other. gap is the pause before each, after one that took so long to start.
-func (e *env) latency(ctx context.Context, system system, gap func(took time.Duration) time.Duration) (s sample, err error) {
-	i, err := e.instance(ctx, system, "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	if err := e.checkpoint(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, 1)
-	if err != nil {
-		return s, err
-	}
-	defer pool.Close()
-	workerPool, worker, err := i.connect(ctx, workerConnections)
-	if err != nil {
-		return s, err
-	}
-	defer workerPool.Close()
-	if err := i.vacuum(ctx); err != nil {
-		return s, err
-	}
+func (e *env) latency(ctx context.Context, system system, gap func(took time.Duration) time.Duration) (sample, error) {
+	return e.latencyOf(ctx, gap, system)
+}
 
-	working, stop := context.WithCancel(ctx)
-	defer stop()
-	started := make(chan time.Time, 1)
-	ended := make(chan error, 1)
-	go func() {
-		ended <- worker.work(working, workConfig{idleConcurrency, func() { started <- time.Now() }})
-	}()
+// latencyOf is latency for a system and optionally a peer, which take turns.
+func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	workers := make([]*idleWorker, len(systems))
+	for n, system := range systems {
+		if workers[n], err = e.startIdle(ctx, system); err != nil {
+			return s, err
+		}
+	}
 	const warm = 10
-	var latencies []float64
 	var start meter
 	var took time.Duration
 	for n := range warm + e.latencies {
@@ -76,33 +63,81 @@ func (e *env) latency(ctx context.Context, system system, gap func(took time.Dur
 				return s, err
 			}
 		}
-		if err := pause(ctx, gap(took)); err != nil {
-			return s, err
-		}
-		if took, err = pickUp(ctx, q, n, started, ended); err != nil {
-			return s, err
-		}
-		if n >= warm {
-			latencies = append(latencies, took.Seconds()*1000)
+		for _, w := range workers {
+			if err := pause(ctx, gap(took)); err != nil {
+				return s, err
+			}
+			if took, err = pickUp(ctx, w.producer, n, w.started, w.ended); err != nil {
+				return s, err
+			}
+			w.latencies = append(w.latencies, took.Seconds()*1000)
 		}
 	}
-	if s, err = e.since(ctx, start, len(latencies), time.Since(start.at)); err != nil {
+	if s, err = e.since(ctx, start, e.latencies*len(workers), time.Since(start.at)); err != nil {
 		return s, err
 	}
-	slices.Sort(latencies)
-	s.Extra = map[string]float64{"p50_ms": percentile(latencies, 50), "p99_ms": percentile(latencies, 99)}
-	stop()
-	if err := <-ended; err != nil {
-		return s, err
+	s.Extra = make(map[string]float64)
+	prefix := ""
+	for _, w := range workers {
+		sorted := slices.Sorted(slices.Values(w.latencies[warm:]))
+		s.Extra[prefix+"p50_ms"], s.Extra[prefix+"p99_ms"] = percentile(sorted, 50), percentile(sorted, 99)
+		prefix = "peer_"
+		err = errors.Join(err, w.finish(ctx))
 	}
-	found, err := q.count(ctx)
+	return s, err
+}
+
+// idleWorker is a running worker on empty tables, with a producer.
+type idleWorker struct {
+	instance  *instance
+	producer  queue
+	started   chan time.Time
+	ended     chan error
+	stop      context.CancelFunc
+	latencies []float64
+}
+
+// startIdle starts a worker whose connections stay open until ctx ends.
+func (e *env) startIdle(ctx context.Context, system system) (*idleWorker, error) {
+	i, err := e.instance(ctx, system, "")
 	if err != nil {
-		return s, err
+		return nil, err
 	}
-	if found.pending != 0 || found.settled != noHistory && found.settled != warm+e.latencies {
-		return s, fmt.Errorf("%s: %d tasks are pending and %d settled of %d", system.name, found.pending, found.settled, warm+e.latencies)
+	if err := errors.Join(i.empty(ctx), e.checkpoint(ctx), i.vacuum(ctx)); err != nil {
+		return nil, err
 	}
-	return s, i.leave(ctx, false)
+	pool, producer, err := i.connect(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, pool.Close)
+	workerPool, worker, err := i.connect(ctx, workerConnections)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, workerPool.Close)
+	working, stop := context.WithCancel(ctx)
+	w := &idleWorker{instance: i, producer: producer, started: make(chan time.Time, 1), ended: make(chan error, 1), stop: stop}
+	go func() {
+		w.ended <- worker.work(working, workConfig{concurrency: idleConcurrency, handle: func() { w.started <- time.Now() }})
+	}()
+	return w, nil
+}
+
+// finish stops the worker and checks that it has completed every task.
+func (w *idleWorker) finish(ctx context.Context) error {
+	w.stop()
+	if err := <-w.ended; err != nil {
+		return err
+	}
+	found, err := w.producer.count(ctx)
+	if err != nil {
+		return err
+	}
+	if found.pending != 0 || found.settled != noHistory && found.settled != len(w.latencies) {
+		return fmt.Errorf("%s: %d tasks are pending and %d settled of %d", w.instance.name, found.pending, found.settled, len(w.latencies))
+	}
+	return w.instance.leave(ctx, false)
 }
 
 func pickUp(ctx context.Context, q queue, number int, started <-chan time.Time, ended <-chan error) (time.Duration, error) {

@@ -21,14 +21,18 @@ type workerSpec struct {
 	System      string        `json:"system"`
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
-	Warm        int           `json:"warm"` // tasks to handle, with a worker of their own, before it is ready
-	Mark        int           `json:"mark"` // report the time at each so many tasks
-	Hold        time.Duration `json:"hold"` // how long a handler takes
+	Warm        int           `json:"warm"`    // tasks to handle, with a worker of their own, before it is ready
+	Mark        int           `json:"mark"`    // report the time at each so many tasks
+	Hold        time.Duration `json:"hold"`    // how long a handler takes
+	Sampled     bool          `json:"sampled"` // report the start of sampled tasks
+	Retention   time.Duration `json:"retention"`
+	Length      time.Duration `json:"length"` // of the cell, if it is known
 }
 
 // event is what the worker process says, a line of JSON each.
 type event struct {
-	Event  string        `json:"event"` // ready, mark, end
+	Event  string        `json:"event"`            // ready, mark, sample, end
+	Number int           `json:"number,omitempty"` // of a sampled task
 	Tasks  int           `json:"tasks,omitempty"`
 	At     int64         `json:"at,omitempty"` // Unix time in nanoseconds
 	CPU    time.Duration `json:"cpu,omitempty"`
@@ -37,9 +41,10 @@ type event struct {
 }
 
 const (
-	eventReady = "ready"
-	eventMark  = "mark"
-	eventEnd   = "end"
+	eventReady  = "ready"
+	eventMark   = "mark"
+	eventSample = "sample"
+	eventEnd    = "end"
 )
 
 // workerMain handles the warm-up's tasks, says that it is ready, waits for a line, works until the next line (or the end of its
@@ -94,13 +99,17 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 		}
 		marked <- failed
 	}()
-	err = q.work(working, workConfig{spec.Concurrency, func() {
+	config := workConfig{concurrency: spec.Concurrency, retention: spec.Retention, handle: func() {
 		n := int(handled.Add(1))
 		if n == 1 || n%spec.Mark == 0 {
 			marks <- event{Event: eventMark, Tasks: n, At: time.Now().UnixNano()}
 		}
 		hold(spec.Hold)
-	}})
+	}}
+	if spec.Sampled {
+		config.sample = func(number int) { marks <- event{Event: eventSample, Number: number, At: time.Now().UnixNano()} }
+	}
+	err = q.work(working, config)
 	close(marks)
 	if err := errors.Join(err, <-marked); err != nil {
 		return err
@@ -123,7 +132,7 @@ func warmWorker(ctx context.Context, q queue, spec workerSpec) error {
 	working, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	var handled atomic.Int64
-	err := q.work(working, workConfig{spec.Concurrency, func() {
+	err := q.work(working, workConfig{concurrency: spec.Concurrency, handle: func() {
 		if int(handled.Add(1)) == spec.Warm {
 			stop()
 		}

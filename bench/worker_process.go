@@ -21,6 +21,8 @@ type workerProcess struct {
 	stderr bytes.Buffer
 	marks  []event
 	cancel context.CancelFunc
+	// observe, if set, gets every event, and no marks are kept.
+	observe func(event)
 }
 
 // cellTimeout ends a worker whose tasks do not.
@@ -36,7 +38,7 @@ func startWorker(ctx context.Context, spec workerSpec) (*workerProcess, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cellTimeout)
+	ctx, cancel := context.WithTimeout(ctx, spec.Length+cellTimeout)
 	w := &workerProcess{cmd: exec.CommandContext(ctx, self), cancel: cancel}
 	w.cmd.Env = append(os.Environ(), workerEnv+"="+string(text)) // not an argument: the URL may hold a password
 	w.cmd.Stderr = &w.stderr
@@ -66,7 +68,9 @@ func (w *workerProcess) await(kind string, tasks int) (event, error) {
 		if err := json.Unmarshal(w.events.Bytes(), &e); err != nil {
 			return e, w.abandon(fmt.Errorf("worker says %q: %w", w.events.Text(), err))
 		}
-		if e.Event == eventMark {
+		if w.observe != nil {
+			w.observe(e)
+		} else if e.Event == eventMark {
 			w.marks = append(w.marks, e)
 		}
 		if e.Event == kind && e.Tasks >= tasks {
@@ -98,6 +102,11 @@ func (w *workerProcess) end() (event, error) {
 	if err := w.in.Close(); err != nil {
 		return event{}, w.abandon(err)
 	}
+	return w.wait()
+}
+
+// wait reads events until the worker has ended, and returns the last.
+func (w *workerProcess) wait() (event, error) {
 	last, err := w.await(eventEnd, 0)
 	if err != nil {
 		return last, err

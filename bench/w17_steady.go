@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"time"
+)
+
+const (
+	steadyPayload = 1000
+	// trialRetention makes the trial run prune too.
+	trialRetention = 5 * time.Second
+	trialLength    = 40 * time.Second
+)
+
+// W17: the highest throughput that a system sustains while it prunes a large history and is monitored.
+func workload17() workload {
+	return workload{"W17", "steady state", func(e *env) []group {
+		if e.steady.length == 0 {
+			return nil
+		}
+		g := group{Name: fmt.Sprintf("steady state for %s over %d finished tasks", e.steady.length, e.steady.history), rounds: 1, payload: steadyPayload}
+		for _, s := range steadySystems() {
+			if len(e.available([]system{s.system})) > 0 {
+				g.Variants = append(g.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.steadyState(ctx, s) }})
+			}
+		}
+		return []group{g}
+	}}
+}
+
+// steadyScale is the size of W17.
+type steadyScale struct {
+	length  time.Duration // per system; 0 skips the workload
+	history int
+}
+
+// steadyState measures one system. Its history stays the same size only if tasks expire as fast as they finish, so a trial run finds that rate first.
+func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, err error) {
+	i, err := e.instance(ctx, system.system, " W17")
+	if err != nil {
+		return s, err
+	}
+	var retention time.Duration
+	if system.preload != "" {
+		trial, err := e.sustain(ctx, system, i, min(trialLength, e.steady.length), trialRetention)
+		if err != nil {
+			return s, fmt.Errorf("trial run: %w", err)
+		}
+		began := time.Now()
+		oldest, err := e.preload(ctx, system, i, time.Duration(float64(e.steady.history)/trial.Rate*float64(time.Second)))
+		if err != nil {
+			return s, fmt.Errorf("load the history: %w", err)
+		}
+		retention = time.Since(oldest).Truncate(time.Millisecond)
+		fmt.Fprintf(os.Stderr, "W17 %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(began).Seconds(), retention)
+	} else if err := e.checkpoint(ctx); err != nil {
+		return s, err
+	}
+	return e.sustain(ctx, system, i, e.steady.length, retention)
+}
+
+// point is one interval of a steady-state run. Sizes are those at its end.
+type point struct {
+	Seconds      float64  `json:"seconds"`
+	Rate         float64  `json:"tasks_per_second"`
+	P99          *float64 `json:"p99_ms,omitempty"` // nil if no sampled task started
+	TableMB      float64  `json:"table_megabytes"`
+	WorkerMB     float64  `json:"worker_megabytes"`
+	WorkerPeakMB float64  `json:"worker_peak_megabytes"`
+}
+
+// summarize reduces a timeline of at least four equally long intervals to the figures that have targets.
+func summarize(timeline []point) map[string]float64 {
+	n := len(timeline)
+	last := timeline[n-1]
+	minute := max(1, min(n/2, int(math.Round(60*float64(n)/last.Seconds))))
+	var first, final float64
+	for i := range minute {
+		first += timeline[i].Rate
+		final += timeline[n-1-i].Rate
+	}
+	sizes := make([]float64, n)
+	for i, p := range timeline {
+		sizes[i] = p.TableMB
+	}
+	// Peaks, because sizes rise and fall with vacuum. The first quarter is skipped: a freshly loaded table has no dead rows yet.
+	figures := map[string]float64{"table_growth": slices.Max(sizes[n-n/4:]) / slices.Max(sizes[n/4:n/2]), "table_mb": last.TableMB}
+	if first > 0 {
+		figures["last_to_first_minute"] = final / first
+	}
+	if last.WorkerPeakMB > 0 {
+		figures["worker_peak_mb"] = last.WorkerPeakMB
+	}
+	return figures
+}

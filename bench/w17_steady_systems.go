@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// steadySystem is a system with the SQL that W17 needs.
+type steadySystem struct {
+	system
+
+	// preload inserts the rows of pastTasks as finished tasks, and recount follows it. Both are empty where they do not apply.
+	preload, recount string
+	// scrape is what a metrics exporter runs.
+	scrape string
+	// ages returns the age of the oldest finished task, and of the oldest that is still to be archived (null without archiving).
+	ages string
+}
+
+// pastTasks yields the tasks numbered $1 to $2, finished evenly between $3 and $4.
+const pastTasks = ` from (
+	select 'history:' || n as key, $3::timestamptz + ($4::timestamptz - $3) * ((n - $1 + 1)::float8 / ($2 - $1 + 1)) as at,
+		jsonb_build_object('number', -n, 'customer', 'customer-' || n, 'note', $5::text) as payload
+	from generate_series($1::integer, $2::integer) n) p`
+
+func steadySystems() []steadySystem {
+	graphile := graphileTunedSystem()
+	graphile.open = graphileSQLSystem().open // its faster way to enqueue; the worker process finds the tuned system by name
+	return []steadySystem{{
+		system: pgqueueSystem(),
+		preload: `insert into pgqueue.task_history (namespace, id, name, queue, priority, max_attempts, run_after, created_at, started_at, finished_at,
+				status, attempt, lease_number, lease_id, worker, lock_key, active_key, payload)
+			select 'default', pgqueue._new_id(at), 'order', 'default', 0, 10, at, at, at, at,
+				'SUCCESSFUL', 1, 1, md5('lease')::uuid, 'bench:1', pgqueue._lock_key('order', key), key, payload`,
+		recount: "select pgqueue.recount_tasks()",
+		scrape:  "select * from pgqueue.metrics; select * from pgqueue.counters",
+		ages:    "select greatest(now() - min(finished_at), '0'), greatest(now() - min(finished_at) filter (where claimable is not null), '0') from pgqueue.task",
+	}, {
+		system: riverTunedSystem(),
+		preload: `insert into river_job (state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, kind, args,
+				unique_key, unique_states)
+			select 'completed', 1, 25, at, at, at, at, '{bench:1}', 'order', payload, sha256(key::bytea), b'11110001'`,
+		scrape: "select queue, state, count(*) from river_job group by queue, state",
+		ages:   "select greatest(now() - min(finalized_at), '0'), null::interval from river_job where state = 'completed'",
+	}, {
+		system: graphile,
+		scrape: "select locked_at is null, count(*) from graphile_worker._private_jobs group by 1",
+	}}
+}
+
+// preload fills the empty tables with tasks that finished evenly over about span, up to the moment when it returns, and returns the oldest one's time.
+// A gap before that moment would later pause pruning. So it loads in parts, and spreads the remaining ones up to the time when it expects to be done.
+func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
+	const parts = 10
+	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		var took time.Duration
+		load := func(part int, from, to time.Time) error {
+			defer func(began time.Time) { took = time.Since(began) }(time.Now())
+			first, last := part*e.steady.history/parts+1, (part+1)*e.steady.history/parts
+			if _, err := conn.Exec(ctx, system.preload+pastTasks, first, last, from, to, orderNote); err != nil {
+				return err
+			}
+			if err := i.vacuum(ctx); err != nil {
+				return err
+			}
+			return e.checkpoint(ctx)
+		}
+		if err := e.checkpoint(ctx); err != nil {
+			return err
+		}
+		if err := load(0, time.Now(), time.Now()); err != nil { // only to time it
+			return err
+		}
+		if err := i.empty(ctx); err != nil {
+			return err
+		}
+		oldest = time.Now().Add(parts*took - span)
+		from := oldest
+		for part := range parts {
+			left := time.Duration(parts - part)
+			to := from.Add(max((time.Since(from)+left*took)/left, span/parts/2))
+			if err := load(part, from, to); err != nil {
+				return err
+			}
+			from = to
+		}
+		if _, err := conn.Exec(ctx, system.recount); err != nil {
+			return err
+		}
+		return pause(ctx, time.Until(from))
+	})
+	return oldest, err
+}
