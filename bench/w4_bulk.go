@@ -19,20 +19,20 @@ func workload4() workload {
 		for _, half := range []bool{false, true} {
 			groups = append(groups, e.bulkGroup(1, half), e.bulkGroup(8, half))
 		}
-		larger := e.bulkGroup(8, false)
+		larger := e.bulkGroup(8, false, insertsOnlySystem())
 		larger.Name, larger.payload = larger.Name+", 200-byte payloads", 200
 		return append(groups, larger)
 	}}
 }
 
-func (e *env) bulkGroup(connections int, half bool) group {
+func (e *env) bulkGroup(connections int, half bool, more ...system) group {
 	name, created := "1,000 new keys a call, ", all
 	if half {
 		name, created = "1,000 keys a call, half of them duplicates, ", func(sent int) int { return sent / 2 }
 	}
 	p := producers{connections, connections}
 	g := group{Name: name + p.String(), rounds: e.rounds}
-	for _, s := range e.available([]system{pgqueueSystem(), riverSystem(), graphileSystem(), graphileSQLSystem(), bareSystem()}) {
+	for _, s := range e.available(append([]system{pgqueueSystem(), riverSystem(), graphileSystem(), graphileSQLSystem(), bareSystem()}, more...)) {
 		g.Variants = append(g.Variants, e.enqueueVariant(enqueueCell{
 			system: s, producers: p, prepare: prepareBulk,
 			call: func(q queue) call { return bulkCall(q, half) }, created: created,
