@@ -389,6 +389,27 @@
 {{ template "diagnose/_stuck_tasks.sql" . }}
 {{ template "diagnose/_diagnose_stuck.sql" . }}
 
+-- step
+{{ template "step/_lease_lost.sql" . }}
+{{ template "step/_check_step_limits.sql" . }}
+{{ template "step/_check_steps_later.sql" . }}
+{{ template "step/_add_step.sql" . }}
+{{ template "step/_delete_steps.sql" . }}
+{{ template "step/_open_waits.sql" . }}
+{{ template "step/_resume.sql" . }}
+{{ template "step/_move_deadline.sql" . }}
+{{ template "step/_lock_suspended.sql" . }}
+{{ template "step/_time_out.sql" . }}
+{{ template "step/_await.sql" . }}
+{{ template "step/_sweep_steps.sql" . }}
+{{ template "step/_signalled_holder.sql" . }}
+{{ template "step/save_step.sql" . }}
+{{ template "step/list_steps.sql" . }}
+{{ template "step/get_checkpoint.sql" . }}
+{{ template "step/sleep.sql" . }}
+{{ template "step/await_signal.sql" . }}
+{{ template "step/send_signal.sql" . }}
+
 -- citus
 {{ template "citus/_spread.sql" . }}
 {{ template "citus/distribute.sql" . }}

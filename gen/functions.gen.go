@@ -76,6 +76,46 @@ const (
 	SeverityCritical Severity = "CRITICAL"
 )
 
+// SignalDisposition is the enum pgqueue.signal_disposition.
+//
+// SENT: the signal is stored. DUPLICATE: an earlier one with this name won. TOO_LATE: the wait has timed out or the task has
+// succeeded. NOT_FOUND: no task has the ID or holds the key.
+type SignalDisposition string
+
+// Values of SignalDisposition.
+const (
+	SignalDispositionSent      SignalDisposition = "SENT"
+	SignalDispositionDuplicate SignalDisposition = "DUPLICATE"
+	SignalDispositionTooLate   SignalDisposition = "TOO_LATE"
+	SignalDispositionNotFound  SignalDisposition = "NOT_FOUND"
+)
+
+// StepKind is the enum pgqueue.step_kind.
+//
+// The function that made a step: save_step, sleep or await_signal.
+type StepKind string
+
+// Values of StepKind.
+const (
+	StepKindStep   StepKind = "STEP"
+	StepKindSleep  StepKind = "SLEEP"
+	StepKindSignal StepKind = "SIGNAL"
+)
+
+// StepState is the enum pgqueue.step_state.
+//
+// DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline
+// came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it.
+type StepState string
+
+// Values of StepState.
+const (
+	StepStateDone     StepState = "DONE"
+	StepStateWaiting  StepState = "WAITING"
+	StepStateTimedOut StepState = "TIMED_OUT"
+	StepStateUnread   StepState = "UNREAD"
+)
+
 // TaskStatus is the enum pgqueue.task_status.
 //
 // The state of a task. READY: waiting, scheduled or in retry backoff. RUNNING: claimed under a lease. SUCCESSFUL, FAILED, LOST
@@ -738,6 +778,24 @@ func runNowResultTargets(r *RunNowResult) []any {
 	}
 }
 
+// SavedStep is a row of pgqueue.saved_step.
+//
+// The result of save_step.
+type SavedStep struct {
+	// False if the step was already saved.
+	Created bool
+	// The stored result, which is the first one.
+	Result json.RawMessage
+}
+
+const savedStepColumns = "r.created, r.result"
+
+func savedStepTargets(r *SavedStep) []any {
+	return []any{
+		&r.Created, (*[]byte)(&r.Result),
+	}
+}
+
 // ScheduleState is a row of pgqueue.schedule_state.
 //
 // A schedule's definition and current state; see declare_schedule.
@@ -858,6 +916,23 @@ func settledTaskTargets(r *SettledTask) []any {
 	}
 }
 
+// SignalReceipt is a row of pgqueue.signal_receipt.
+//
+// The result of send_signal, with the task and its status if it was found.
+type SignalReceipt struct {
+	Disposition SignalDisposition
+	TaskID      *uuid.UUID
+	Status      TaskStatus
+}
+
+const signalReceiptColumns = "r.disposition, r.task_id, r.status"
+
+func signalReceiptTargets(r *SignalReceipt) []any {
+	return []any{
+		&r.Disposition, nullUUID{&r.TaskID}, (*label)(&r.Status),
+	}
+}
+
 // StuckHandler is a row of pgqueue.stuck_handler.
 //
 // A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
@@ -883,6 +958,26 @@ const stuckHandlerColumns = "r.namespace, r.task_id, r.task_name, r.queue, r.wor
 func stuckHandlerTargets(r *StuckHandler) []any {
 	return []any{
 		&r.Namespace, (*[16]byte)(&r.TaskID), &r.TaskName, &r.Queue, &r.Worker, &r.Cause, &r.Since,
+	}
+}
+
+// TaskCheckpoint is a row of pgqueue.task_checkpoint.
+//
+// What earlier attempts have stored, see get_checkpoint.
+type TaskCheckpoint struct {
+	// Constant until the task starts over. A step's idempotency key is the version 5 UUID of this UUID and the step's name.
+	Generation uuid.UUID
+	// An object that maps each name to its kind, state and result.
+	Steps json.RawMessage
+	// The last value given to set_progress.
+	Progress json.RawMessage
+}
+
+const taskCheckpointColumns = "r.generation, r.steps, r.progress"
+
+func taskCheckpointTargets(r *TaskCheckpoint) []any {
+	return []any{
+		(*[16]byte)(&r.Generation), (*[]byte)(&r.Steps), (*[]byte)(&r.Progress),
 	}
 }
 
@@ -966,6 +1061,31 @@ func taskResultTargets(r *TaskResult) []any {
 		(*[16]byte)(&r.TaskID), &r.Status, (*[]byte)(&r.Result), (*[]byte)(&r.Progress), &r.Attempt, &r.MaxAttempts,
 		&r.Worker, &r.LastError, &r.LastErrorType, &r.LastErrorTrace, &r.RunAfter, &r.CreatedAt, &r.StartedAt,
 		&r.FinishedAt,
+	}
+}
+
+// TaskStep is a row of pgqueue.task_step.
+//
+// A step, sleep or signal, see list_steps.
+type TaskStep struct {
+	Name string
+	// The step's result or the signal's value.
+	Result json.RawMessage
+	// When it reached its state; null while WAITING.
+	SavedAt *time.Time
+	Kind    StepKind
+	State   StepState
+	// When the step was saved or the wait began. For a signal without a wait, when it was sent.
+	CreatedAt time.Time
+	// When a sleep ends or a wait times out.
+	Deadline *time.Time
+}
+
+const taskStepColumns = "r.name, r.result, r.saved_at, r.kind, r.state, r.created_at, r.deadline"
+
+func taskStepTargets(r *TaskStep) []any {
+	return []any{
+		&r.Name, (*[]byte)(&r.Result), &r.SavedAt, &r.Kind, &r.State, &r.CreatedAt, &r.Deadline,
 	}
 }
 
@@ -1134,6 +1254,25 @@ func violationTargets(r *Violation) []any {
 	}
 }
 
+// WaitResult is a row of pgqueue.wait_result.
+//
+// The result of sleep and await_signal.
+type WaitResult struct {
+	State StepState
+	// The value of a received signal.
+	Value json.RawMessage
+	// If the state is WAITING, the delay to pass to snooze.
+	Delay *time.Duration
+}
+
+const waitResultColumns = "r.state, r.value, r.delay"
+
+func waitResultTargets(r *WaitResult) []any {
+	return []any{
+		&r.State, (*[]byte)(&r.Value), &r.Delay,
+	}
+}
+
 // WaitingCount is a row of pgqueue.waiting_count.
 //
 // The READY tasks of a queue, by why they wait; see count_waiting.
@@ -1233,6 +1372,35 @@ func ArchiveStep(ctx context.Context, db DB, p ArchiveStepParams) (bool, error) 
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.archive_step", &a, value[bool])
+}
+
+// AwaitSignalParams are the arguments of pgqueue.await_signal. What is nil is left out and takes the function's default.
+type AwaitSignalParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Timeout     time.Duration
+
+	Namespace *string
+}
+
+// AwaitSignal calls pgqueue.await_signal.
+//
+// Begins or checks a wait for a named signal; see send_signal. The first call fixes the deadline. Returns DONE with the
+// signal's value, or TIMED_OUT, and the same on every later attempt. If it returns WAITING, end the handler and call snooze
+// with the returned delay: the task runs again when the signal arrives or the deadline passes.
+//
+// task_id, lease_number: from claim. name: as for save_step. timeout: 0 to 3650 days. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or too many steps.
+func AwaitSignal(ctx context.Context, db DB, p AwaitSignalParams) (WaitResult, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("timeout", "interval", p.Timeout)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, waitResultColumns, "pgqueue.await_signal", &a, waitResultTargets)
 }
 
 // CancelParams are the arguments of pgqueue.cancel. What is nil is left out and takes the function's default.
@@ -2090,8 +2258,8 @@ type ExplainTaskParams struct {
 
 // ExplainTask calls pgqueue.explain_task.
 //
-// Returns everything that a task waits for, and the follower that superseded it, if any. Returns no row for an unknown task.
-// namespace: default 'default'.
+// Returns everything that a task waits for, and the follower that superseded it, if any. A suspended task has the reason sleep
+// NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default 'default'.
 func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplanation, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2292,6 +2460,30 @@ func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error
 	a.add("window_key", "text", p.WindowKey)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.forget_window", &a, value[bool])
+}
+
+// GetCheckpointParams are the arguments of pgqueue.get_checkpoint. What is nil is left out and takes the function's default.
+type GetCheckpointParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+
+	Namespace *string
+}
+
+// GetCheckpoint calls pgqueue.get_checkpoint.
+//
+// Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once
+// per attempt, before the first step.
+//
+// task_id, lease_number: from claim. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number.
+func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheckpoint, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, taskCheckpointColumns, "pgqueue.get_checkpoint", &a, taskCheckpointTargets)
 }
 
 // GetResultParams are the arguments of pgqueue.get_result. What is nil is left out and takes the function's default.
@@ -2654,6 +2846,24 @@ func ListSettled(ctx context.Context, db DB, p ListSettledParams) ([]SettledTask
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, settledTaskColumns, "pgqueue.list_settled", &a, settledTaskTargets)
+}
+
+// ListStepsParams are the arguments of pgqueue.list_steps. What is nil is left out and takes the function's default.
+type ListStepsParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// ListSteps calls pgqueue.list_steps.
+//
+// Lists a task's steps, sleeps and waits in the order in which its handler reached them, followed by the signals that it has
+// not waited for yet. Returns no rows for an unknown task. namespace: default 'default'.
+func ListSteps(ctx context.Context, db DB, p ListStepsParams) ([]TaskStep, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskStepColumns, "pgqueue.list_steps", &a, taskStepTargets)
 }
 
 // ListStuckHandlersParams are the arguments of pgqueue.list_stuck_handlers. What is nil is left out and takes the function's
@@ -3205,7 +3415,8 @@ type RescheduleParams struct {
 // Reschedule calls pgqueue.reschedule.
 //
 // Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null
-// keeps the current value. Repeating the original request with its window key still returns this task.
+// keeps the current value. If the task sleeps or waits for a signal, the new time becomes the end of the sleep or the deadline.
+// Repeating the original request with its window key still returns this task.
 //
 // Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.
 func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, error) {
@@ -3259,6 +3470,7 @@ type RetryParams struct {
 
 	Namespace     *string
 	IgnoreMembers *bool
+	StartOver     *bool
 }
 
 // Retry calls pgqueue.retry.
@@ -3270,8 +3482,9 @@ type RetryParams struct {
 // A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
 // the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
 //
-// ignore_members: if true, run the task without waiting for the members of its sealed group; default false. namespace: default
-// 'default'.
+// ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if
+// true, delete the task's steps, signals and progress, and change its idempotency keys; by default it continues after its saved
+// steps. namespace: default 'default'.
 //
 // Errors: PQ008 unknown task, PQ009 the task is in another state.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
@@ -3279,6 +3492,7 @@ func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "ignore_members", "boolean", p.IgnoreMembers)
+	optional(&a, "start_over", "boolean", p.StartOver)
 	return one(ctx, db, retriedColumns, "pgqueue.retry", &a, retriedTargets)
 }
 
@@ -3374,6 +3588,36 @@ func RunSchedules(ctx context.Context, db DB, p RunSchedulesParams) (time.Durati
 	return one(ctx, db, "r", "pgqueue.run_schedules", &a, value[time.Duration])
 }
 
+// SaveStepParams are the arguments of pgqueue.save_step. What is nil is left out and takes the function's default.
+type SaveStepParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+
+	Result    json.RawMessage
+	Namespace *string
+}
+
+// SaveStep calls pgqueue.save_step.
+//
+// Stores the result of a named step once, so that later attempts can skip the step; see get_checkpoint. Returns the stored
+// result. To make writes to this database happen exactly once, call it in their transaction, and roll back if created is false.
+// It fences that transaction as guard does.
+//
+// task_id, lease_number: from claim. name: 1 to 200 bytes, unique among the task's steps, sleeps and waits. result: any JSON
+// value up to 1 MiB; default JSON null. A task can have 1000 steps with 16 MiB in total. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or a limit is exceeded.
+func SaveStep(ctx context.Context, db DB, p SaveStepParams) (SavedStep, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	optionalSlice(&a, "result", "jsonb", p.Result)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, savedStepColumns, "pgqueue.save_step", &a, savedStepTargets)
+}
+
 // ScheduleWarningParams are the arguments of pgqueue.schedule_warning. What is nil is left out and takes the function's
 // default.
 type ScheduleWarningParams struct {
@@ -3428,6 +3672,43 @@ func SealGroup(ctx context.Context, db DB, p SealGroupParams) error {
 	return exec(ctx, db, "pgqueue.seal_group", &a)
 }
 
+// SendSignalParams are the arguments of pgqueue.send_signal. What is nil is left out and takes the function's default.
+type SendSignalParams struct {
+	Name string
+
+	Value     json.RawMessage
+	TaskID    *uuid.UUID
+	TaskName  *string
+	ActiveKey *string
+	Namespace *string
+}
+
+// SendSignal calls pgqueue.send_signal.
+//
+// Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal. An early signal is kept, as
+// is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only
+// SENT stores anything.
+//
+// The signal takes effect on commit. Until then the wait cannot time out, and other senders of the same signal wait. Workers
+// are not blocked.
+//
+// name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in
+// total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default
+// 'default'.
+//
+// Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its
+// timeout was committed after the snapshot.
+func SendSignal(ctx context.Context, db DB, p SendSignalParams) (SignalReceipt, error) {
+	var a args
+	a.add("name", "text", p.Name)
+	optionalSlice(&a, "value", "jsonb", p.Value)
+	optional(&a, "task_id", "uuid", p.TaskID)
+	optional(&a, "task_name", "text", p.TaskName)
+	optional(&a, "active_key", "text", p.ActiveKey)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, signalReceiptColumns, "pgqueue.send_signal", &a, signalReceiptTargets)
+}
+
 // SetProgressParams are the arguments of pgqueue.set_progress. What is nil is left out and takes the function's default.
 type SetProgressParams struct {
 	TaskID      uuid.UUID
@@ -3480,6 +3761,34 @@ func SetRetention(ctx context.Context, db DB, p SetRetentionParams) error {
 	return exec(ctx, db, "pgqueue.set_retention", &a)
 }
 
+// SleepParams are the arguments of pgqueue.sleep. What is nil is left out and takes the function's default.
+type SleepParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Duration    time.Duration
+
+	Namespace *string
+}
+
+// Sleep calls pgqueue.sleep.
+//
+// Begins or checks a named sleep. The first call fixes its end. Returns DONE once that has passed. If it returns WAITING, end
+// the handler and call snooze with the returned delay: the task runs again when the sleep ends.
+//
+// task_id, lease_number: from claim. name: as for save_step. duration: 0 to 3650 days. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or too many steps.
+func Sleep(ctx context.Context, db DB, p SleepParams) (WaitResult, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("duration", "interval", p.Duration)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, waitResultColumns, "pgqueue.sleep", &a, waitResultTargets)
+}
+
 // SnoozeParams are the arguments of pgqueue.snooze. What is nil is left out and takes the function's default.
 type SnoozeParams struct {
 	TaskID      uuid.UUID
@@ -3492,8 +3801,9 @@ type SnoozeParams struct {
 // Snooze calls pgqueue.snooze.
 //
 // Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active
-// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns OK, or LEASE_LOST without changing
-// anything if the caller no longer holds the task. Errors: 22023 bad delay.
+// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. If sleep or await_signal returned WAITING,
+// the deadline or signal ends the delay early. Returns OK, or LEASE_LOST without changing anything if the caller no longer
+// holds the task. Errors: 22023 bad delay.
 func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -3680,7 +3990,8 @@ type WakeStepParams struct {
 // WakeStep calls pgqueue.wake_step.
 //
 // Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases
-// the groups and LATEST followers that an outcome could not, and continues long cascades of discards.
+// the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long
+// cascades of discards.
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in

@@ -207,6 +207,11 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 				insert into pgqueue.task (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, created_at, payload)
 				values ($1::text, '00000000-0000-0000-0000-000000000001', 'send', 'default', 'READY', false, 'task ' || $2::uuid::text, 0, 1, now(), now(), '1'))
 			` + fmt.Sprintf(update, "claimable = false, waits_for = 'task 00000000-0000-0000-0000-000000000001'")},
+		"steps and signals belong to a task": {`with gone as (delete from pgqueue.task where namespace = $1::text and id = $2::uuid returning id)
+			insert into pgqueue.signal select $1::text, id, id, 'paid', 0, now() from gone`},
+		"a decided wait agrees with its signal": {
+			"insert into pgqueue.step values ($1::text, $2::uuid, 'paid', 1, 'SIGNAL', 'TIMED_OUT', 1, 0, now())",
+		},
 		"a window ends after it begins": {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
 	source := value[string](t, e.pool, "select prosrc from pg_catalog.pg_proc where oid = 'pgqueue.check_invariants(text)'::regprocedure")

@@ -22,6 +22,8 @@ func TestDeleteNamespace(t *testing.T) {
 		e.grant(t, gen.RoleKindProducer, role, ns)
 		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
 		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
+		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
+		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}
 	tables := value[[]string](t, e.pool, `select array_agg(a.attrelid::regclass::text) from pg_catalog.pg_attribute a join pg_catalog.pg_class c on c.oid = a.attrelid
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and a.attname = 'namespace'`)

@@ -22,6 +22,8 @@ type run struct {
 
 	phase      atomic.Int32
 	handlerCtx context.Context // ctx with the timeout; set before phaseRunning
+	worker     *Worker
+	steps      atomic.Pointer[runSteps]
 
 	// What the handler leaves.
 	result, progress json.RawMessage
@@ -60,7 +62,7 @@ func (w *Worker) execute(r *run) {
 		defer cancel()
 		ctx = timed
 	}
-	r.handlerCtx = ctx
+	r.handlerCtx, r.worker = ctx, w
 	r.phase.Store(phaseRunning)
 	defer w.finish(r)
 	r.invoke(func() {

@@ -16,12 +16,14 @@ func (c *Client) Retry(ctx context.Context, id TaskID) (Retried, error) {
 type RetryOptions struct {
 	// IgnoreMembers runs the task without waiting for the members of its sealed group. It has no effect on an open group.
 	IgnoreMembers bool
+	// StartOver deletes the task's steps, signals and progress, and changes its idempotency keys.
+	StartOver bool
 }
 
 // RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
 func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
 	return call(ctx, c, func(db gen.DB) (Retried, error) {
-		return gen.Retry(ctx, db, gen.RetryParams{TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), Namespace: &c.namespace})
+		return gen.Retry(ctx, db, gen.RetryParams{TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), StartOver: optional(options.StartOver), Namespace: &c.namespace})
 	})
 }
 

@@ -52,8 +52,15 @@ func (t *Task[T]) left() *run {
 // Result returns the last value passed to SetResult, as JSON.
 func (t *Task[T]) Result() json.RawMessage { return t.left().result }
 
-// Progress returns the last value stored by SetProgress, as JSON.
-func (t *Task[T]) Progress() json.RawMessage { return t.left().progress }
+// Progress returns the last value stored by SetProgress, as JSON, also if an earlier attempt stored it. If that value cannot be read,
+// Progress returns nil, the handler's context is cancelled and the attempt fails. To avoid repeating an effect, use [Step].
+func (t *Task[T]) Progress() json.RawMessage {
+	r := t.left()
+	if r.progress != nil || t.LeaseNumber <= 1 || r.steps.Load() == nil && (r.completed || r.phase.Load() == phaseReturned) {
+		return r.progress
+	}
+	return t.steps().storedProgress(r)
+}
 
 // StatusAfter returns the task's status if its handler returns err: Successful, Ready if it will run again,
 // Failed after the last attempt, or Discarded.
@@ -114,7 +121,7 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 
 // Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the
 // worker loses its lease. Call it in the writing transaction. If it returns ErrLeaseLost, roll back. Otherwise
-// the task cannot be reclaimed until the transaction ends, and SetProgress and Client.Cancel block until then.
+// the task cannot be reclaimed until the transaction ends, and SetProgress, Sleep, AwaitSignal and Client.Cancel block until then.
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
@@ -257,7 +264,7 @@ func typed[T any](client *Client, f func(ctx context.Context, task *Task[T]) err
 		if err := json.Unmarshal(r.Payload, &args); err != nil {
 			return fmt.Errorf("decode payload: %w", err)
 		}
-		return f(ctx, newTask(client, r, args))
+		return r.afterSteps(f(ctx, newTask(client, r, args)))
 	}
 }
 

@@ -98,6 +98,8 @@ type Worker struct {
 	ran, failed atomic.Int64 // tasks, for the log
 	vitals      vitals
 	observer    observe.Observer // nil outside pgqueuetest
+
+	loadingProgress sync.Mutex
 }
 
 // NewWorker creates a worker. Run validates the configuration.

@@ -73,6 +73,7 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.set_retention('1 day');
 		select pgqueue.prune_step();
 		insert into pgqueue.group_check (namespace, task_id, id, as_member) select namespace, id, id, false from pgqueue.task where name = 'second';
+		select pgqueue.save_step(id, lease_number, 'a'), pgqueue.send_signal('b', task_id => id) from pgqueue.task where name = 'call';
 		select pgqueue.grant_admin('shop');
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)
 }

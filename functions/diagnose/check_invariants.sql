@@ -89,6 +89,20 @@ begin
 		where t.namespace = v_namespace
 			and (t.status in ('READY', 'RUNNING') or (select true from pgqueue.task_live o where o.namespace = v_namespace and o.id = t.id))
 		union all
+		select v_namespace, 'steps and signals belong to a task', s.task_id, 'the task was deleted without them'
+		from (
+			select o.task_id from pgqueue.step o where o.namespace = v_namespace
+			union select g.task_id from pgqueue.signal g where g.namespace = v_namespace
+			except select c.task_id from pgqueue.step_check c where c.namespace = v_namespace
+		) s
+		where (select true from pgqueue.task t where t.namespace = v_namespace and t.id = s.task_id limit 1) is null
+		union all
+		select v_namespace, 'a decided wait agrees with its signal', s.task_id, format('the wait for %s is %s', to_jsonb(s.name), s.state)
+		from pgqueue.step s
+		where s.namespace = v_namespace and s.kind = 'SIGNAL' and s.state <> 'WAITING' and (
+			select true from pgqueue.signal g
+			where g.namespace = v_namespace and g.task_id = s.task_id and g.name = s.name and g.value is not distinct from s.result limit 1) is null
+		union all
 		select v_namespace, 'a window ends after it begins', w.task_id, format('window %s of %s: %s to %s', w.window_key, w.task_name, w.accepted_at, w.expires_at)
 		from pgqueue.unique_window w
 		where w.namespace = v_namespace and w.expires_at <= w.accepted_at;

@@ -16,6 +16,7 @@ declare
 	v_start timestamptz;
 	v_dependent boolean;
 	v_waits text[];
+	v_runs integer;
 	v_receipt pgqueue.receipt;
 	v_policy jsonb := pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease);
 begin
@@ -34,16 +35,22 @@ begin
 	if not found then
 		return null;
 	end if;
-	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
+	select pgqueue._waits(t.waits_for, t.also_waits_for), t.lease_number into v_waits, v_runs
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 	for no key update skip locked;
 	if found then
 		v_now := pgqueue._now();
 		v_start := coalesce(r.run_after, pgqueue._later(v_now, r.delay));
+		if v_runs > 0 then -- the new payload inherits neither steps nor a wait
+			perform pgqueue._delete_steps(p_namespace, array[p_holder_id]);
+			update pgqueue.task_live t
+			set suspended_in = null, run_after = least(t.run_after, v_now)
+			where t.namespace = p_namespace and t.id = p_holder_id and t.suspended_in = t.lease_number;
+		end if;
 		update pgqueue.task_live t
 		set payload = coalesce(r.payload, 'null'), metadata = nullif(r.metadata, 'null'), resource_keys = r.resource_keys, policy = v_policy,
-			max_attempts = t.attempt + coalesce(r.max_attempts, 10),
+			max_attempts = t.attempt + coalesce(r.max_attempts, 10), generation = p_id, progress = null,
 			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, r.delay_at_most)) end, t.run_after),
 			scheduled_at = coalesce(r.scheduled_at, v_start, t.scheduled_at),
 			queue = coalesce(r.queue, t.queue), priority = coalesce(r.priority, t.priority), grouped = t.grouped or r.grouped

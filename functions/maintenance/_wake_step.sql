@@ -1,5 +1,5 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: groups have more work. more_keys: it stopped before the last resource key.
+-- pause: the time until the next step. woken: the queues to notify. unfinished: groups or signals have more work. more_keys: it stopped before the last resource key.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -11,6 +11,7 @@ declare
 	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'wake', p_due_by);
 	v_followers record;
 	v_groups record;
+	v_steps record;
 	v_keys text[];
 	v_free text[];
 	v_places integer[];
@@ -21,8 +22,9 @@ begin
 	end if;
 	v_followers := pgqueue._end_superseded(p_namespace, v_now);
 	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position);
-	woken := v_followers.woken || v_groups.woken;
-	unfinished := v_groups.unfinished;
+	v_steps := pgqueue._sweep_steps(p_namespace, v_now);
+	woken := v_followers.woken || v_groups.woken || v_steps.woken;
+	unfinished := v_groups.unfinished or v_steps.unfinished;
 	v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
 	if v_keys <> '{}' then
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at) into v_free, v_places, v_opens_at
@@ -33,7 +35,7 @@ begin
 	v_chore.position := v_keys[1000];
 	more_keys := v_chore.position is not null;
 	-- Where it found work, calls are racing and may miss each other again.
-	pause := least(v_opens_at - v_now, case when unfinished then interval '0' when v_followers.freed then interval '0.1 seconds'
+	pause := least(v_opens_at - v_now, case when unfinished then interval '0' when v_followers.freed or v_steps.woken is not null then interval '0.1 seconds'
 		when more_keys then interval '0.5 seconds' when v_free is not null then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c

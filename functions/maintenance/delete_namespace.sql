@@ -42,6 +42,9 @@ begin
 	end loop;
 	delete from pgqueue.group_member m where m.namespace = v_namespace;
 	delete from pgqueue.group_check c where c.namespace = v_namespace;
+	delete from pgqueue.step s where s.namespace = v_namespace;
+	delete from pgqueue.signal s where s.namespace = v_namespace;
+	delete from pgqueue.step_check s where s.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;

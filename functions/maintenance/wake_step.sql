@@ -23,6 +23,7 @@ begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is not null and not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
+		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state = 'UNTRACKED') then
 		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
 	end if;
@@ -35,13 +36,16 @@ begin
 		-- Another session does it, or has just done it.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
-		where c.namespace = v_namespace and c.name = 'wake' and v_waiting;
+		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (
+			select from pgqueue.step_check k
+			cross join lateral (select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o where o.namespace = v_namespace and o.id = k.task_id limit 1) t
+			where k.namespace = v_namespace and t.status = 'READY' and t.suspended_in = t.lease_number));
 		return coalesce(v_next, interval '1 second');
 	end if;
 	return v_step.pause;
 end
 $$;
 comment on function pgqueue.wake_step is
-'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, and continues long cascades of discards.
+'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards.
 Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately.
 max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

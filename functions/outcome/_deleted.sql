@@ -14,13 +14,18 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_groups boolean;
 	v_windows boolean;
+	v_steps boolean;
 begin
 	if p_tasks is null then
 		return;
 	end if;
 	select exists (select from pgqueue.group_member m where m.namespace = p_namespace),
-		exists (select from pgqueue.unique_window w where w.namespace = p_namespace and w.expires_at > v_now)
-	into v_groups, v_windows;
+		exists (select from pgqueue.unique_window w where w.namespace = p_namespace and w.expires_at > v_now),
+		exists (select from pgqueue.step s where s.namespace = p_namespace) or exists (select from pgqueue.signal g where g.namespace = p_namespace)
+	into v_groups, v_windows, v_steps;
+	if v_steps then
+		perform pgqueue._delete_steps(p_namespace, array(select d.task_id from unnest(p_tasks) d));
+	end if;
 	if v_groups then
 		perform pgqueue._delete_groups(p_namespace, array(select d.task_id from unnest(p_tasks) d));
 		perform pgqueue._remember_members(p_namespace, p_tasks);

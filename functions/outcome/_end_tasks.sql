@@ -44,6 +44,7 @@ begin
 		set status = i.status, superseded_by = i.follower,
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer,
+			suspended_in = case when p_refund then t.suspended_in end, -- a signal does not shorten a backoff
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end, -- a task that reports an outcome has not crashed its worker
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,

@@ -21,6 +21,7 @@ declare
 	v_done uuid[];
 	v_statuses pgqueue.task_status[];
 	v_run_afters timestamptz[];
+	v_suspended uuid[];
 	v_end record;
 begin
 	select format('task %s, lease_number %s: delay is %s; all must be given, and the delay not negative',
@@ -33,14 +34,18 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
-	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days')))
-	into v_done, v_statuses, v_run_afters
+	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days'))),
+		array_agg(i.id) filter (where t.suspended_in = i.number)
+	into v_done, v_statuses, v_run_afters, v_suspended
 	from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
 	cross join lateral (
-		select from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING' limit 1
+		select o.suspended_in from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING' limit 1
 	) t;
 	v_end := pgqueue._end_tasks(v_namespace, v_done, v_statuses, v_now, v_run_afters, p_refund => true);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	if v_suspended is not null then
+		perform pgqueue._notify(v_namespace, q) from unnest(v_suspended) s (id), pgqueue._resume(v_namespace, s.id, v_now) q;
+	end if;
 	return query select unnest(snooze_many.task_ids) except select unnest(v_done);
 end
 $$;

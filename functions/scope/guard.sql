@@ -17,9 +17,7 @@ begin
 	where t.namespace = v_namespace and t.id = guard.task_id and t.lease_number = guard.lease_number and t.status = 'RUNNING'
 	for share;
 	if not found then
-		raise exception using errcode = 'PQ011',
-			message = format('lease lost: task %s no longer runs under lease_number %s', coalesce(guard.task_id::text, 'null'), coalesce(guard.lease_number::text, 'null')),
-			hint = 'Roll back: the task may already run elsewhere.';
+		perform pgqueue._lease_lost(guard.task_id, guard.lease_number);
 	end if;
 end
 $$;

@@ -1,7 +1,8 @@
 create or replace function pgqueue.retry(
 	task_id uuid,
 	namespace text default null,
-	ignore_members boolean default null)
+	ignore_members boolean default null,
+	start_over boolean default null)
 returns pgqueue.retried
 language plpgsql
 volatile
@@ -17,10 +18,15 @@ declare
 	v_namespace text := pgqueue._authorized('retry', retry.namespace);
 	v_retried pgqueue.retried;
 	v_own_group uuid[];
+	v_generation uuid;
 begin
 	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members);
 	if v_retried.task_id is null then
 		perform pgqueue._invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
+	elsif retry.start_over then
+		v_generation := gen_random_uuid();
+		update pgqueue.task_live t set generation = v_generation, progress = null where t.namespace = v_namespace and t.id = retry.task_id;
+		perform pgqueue._delete_steps(v_namespace, array[retry.task_id]);
 	end if;
 	select case when t.waits_for is not null then array[t.id] end into v_own_group from pgqueue.task_live t where t.namespace = v_namespace and t.id = retry.task_id;
 	-- No budget: the operator sees the whole graph revived when the call returns.
@@ -37,5 +43,5 @@ $$;
 comment on function pgqueue.retry is
 'Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is free. If a newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one finishes first. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
 A task whose group was never released keeps its start time and waits for its members again. If a required member has failed, the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
-ignore_members: if true, run the task without waiting for the members of its sealed group; default false. namespace: default ''default''.
+ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if true, delete the task''s steps, signals and progress, and change its idempotency keys; by default it continues after its saved steps. namespace: default ''default''.
 Errors: PQ008 unknown task, PQ009 the task is in another state.';

@@ -22,6 +22,8 @@ const (
 	GroupOpen                // group ID open
 	GroupSuccess             // group ID success
 	GroupEnd                 // group ID end
+	Sleep                    // sleep NAME
+	Signal                   // signal NAME
 )
 
 // Reason is one thing that a task waits for.
@@ -46,8 +48,13 @@ func Parse(waitsFor *string) Reason {
 		return Reason{}
 	}
 	word, rest, _ := strings.Cut(*waitsFor, " ")
-	if word == "key" {
+	switch word {
+	case "key":
 		return Reason{Kind: Key, Key: rest}
+	case "sleep":
+		return Reason{Kind: Sleep, text: "the end of sleep " + rest}
+	case "signal":
+		return Reason{Kind: Signal, text: *waitsFor}
 	}
 	subject, state, _ := strings.Cut(rest, " ")
 	kind := kinds[[2]string{word, state}]

@@ -10,18 +10,21 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/observe"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // DrainOptions control DrainWith.
 type DrainOptions struct {
-	// Delayed also runs tasks that are due later: delayed, debounced, snoozed and retried ones. Each round makes all such tasks of the worker due, in the
+	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. Each round makes all such tasks of the worker due, in the
 	// order of their start times. The clock does not move, so schedules, windows and rate limits are unaffected.
 	Delayed bool
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int
 	// AllowPanics keeps a handler's panic from failing the test.
 	AllowPanics bool
+	// TimeOutSignals makes waits for signals time out, and implies Delayed. Otherwise those tasks keep waiting.
+	TimeOutSignals bool
 }
 
 // Outcomes has one entry per attempt, in the order in which they were stored.
@@ -55,13 +58,13 @@ func DrainWith(t testing.TB, worker *pgqueue.Worker, options DrainOptions) Outco
 				t.Fatalf("pgqueuetest: task %s (%s): %v\n%s", o.Name, o.TaskID, o.Err, o.Stack)
 			}
 		}
-		if !options.Delayed || round > 0 && len(ran) == 0 {
+		if !options.Delayed && !options.TimeOutSignals || round > 0 && len(ran) == 0 {
 			return r.outcomes
 		}
 		if limit := cmp.Or(options.MaxRounds, 100); round > limit {
 			t.Fatalf("pgqueuetest: task %s still runs after %d rounds of delayed tasks", ran[0].Name, limit)
 		}
-		if err := makeDue(t.Context(), r.worker); err != nil {
+		if err := makeDue(t.Context(), r.worker, options.TimeOutSignals); err != nil {
 			t.Fatalf("pgqueuetest: %v", err)
 		}
 	}
@@ -85,7 +88,7 @@ func (r *recorder) Ended(a observe.Attempt) {
 }
 
 // makeDue reschedules the worker's tasks that wait only for their start time.
-func makeDue(ctx context.Context, w observe.Worker) error {
+func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 	var tasks []gen.TaskSummary
 	find := gen.FindTasksParams{Statuses: []string{string(pgqueue.Ready)}, Namespace: &w.Namespace}
 	for more := true; more; more = find.Before != nil {
@@ -107,9 +110,20 @@ func makeDue(ctx context.Context, w observe.Worker) error {
 		if !served || !handled || task.WaitsFor != nil {
 			continue
 		}
+		explained, err := gen.ExplainTask(ctx, w.DB, gen.ExplainTaskParams{TaskID: task.ID, Namespace: &w.Namespace})
+		if err != nil {
+			return err
+		}
+		if !timeOutSignals && slices.ContainsFunc(explained, awaitsSignal) {
+			continue
+		}
 		if _, err := gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func awaitsSignal(task gen.TaskExplanation) bool {
+	return slices.ContainsFunc(waits.ParseAll(task.WaitsFor), func(r waits.Reason) bool { return r.Kind == waits.Signal })
 }

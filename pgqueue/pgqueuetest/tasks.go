@@ -2,7 +2,6 @@ package pgqueuetest
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,37 +37,12 @@ type Outcome struct {
 
 // Run runs a handler once, without a worker or database. The arguments are round-tripped through JSON, and Guard
 // and CompleteTx are no-ops. The task is on its first attempt; pass pgqueue.WithMaxAttempts(1) to make that its
-// last.
+// last. For several runs with steps and signals, use [NewTask].
 func Run[T any](
 	t testing.TB, taskType *pgqueue.TaskType[T], handler func(context.Context, *pgqueue.Task[T]) error, args T, options ...pgqueue.EnqueueOption,
 ) Outcome {
 	t.Helper()
-	r := taskType.Request(args, options...)
-	if err := r.Check(); err != nil {
-		t.Fatalf("pgqueuetest: %v", err)
-	}
-	now := time.Now()
-	task := &pgqueue.Task[T]{
-		ID: uuid.Must(uuid.NewV7()), Name: r.TaskName, Queue: cmp.Or(r.Queue, "default"), Payload: r.Payload, Metadata: r.Metadata, ResourceKeys: r.ResourceKeys,
-		Attempt: 1, MaxAttempts: cmp.Or(r.MaxAttempts, 10), LeaseNumber: 1, CreatedAt: now, //nolint:mnd // the queue's default
-	}
-	if r.Priority != nil {
-		task.Priority = *r.Priority
-	}
-	if err := json.Unmarshal(r.Payload, &task.Args); err != nil {
-		t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
-	}
-	ctx := t.Context()
-	if r.Timeout > 0 {
-		timed, cancel := context.WithTimeoutCause(ctx, r.Timeout, pgqueue.ErrTimeout)
-		defer cancel()
-		ctx = timed
-	}
-	err := handler(ctx, task)
-	return Outcome{
-		Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress(),
-		Snoozed: pgqueue.IsSnooze(err), Delay: pgqueue.RequestedDelay(err), TaskID: task.ID, Name: task.Name,
-	}
+	return NewTask(t, taskType, handler, args, options...).Run()
 }
 
 // Drain runs a worker until no task is due. It can be called repeatedly. [DrainWith] also returns the outcomes

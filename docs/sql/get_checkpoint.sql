@@ -1,0 +1,6 @@
+select pgqueue.enqueue('order', '{"order_id": 42}', active_key => '42');
+select pgqueue.open_lease('worker 1') as lease \gset
+select id, lease_number from pgqueue.claim(:'lease') \gset
+select * from pgqueue.save_step(:'id', :lease_number, 'charge', '"ch_1"');
+-- example
+select steps from pgqueue.get_checkpoint(:'id', :lease_number);

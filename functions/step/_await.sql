@@ -1,0 +1,57 @@
+-- Begins a sleep or a wait for a signal, and decides it if possible. The task keeps running: its worker's snooze suspends it.
+create or replace function pgqueue._await(p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval)
+returns pgqueue.wait_result
+language plpgsql
+volatile
+as $$
+declare
+	v_error text := coalesce(pgqueue._name_error('name', p_name, 200), case when (p_length between interval '0' and interval '3650 days') is not true then
+		format('%s is %s, it must be from 0 to 3650 days', case when p_kind = 'SLEEP' then 'duration' else 'timeout' end, coalesce(p_length::text, 'null')) end);
+	v_now timestamptz;
+	v_generation uuid;
+	v_deadline timestamptz;
+	v_state pgqueue.step_state;
+	v_value jsonb;
+	v_decided boolean;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	select coalesce(t.generation, t.id) into v_generation
+	from pgqueue.task_live t
+	where t.namespace = p_namespace and t.id = p_task_id and t.lease_number = p_lease_number and t.status = 'RUNNING'
+	for no key update;
+	if not found then
+		perform pgqueue._lease_lost(p_task_id, p_lease_number);
+	end if;
+	v_now := pgqueue._now();
+	perform pgqueue._add_step(p_namespace, p_task_id, p_lease_number, p_name, p_kind, v_now, null, pgqueue._later(v_now, p_length));
+	select s.state, s.result, s.deadline into v_state, v_value, v_deadline
+	from pgqueue.step s
+	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
+	if v_state <> 'WAITING' then
+		return row(v_state, v_value, null)::pgqueue.wait_result;
+	end if;
+
+	v_decided := v_deadline <= v_now;
+	if p_kind = 'SIGNAL' then
+		if v_decided then
+			perform pgqueue._time_out(p_namespace, p_task_id, v_generation, p_name, v_now);
+		end if;
+		select g.value into v_value from pgqueue.signal g where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = v_generation and g.name = p_name;
+		v_decided := found;
+	end if;
+	if v_decided then
+		v_state := case when p_kind = 'SIGNAL' and v_value is null then 'TIMED_OUT' else 'DONE' end::pgqueue.step_state;
+		update pgqueue.step s
+		set state = v_state, result = v_value, saved_at = v_now, lease_number = p_lease_number
+		where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
+		return row(v_state, v_value, null)::pgqueue.wait_result;
+	end if;
+	update pgqueue.step s
+	set lease_number = p_lease_number
+	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name and s.lease_number <> p_lease_number;
+	update pgqueue.task_live t set suspended_in = p_lease_number where t.namespace = p_namespace and t.id = p_task_id;
+	return row(v_state, null, case when v_deadline > v_now then v_deadline - v_now else interval '1 second' end)::pgqueue.wait_result;
+end
+$$;

@@ -1,0 +1,24 @@
+-- Deletes the steps and signals of tasks that were deleted or start over.
+create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
+returns void
+language plpgsql
+volatile
+strict
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+begin
+	delete from pgqueue.step s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.place
+		from unnest(p_task_ids) i (id)
+		cross join lateral (select o.ctid as place from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+	delete from pgqueue.signal s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.place
+		from unnest(p_task_ids) i (id)
+		cross join lateral (select o.ctid as place from pgqueue.signal o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+end
+$$;

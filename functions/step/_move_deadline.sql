@@ -1,0 +1,12 @@
+-- Gives the waits of a suspended task its new due time as their deadline. The caller has locked and rescheduled the task.
+create or replace function pgqueue._move_deadline(p_namespace text, p_task_id uuid, p_due timestamptz)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_names text[] := array(select w.name from pgqueue._open_waits(p_namespace, p_task_id) w);
+begin
+	update pgqueue.step s set deadline = p_due where s.namespace = p_namespace and s.task_id = p_task_id and s.name = any (v_names);
+end
+$$;

@@ -1,0 +1,17 @@
+-- The waits at which a task is suspended. decided: the signal or its timeout is stored.
+create or replace function pgqueue._open_waits(p_namespace text, p_task_id uuid)
+returns table (kind pgqueue.step_kind, name text, deadline timestamptz, decided boolean)
+language plpgsql
+stable
+as $$
+begin
+	return query
+	select s.kind, s.name::text, s.deadline, s.kind = 'SIGNAL' and (
+		select true from pgqueue.signal g
+		where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = coalesce(t.generation, t.id) and g.name = s.name) is not null
+	from pgqueue.task_live t
+	join pgqueue.step s on s.namespace = p_namespace and s.task_id = p_task_id and s.lease_number = t.lease_number and s.state = 'WAITING'
+	where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY' and t.suspended_in = t.lease_number
+	order by s.number;
+end
+$$;

@@ -1,0 +1,22 @@
+-- Makes a suspended task, which the caller has locked, due now if its signal has arrived, and otherwise by its deadline. Returns the queues to notify.
+create or replace function pgqueue._resume(p_namespace text, p_task_id uuid, p_now timestamptz)
+returns setof text
+language plpgsql
+volatile
+as $$
+declare
+	v_due timestamptz;
+	v_queue text;
+begin
+	-- Past the deadline, an uncommitted signal may be delaying the decision. The pause prevents a busy loop.
+	select min(case when w.decided then p_now when w.deadline > p_now then w.deadline else p_now + interval '1 second' end) into v_due
+	from pgqueue._open_waits(p_namespace, p_task_id) w;
+	if v_due is null then
+		return;
+	end if;
+	update pgqueue.task_live t set run_after = least(t.run_after, v_due) where t.namespace = p_namespace and t.id = p_task_id returning t.queue into v_queue;
+	if v_due = p_now then
+		return query select q from pgqueue._listened(p_namespace, v_queue, p_now) q;
+	end if;
+end
+$$;

@@ -1,0 +1,18 @@
+-- Stores a timeout in place of a signal, unless the signal was sent. While the sender's transaction is open, the wait stays undecided.
+create or replace function pgqueue._time_out(p_namespace text, p_task_id uuid, p_generation uuid, p_name text, p_now timestamptz)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_limit text := current_setting('lock_timeout');
+begin
+	perform pgqueue._limit_waits('50ms');
+	insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at)
+	values (p_namespace, p_task_id, p_generation, p_name, 0, p_now)
+	on conflict do nothing;
+	perform pgqueue._limit_waits(v_limit);
+exception when lock_not_available then
+	return;
+end
+$$;

@@ -1,0 +1,37 @@
+create or replace function pgqueue.get_checkpoint(
+	task_id uuid,
+	lease_number integer,
+	namespace text default null)
+returns pgqueue.task_checkpoint
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('get_checkpoint', get_checkpoint.namespace);
+	v_checkpoint pgqueue.task_checkpoint;
+begin
+	select coalesce(t.generation, t.id), (
+			select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)), '{}')
+			from pgqueue.step s
+			where s.namespace = v_namespace and s.task_id = get_checkpoint.task_id
+		), t.progress
+	into v_checkpoint
+	from pgqueue.task_live t
+	where t.namespace = v_namespace and t.id = get_checkpoint.task_id and t.lease_number = get_checkpoint.lease_number and t.status = 'RUNNING';
+	if not found then
+		perform pgqueue._lease_lost(get_checkpoint.task_id, get_checkpoint.lease_number);
+	end if;
+	return v_checkpoint;
+end
+$$;
+comment on function pgqueue.get_checkpoint is
+'Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once per attempt, before the first step.
+task_id, lease_number: from claim. namespace: default ''default''.
+Errors: PQ011 the task is no longer running under this lease number.';

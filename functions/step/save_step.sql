@@ -1,0 +1,43 @@
+create or replace function pgqueue.save_step(
+	task_id uuid,
+	lease_number integer,
+	name text,
+	result jsonb default null,
+	namespace text default null)
+returns pgqueue.saved_step
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('save_step', save_step.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_result jsonb := coalesce(save_step.result, 'null');
+	v_error text := coalesce(pgqueue._name_error('name', save_step.name, 200), pgqueue._size_error('result', save_step.result));
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	perform from pgqueue.task_live t
+	where t.namespace = v_namespace and t.id = save_step.task_id and t.lease_number = save_step.lease_number and t.status = 'RUNNING'
+	for share;
+	if not found then
+		perform pgqueue._lease_lost(save_step.task_id, save_step.lease_number);
+	end if;
+	if pgqueue._add_step(v_namespace, save_step.task_id, save_step.lease_number, save_step.name, 'STEP', v_now, v_result, null) then
+		return row(true, v_result)::pgqueue.saved_step;
+	end if;
+	select s.result into v_result from pgqueue.step s where s.namespace = v_namespace and s.task_id = save_step.task_id and s.name = save_step.name;
+	return row(false, v_result)::pgqueue.saved_step;
+end
+$$;
+comment on function pgqueue.save_step is
+'Stores the result of a named step once, so that later attempts can skip the step; see get_checkpoint. Returns the stored result. To make writes to this database happen exactly once, call it in their transaction, and roll back if created is false. It fences that transaction as guard does.
+task_id, lease_number: from claim. name: 1 to 200 bytes, unique among the task''s steps, sleeps and waits. result: any JSON value up to 1 MiB; default JSON null. A task can have 1000 steps with 16 MiB in total. namespace: default ''default''.
+Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or a limit is exceeded.';

@@ -1,0 +1,76 @@
+create or replace function pgqueue.send_signal(
+	name text,
+	value jsonb default null,
+	task_id uuid default null,
+	task_name text default null,
+	active_key text default null,
+	namespace text default null)
+returns pgqueue.signal_receipt
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('send_signal', send_signal.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_value jsonb := coalesce(send_signal.value, 'null');
+	v_id uuid := send_signal.task_id;
+	v_error text := coalesce(pgqueue._name_error('name', send_signal.name, 200), pgqueue._size_error('value', send_signal.value), case
+		when num_nonnulls(send_signal.task_name, send_signal.active_key) <> 2 * num_nulls(v_id) then 'pass either task_id, or task_name and active_key' end);
+	v_refusal pgqueue.receipt := pgqueue._key_error('active_key', send_signal.active_key);
+	v_task record;
+	v_wait record;
+	v_total record;
+	v_bytes integer;
+	v_stored boolean := false;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	elsif v_refusal.error_code is not null then
+		perform pgqueue._raise(v_refusal);
+	elsif v_id is null then
+		v_id := pgqueue._signalled_holder(v_namespace, pgqueue._lock_key(send_signal.task_name, send_signal.active_key));
+		if v_id is null then
+			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
+		end if;
+	end if;
+	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation into v_task from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
+	if not found then
+		return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
+	end if;
+	select s.deadline, s.lease_number into v_wait
+	from pgqueue.step s
+	where s.namespace = v_namespace and s.task_id = v_id and s.name = send_signal.name and s.kind = 'SIGNAL';
+	if v_task.status <> 'SUCCESSFUL' and (v_wait.deadline <= v_now) is not true then
+		v_bytes := octet_length(v_value::text);
+		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
+		values (v_namespace, v_id, v_task.generation, send_signal.name, v_bytes, v_now, v_value)
+		on conflict do nothing;
+		v_stored := found;
+	end if;
+	select count(g.value) as signals, sum(g.bytes) as bytes, bool_or(g.name = send_signal.name and g.value is not null) as sent into v_total
+	from pgqueue.signal g
+	where g.namespace = v_namespace and g.task_id = v_id and g.generation = v_task.generation;
+	if not v_stored then
+		return row(case when v_total.sent then 'DUPLICATE' else 'TOO_LATE' end, v_id, v_task.status)::pgqueue.signal_receipt;
+	end if;
+	perform pgqueue._check_step_limits('signals', v_total.signals, v_total.bytes);
+	if (case when v_wait.lease_number = v_task.lease_number then pgqueue._lock_suspended(v_namespace, v_id, v_task.lease_number) end) then
+		perform pgqueue._notify(v_namespace, q) from pgqueue._resume(v_namespace, v_id, v_now) q;
+	else
+		perform pgqueue._check_steps_later(v_namespace, v_id);
+	end if;
+	return row('SENT', v_id, v_task.status)::pgqueue.signal_receipt;
+end
+$$;
+comment on function pgqueue.send_signal is
+'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything.
+The signal takes effect on commit. Until then the wait cannot time out, and other senders of the same signal wait. Workers are not blocked.
+name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default ''default''.
+Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';

@@ -1,0 +1,172 @@
+package integration_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+var signalRaces = flag.Int("signal-races", 36, "tasks in TestE5_SignalRaces")
+
+func TestE2_RetrySkipsSavedSteps(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, "create table public.effect (attempt integer)")
+	var keys, progress []string
+	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		failAt := func(attempt int) error {
+			if task.Attempt == attempt {
+				return pgqueue.RetryAfter(0, nil)
+			}
+			return nil
+		}
+		progress = append(progress, string(task.Progress()))
+		if err := task.SetProgress(ctx, task.Attempt); err != nil {
+			return err
+		}
+		written, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (int, error) {
+			_, err := tx.Exec(ctx, "insert into public.effect values ($1)", task.Attempt)
+			return task.Attempt, errors.Join(err, failAt(1))
+		})
+		if err != nil {
+			return err
+		}
+		charging, cancel := context.WithCancel(ctx)
+		defer cancel()
+		charge := func(_ context.Context, key string) (int, error) {
+			keys = append(keys, key)
+			cancel() // the result is saved regardless
+			return task.Attempt, failAt(2)
+		}
+		charged, err := pgqueue.Step(charging, task, "charge", charge)
+		if err != nil {
+			return err
+		}
+		for _, name := range []string{"charge", "", "a\x00"} {
+			if _, err := pgqueue.Step(ctx, task, name, charge); !errors.Is(err, pgqueue.ErrInvalidArgument) {
+				t.Errorf("name %q: %v", name, err)
+			}
+		}
+		return errors.Join(failAt(3), task.SetResult([]int{written, charged}))
+	})
+	stop := start(t, w)
+	done := h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	stop()
+	effects := value[string](t, h.db.Conn(t), "select array_agg(attempt)::text from public.effect")
+	if string(done.Result) != "[2, 3]" || effects != "{2}" || len(keys) != 2 || keys[0] != keys[1] || !slices.Equal(progress, []string{"", "1", "2", "3"}) {
+		t.Errorf("result %s, effects %s, keys %q, progress %q", done.Result, effects, keys, progress)
+	}
+}
+
+func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		if task.Args.N == 0 {
+			return pgqueue.Sleep(ctx, task, "pause", 50*time.Millisecond)
+		}
+		n, err := pgqueue.AwaitSignal[int](ctx, task, "paid", time.Hour)
+		return errors.Join(err, task.SetResult(n))
+	})
+	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1), pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
+	other := h.enqueue(t, 0, pgqueue.WithResourceKeys("r"))
+	start(t, w)
+	h.awaitStatus(t, other, pgqueue.Successful)
+	h.awaitWaiting(t)
+	signal := pgqueue.Signal{Name: "paid", Value: 7, TaskName: "job", ActiveKey: "k"}
+	if r, err := h.Signal(t.Context(), signal); err != nil || r.TaskID != id {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	if done := h.awaitStatus(t, id, pgqueue.Successful); string(done.Result) != "7" || done.Attempt != 1 {
+		t.Errorf("%s", show(done))
+	}
+	if _, err := h.Signal(t.Context(), signal); !errors.Is(err, pgqueue.ErrUnknownTask) {
+		t.Errorf("a signal for a free key: %v", err)
+	}
+}
+
+// signalRace is a task whose handler releases its sender just before it waits.
+type signalRace struct {
+	waiting chan struct{}
+	timeout time.Duration
+	resumed atomic.Int32
+	id      pgqueue.TaskID
+	sent    bool
+}
+
+// Half of the senders aim at the start of a wait that only their signal can end, and half at the deadline.
+func TestE5_SignalRaces(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const senders = 4
+	h := newHouse(t)
+	races := make([]signalRace, *signalRaces)
+	for n := range races {
+		races[n].waiting, races[n].timeout = make(chan struct{}), []time.Duration{time.Hour, 0, time.Hour, 4 * time.Millisecond}[n%4]
+	}
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		race := &races[task.Args.N]
+		if task.LeaseNumber == 1 {
+			close(race.waiting)
+		}
+		received, err := pgqueue.AwaitSignal[bool](ctx, task, "go", race.timeout)
+		if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {
+			return err
+		}
+		race.resumed.Add(1)
+		return task.SetResult(received)
+	})
+	start(t, w)
+	pool := h.db.Pool(t, pgtest.MaxConns(senders))
+	var next atomic.Int64
+	var all sync.WaitGroup
+	for range senders {
+		all.Go(func() {
+			for n := int(next.Add(1)) - 1; n < len(races); n = int(next.Add(1)) - 1 {
+				race, random := &races[n], rand.New(rand.NewPCG(uint64(n), 0))
+				race.id = h.enqueue(t, n)
+				receive(t, race.waiting, "the wait")
+				send := func(tx pgx.Tx) error {
+					time.Sleep(time.Duration(random.Int64N(int64(1 + 2*min(race.timeout, 3*time.Millisecond)))))
+					r, err := h.SignalTx(t.Context(), tx, pgqueue.Signal{Name: "go", Value: true, TaskID: race.id})
+					race.sent = r.Disposition == pgqueue.SignalSent
+					time.Sleep(time.Duration(random.IntN(3)) * time.Millisecond)
+					return err
+				}
+				for again := true; again; {
+					err := pgx.BeginTxFunc(t.Context(), pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(levels[n%3])}, send)
+					if again = codeOf(err) == "40001" && n%3 > 0; err != nil && !again {
+						t.Error(err)
+					}
+				}
+			}
+		})
+	}
+	all.Wait()
+	outcomes := map[string]int{}
+	for n := range races {
+		race := &races[n]
+		done := h.awaitStatus(t, race.id, pgqueue.Successful)
+		if string(done.Result) != show(race.sent) || race.resumed.Load() != 1 || done.Attempt != 1 {
+			t.Errorf("race %d: sent %t, received %s, resumed %d times, attempt %d", n, race.sent, done.Result, race.resumed.Load(), done.Attempt)
+		}
+		outcomes[show([]any{race.timeout.String(), race.sent, done.LeaseNumber})]++
+	}
+	t.Logf("tasks by timeout, signal and runs: %v", outcomes)
+	checkInvariants(t, pool)
+}

@@ -1,0 +1,100 @@
+package pgqueuetest
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// Task runs a handler repeatedly without a worker or database, and keeps its steps, signals and progress in memory.
+type Task[T any] struct {
+	t       testing.TB
+	handler func(context.Context, *pgqueue.Task[T]) error
+	next    pgqueue.Task[T]
+	timeout time.Duration
+	memory  *checkpoint.Memory
+}
+
+// NewTask takes the same arguments as [Run], but does not run the handler yet.
+func NewTask[T any](
+	t testing.TB, taskType *pgqueue.TaskType[T], handler func(context.Context, *pgqueue.Task[T]) error, args T, options ...pgqueue.EnqueueOption,
+) *Task[T] {
+	t.Helper()
+	r := taskType.Request(args, options...)
+	if err := r.Check(); err != nil {
+		t.Fatalf("pgqueuetest: %v", err)
+	}
+	first := pgqueue.Task[T]{
+		ID: uuid.Must(uuid.NewV7()), Name: r.TaskName, Queue: cmp.Or(r.Queue, "default"), Payload: r.Payload, Metadata: r.Metadata, ResourceKeys: r.ResourceKeys,
+		Attempt: 1, MaxAttempts: cmp.Or(r.MaxAttempts, 10), LeaseNumber: 1, CreatedAt: time.Now(), //nolint:mnd // the queue's default
+	}
+	if r.Priority != nil {
+		first.Priority = *r.Priority
+	}
+	return &Task[T]{t: t, handler: handler, next: first, timeout: r.Timeout, memory: checkpoint.NewMemory(first.ID)}
+}
+
+// Run runs the handler once more. If it sleeps or waits for a signal, the outcome is Snoozed, with the remaining time as Delay.
+func (k *Task[T]) Run() Outcome {
+	k.t.Helper()
+	task := new(k.next)
+	if err := json.Unmarshal(task.Payload, &task.Args); err != nil {
+		k.t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
+	}
+	ctx := k.t.Context()
+	if k.timeout > 0 {
+		timed, cancel := context.WithTimeoutCause(ctx, k.timeout, pgqueue.ErrTimeout)
+		defer cancel()
+		ctx = timed
+	}
+	err := checkpoint.Run(task, k.memory, func() error { return k.handler(ctx, task) })
+	k.memory.Progress = task.Progress()
+	k.next.LeaseNumber++
+	if !pgqueue.IsSnooze(err) {
+		k.next.Attempt++
+	}
+	return Outcome{
+		Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress(),
+		Snoozed: pgqueue.IsSnooze(err), Delay: pgqueue.RequestedDelay(err), TaskID: task.ID, Name: task.Name,
+	}
+}
+
+// Signal sends a signal to the task.
+func (k *Task[T]) Signal(name string, value any) pgqueue.SignalDisposition {
+	k.t.Helper()
+	return k.memory.Signal(name, k.encode(value))
+}
+
+// Advance moves the clock of the task's sleeps and deadlines, which otherwise stands still.
+func (k *Task[T]) Advance(d time.Duration) { k.memory.Advance(d) }
+
+// SaveStep stores a step's result, so that the handler skips the step.
+func (k *Task[T]) SaveStep(name string, result any) {
+	k.t.Helper()
+	if _, err := k.memory.Save(k.t.Context(), name, k.encode(result)); err != nil {
+		k.t.Fatalf("pgqueuetest: %v", err)
+	}
+}
+
+// UsePool provides the transactions for pgqueue.StepTx, which fails without one.
+func (k *Task[T]) UsePool(pool *pgxpool.Pool) { k.memory.Pool = pool }
+
+// Steps returns the names of the saved steps and of the sleeps and waits that have begun, in order.
+func (k *Task[T]) Steps() []string { return k.memory.Names() }
+
+func (k *Task[T]) encode(value any) json.RawMessage {
+	k.t.Helper()
+	text, err := json.Marshal(value)
+	if err != nil {
+		k.t.Fatalf("pgqueuetest: %v", err)
+	}
+	return text
+}

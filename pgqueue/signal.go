@@ -1,0 +1,82 @@
+package pgqueue
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// Signal is a named value for a task that calls [AwaitSignal]. Set either TaskID, or TaskName and ActiveKey.
+type Signal struct {
+	Name string
+	// Value is encoded as JSON, up to 1 MiB.
+	Value any
+
+	TaskID TaskID
+	// TaskName and ActiveKey select the pending task that holds the key.
+	TaskName, ActiveKey string
+}
+
+// SignalDisposition says what became of a signal.
+type SignalDisposition = gen.SignalDisposition
+
+const (
+	// SignalSent means that the signal is stored.
+	SignalSent = gen.SignalDispositionSent
+	// SignalDuplicate means that an earlier signal with this name won.
+	SignalDuplicate = gen.SignalDispositionDuplicate
+	// SignalTooLate means that the wait has timed out or the task has succeeded.
+	SignalTooLate = gen.SignalDispositionTooLate
+)
+
+// SignalReceipt is the result of sending a signal.
+type SignalReceipt struct {
+	Disposition SignalDisposition
+	TaskID      TaskID
+	// Status is the task's. An unsuccessful task keeps the signal for a retry.
+	Status TaskStatus
+}
+
+// Signal sends a signal, which is kept until the task waits for it; see pgqueue.send_signal. It returns ErrUnknownTask if no task has the ID or holds the key.
+func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
+	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
+		return call(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
+	})
+}
+
+// SignalTx is Signal in the caller's transaction, which remains usable after ErrUnknownTask. The wait cannot time out until the transaction ends.
+func (c *Client) SignalTx(ctx context.Context, tx DB, s Signal) (SignalReceipt, error) {
+	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
+		receipt, err := gen.SendSignal(ctx, tx, p)
+		return receipt, c.txError(ctx, err)
+	})
+}
+
+func (c *Client) sendSignal(s Signal, send func(gen.SendSignalParams) (gen.SignalReceipt, error)) (SignalReceipt, error) {
+	if err := checkStepName(s.Name); err != nil {
+		return SignalReceipt{}, err
+	}
+	if s.TaskName != cleanText(s.TaskName) || s.ActiveKey != cleanText(s.ActiveKey) {
+		return SignalReceipt{}, invalidArgument("TaskName and ActiveKey must be valid UTF-8 without NUL")
+	}
+	text, err := encodeValue("value", s.Value)
+	if err != nil {
+		return SignalReceipt{}, err
+	}
+	r, err := send(gen.SendSignalParams{
+		Name: s.Name, Value: text, TaskID: optional(s.TaskID), TaskName: optional(s.TaskName), ActiveKey: optional(s.ActiveKey), Namespace: &c.namespace,
+	})
+	if err != nil {
+		return SignalReceipt{}, err
+	}
+	if r.TaskID == nil {
+		task := "task " + s.TaskID.String()
+		if s.ActiveKey != "" {
+			task = fmt.Sprintf("pending task %q with active key %q", s.TaskName, s.ActiveKey)
+		}
+		message := fmt.Sprintf("unknown task: there is no %s in namespace %q", task, c.namespace)
+		return SignalReceipt{}, &Error{Code: codeUnknownTask, Message: message, err: ErrUnknownTask}
+	}
+	return SignalReceipt{Disposition: r.Disposition, TaskID: *r.TaskID, Status: r.Status}, nil
+}
