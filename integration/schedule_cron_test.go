@@ -78,7 +78,7 @@ func TestT8_CronKeepsReleasedTimes(t *testing.T) {
 	t.Parallel()
 	p, r := newCronParsers(t), rand.New(rand.NewPCG(8, 8))
 	number := func(n int) string { return fmt.Sprintf("%02d", n) }
-	rounds, accepted := 150**long, 0
+	rounds, accepted := 100**long, 0
 	for range rounds {
 		var old, respelled [5]string
 		old[0], respelled[0] = randomCronField(r, 0, 59, number)

@@ -6,8 +6,6 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-func parseDuration(text string) (time.Duration, error) { return parse.Duration(text) }
-
 // duration is a flag that [parse.Duration] reads.
 type duration time.Duration
 

@@ -110,7 +110,7 @@ func splitTerms(text string) (terms []term, negative bool, err error) {
 		inClock := i > 0 && unitOf(terms[i-1].unit) == "h" || i+1 < len(terms) && unitOf(terms[i+1].unit) == "s"
 		switch {
 		case t.unit == "M" && !inClock:
-			return nil, false, errors.New("M could mean minutes or months; write m for minutes")
+			return nil, false, errors.New("a capital M could mean minutes or months; write m for minutes")
 		case i > 0 && compact && t.sign != "":
 			return nil, false, errSyntax
 		case i == 1 && !compact && terms[0].sign == "-" && t.sign == "":
