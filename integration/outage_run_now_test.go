@@ -46,7 +46,7 @@ func TestRunNow_Spread(t *testing.T) {
 	}
 }
 
-// run_now changes only the due time.
+// Q2: run_now changes only the due time.
 func TestRunNow_Combined(t *testing.T) {
 	t.Parallel()
 	scenarios(t, map[string]func(t *testing.T, e *env){

@@ -109,7 +109,7 @@ func (e *env) finished(t *testing.T, tasks int, status string) {
 	exec(t, e.pool, "select pgqueue.recount_tasks($1)", e.ns)
 }
 
-// Searches for failed tasks, pending tasks and active keys do not read more as the history grows, and every access path finds what a plain query finds.
+// Q3: searches for failed tasks, pending tasks and active keys do not read more as the history grows, and every access path finds what a plain query finds.
 func TestSearch_History(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")

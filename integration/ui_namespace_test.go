@@ -60,7 +60,7 @@ func (e *env) populate(t *testing.T, word, marker string) string {
 	return value[string](t, e.pool, "select min(id::text) from pgqueue.task where namespace = $1 and status = 'READY' and attempt = 1", e.ns)
 }
 
-// No route shows or changes another namespace, even when asked for its task IDs or for names that both namespaces use.
+// Q1: no route shows or changes another namespace, even when asked for its task IDs or for names that both namespaces use.
 func TestUI_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -35,7 +35,7 @@ begin
 		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST') and c.name = coalesce(p_task_name, c.name) and c.queue = coalesce(p_queue, c.queue)
 		order by remaining desc
 	loop
-		v_share := (p_limit - cardinality(tasks)) / v_kind.remaining;
+		v_share := (p_limit - cardinality(tasks)) / v_kind.remaining::integer;
 		select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
 		from (
 			select t.id, t.name, t.queue, t.status, t.finished_at

@@ -11,7 +11,7 @@ declare
 	v_queues text[];
 	v_names text[];
 	v_statuses pgqueue.task_status[];
-	v_tasks bigint;
+	v_tasks numeric;
 	v_keys uuid[];
 	v_ids uuid[];
 begin

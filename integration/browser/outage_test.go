@@ -76,7 +76,7 @@ func TestBrowser_OutagePages(t *testing.T) {
 	pages := map[string]string{
 		"overview": "/", "errors": "/errors", "tasks": "/tasks", "task": "/tasks/" + id("<i>mail</i>"), "group": "/tasks/" + id("pay"),
 		"ineligible": "/operate?do=retry&id=" + id("pay"),
-		"keys": "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
+		"keys":       "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
 	}
 	for name, path := range pages {
 		for _, width := range []int64{390, 1280} {
