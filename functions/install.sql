@@ -64,6 +64,7 @@
 
 -- wait
 {{ template "wait/_waits_before.sql" . }}
+{{ template "fairness/_lane.sql" . }}
 {{ template "wait/_let_wait.sql" . }}
 {{ template "wait/_wake.sql" . }}
 {{ template "wait/_waiting_keys.sql" . }}
@@ -132,6 +133,7 @@
 {{ template "key/_take_keys.sql" . }}
 
 -- type
+{{ template "type/_declared_fairness.sql" . }}
 {{ template "type/_declared_resources.sql" . }}
 {{ template "type/_declared.sql" . }}
 {{ template "type/_typed.sql" . }}
@@ -224,6 +226,17 @@
 {{ template "batch/_batch_size_error.sql" . }}
 
 -- claim
+{{ template "fairness/_take_rotation.sql" . }}
+{{ template "fairness/_save_rotation.sql" . }}
+{{ template "fairness/_release_rotations.sql" . }}
+{{ template "fairness/_promote.sql" . }}
+{{ template "fairness/_lane_heads.sql" . }}
+{{ template "fairness/_claim_lap.sql" . }}
+{{ template "fairness/_claim_turns.sql" . }}
+{{ template "fairness/_claim_fairly.sql" . }}
+{{ template "fairness/set_fairness_weight.sql" . }}
+{{ template "fairness/list_fairness_weights.sql" . }}
+{{ template "fairness/list_fairness_keys.sql" . }}
 {{ template "claim/_claim_queue.sql" . }}
 {{ template "claim/_claim_onward.sql" . }}
 {{ template "claim/_claim_strictly.sql" . }}

@@ -385,6 +385,31 @@ func failureTargets(r *Failure) []any {
 	}
 }
 
+// FairnessStat is a row of pgqueue.fairness_stat.
+//
+// The pending tasks of one fairness key in one queue, see list_fairness_keys. key is null for the tasks without one.
+type FairnessStat struct {
+	Queue  string
+	Key    *string
+	Weight int
+	// The backlog: READY tasks that are due.
+	Ready int64
+	// Those of the ready tasks that wait for something other than a worker, such as a resource key.
+	Blocked   int64
+	Scheduled int64
+	Running   int64
+	// How long the oldest task that waits for a worker or a resource key has been due; null if there is none.
+	LongestWait *time.Duration
+}
+
+const fairnessStatColumns = "r.queue, r.key, r.weight, r.ready, r.blocked, r.scheduled, r.running, r.longest_wait"
+
+func fairnessStatTargets(r *FairnessStat) []any {
+	return []any{
+		&r.Queue, &r.Key, &r.Weight, &r.Ready, &r.Blocked, &r.Scheduled, &r.Running, &r.LongestWait,
+	}
+}
+
 // Finding is a row of pgqueue.finding.
 //
 // The result of a diagnose check.
@@ -1295,6 +1320,22 @@ func waitingCountTargets(r *WaitingCount) []any {
 	}
 }
 
+// WeightRule is a row of pgqueue.weight_rule.
+//
+// The weight of a fairness key or class, see list_fairness_weights.
+type WeightRule struct {
+	Key    string
+	Weight int
+}
+
+const weightRuleColumns = "r.key, r.weight"
+
+func weightRuleTargets(r *WeightRule) []any {
+	return []any{
+		&r.Key, &r.Weight,
+	}
+}
+
 // WorkerSession is a row of pgqueue.worker_session.
 //
 // A worker's lease and its running tasks; see list_workers.
@@ -1458,8 +1499,9 @@ type ClaimParams struct {
 // Claim calls pgqueue.claim.
 //
 // Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
-// by priority (highest first), then by due time. Locked rows are skipped, so the call does not block and no two callers get the
-// same task. Paused queues and task types that the lease does not list are skipped too.
+// by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of
+// each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task
+// types that the lease does not list are skipped too.
 //
 // A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while
 // the queue has very many tasks of other types.
@@ -1752,6 +1794,7 @@ type DeclareTaskParams struct {
 	OnDuplicate       *string
 	Namespace         *string
 	KeepLimits        *bool
+	FairnessKey       *string
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -1774,10 +1817,14 @@ type DeclareTaskParams struct {
 // a key, and anything else raises PQ005. on_duplicate: the type's default, REUSE or LATEST; see enqueue. namespace: default
 // 'default'.
 //
-// keep_limits: if true, keep the stored resource_keys and max_payload_bytes when this call omits them; default false.
+// fairness_key: the key of tasks that are enqueued without one, written like an element of resource_keys. A path must select
+// exactly one value.
 //
-// Errors: 22023 and 22004 bad argument or selector, PQ007 bad window, PQ009 active_key_selector changed while pending tasks
-// have keys from the old one.
+// keep_limits: if true, keep the stored resource_keys, fairness_key and max_payload_bytes when this call omits them; default
+// false.
+//
+// Errors: 22023 and 22004 bad argument or selector, PQ006 bad fairness key, PQ007 bad window, PQ009 active_key_selector changed
+// while pending tasks have keys from the old one.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -1798,6 +1845,7 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optional(&a, "on_duplicate", "text", p.OnDuplicate)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "keep_limits", "boolean", p.KeepLimits)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
@@ -1810,9 +1858,9 @@ type DeleteNamespaceParams struct {
 
 // DeleteNamespace calls pgqueue.delete_namespace.
 //
-// Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules,
-// retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks
-// deleted. Other namespaces are not blocked.
+// Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights,
+// schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of
+// tasks deleted. Other namespaces are not blocked.
 //
 // force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as
 // LEASE_LOST. Default false. namespace: required.
@@ -1930,6 +1978,7 @@ type EnqueueParams struct {
 	GroupID      *uuid.UUID
 	Wait         *bool
 	Namespace    *string
+	FairnessKey  *string
 }
 
 // Enqueue calls pgqueue.enqueue.
@@ -1962,10 +2011,13 @@ type EnqueueParams struct {
 //
 // on_duplicate: what to do if a pending task has the active key. REUSE (the default, unless the type declares otherwise)
 // returns that task and drops this payload. LATEST is for work that must see the newest state. It gives a task that has not
-// started this payload, metadata, resource keys and policy, and the queue and priority if passed (REPLACED), or enqueues a
-// follower behind a running task (CREATED). BY_PAYLOAD is the default behavior with the active key derived as in
+// started this payload, metadata, resource keys and policy, and the queue, priority and fairness key if passed (REPLACED), or
+// enqueues a follower behind a running task (CREATED). BY_PAYLOAD is the default behavior with the active key derived as in
 // enqueue_unique, even if there is a window key. delay_at_most: bounds debouncing with LATEST and delay. A waiting task is
 // postponed to at most this long after its creation.
+//
+// fairness_key: 1 to 512 bytes, such as tenant:42. Within a queue and priority, the keys that have due tasks take turns, and
+// tasks without a key share one turn; see set_fairness_weight. Default the type's key, or none.
 //
 // group_id: an open group (see open_group) that the new or existing task joins.
 //
@@ -2005,6 +2057,7 @@ func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
 }
 
@@ -2035,6 +2088,7 @@ type EnqueueArraysParams struct {
 	Wait               *bool
 	GroupID            *uuid.UUID
 	Namespace          *string
+	FairnessKeys       []*string
 }
 
 // EnqueueArrays calls pgqueue.enqueue_arrays.
@@ -2043,7 +2097,7 @@ type EnqueueArraysParams struct {
 // tasks. Omit arrays that no item needs. The others must be as long as task_names, with null where an item uses the default.
 //
 // Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs,
-// max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques.
+// max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys.
 //
 // Arrays not described below correspond to the arguments of pgqueue.enqueue.
 //
@@ -2077,6 +2131,7 @@ func EnqueueArrays(ctx context.Context, db DB, p EnqueueArraysParams) ([]Receipt
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "namespace", "text", p.Namespace)
+	optionalSlice(&a, "fairness_keys", "text[]", p.FairnessKeys)
 	return many(ctx, db, receiptColumns, "pgqueue.enqueue_arrays", &a, receiptTargets)
 }
 
@@ -2101,9 +2156,9 @@ type EnqueueManyParams struct {
 // gains no dependencies; a REPLACED task adds them to its own.
 //
 // items: a JSON array of objects with the fields task_name, payload, queue, priority, run_after, delay, active_key, window_key,
-// window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate and
-// delay_at_most, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key if neither key
-// is given.
+// window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate,
+// delay_at_most and fairness_key, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key
+// if neither key is given.
 //
 // group_id: an open group that all the tasks join.
 //
@@ -2150,6 +2205,7 @@ type EnqueueUniqueParams struct {
 	GroupID      *uuid.UUID
 	Wait         *bool
 	Namespace    *string
+	FairnessKey  *string
 }
 
 // EnqueueUnique calls pgqueue.enqueue_unique.
@@ -2185,6 +2241,7 @@ func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, 
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
 }
 
@@ -2416,13 +2473,14 @@ type FingerprintParams struct {
 	WindowKey    *string
 	ResourceKeys []string
 	Metadata     json.RawMessage
+	FairnessKey  *string
 }
 
 // Fingerprint calls pgqueue.fingerprint.
 //
 // Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue,
-// priority, requested start, active key, window key, resource keys, payload and metadata. Enqueues with the same window key and
-// different fingerprints conflict (PQ001).
+// priority, requested start, active key, window key, resource keys, payload, metadata and, if there is one, the fairness key.
+// Enqueues with the same window key and different fingerprints conflict (PQ001).
 //
 // The queue defaults to 'default' and the priority to 0; a declared type's defaults are not applied. The hash excludes the
 // policy (max_attempts, backoff, timeout, lease), the window length and the metadata fields traceparent and tracestate. Empty
@@ -2439,6 +2497,7 @@ func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error
 	optional(&a, "window_key", "text", p.WindowKey)
 	optionalSlice(&a, "resource_keys", "text[]", p.ResourceKeys)
 	optionalSlice(&a, "metadata", "jsonb", p.Metadata)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, "r", "pgqueue.fingerprint", &a, value[[]byte])
 }
 
@@ -2778,6 +2837,47 @@ func ListErrors(ctx context.Context, db DB, p ListErrorsParams) ([]ErrorGroup, e
 	optional(&a, "queue", "text", p.Queue)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, errorGroupColumns, "pgqueue.list_errors", &a, errorGroupTargets)
+}
+
+// ListFairnessKeysParams are the arguments of pgqueue.list_fairness_keys. What is nil is left out and takes the function's
+// default.
+type ListFairnessKeysParams struct {
+	Queue     *string
+	OrderBy   *string
+	MaxKeys   *int
+	Namespace *string
+}
+
+// ListFairnessKeys calls pgqueue.list_fairness_keys.
+//
+// Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys,
+// the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace.
+//
+// queue: default all. order_by: backlog (default) or wait. max_keys: 1 to 1000, default 100. namespace: default 'default'.
+//
+// Errors: 22023 bad argument.
+func ListFairnessKeys(ctx context.Context, db DB, p ListFairnessKeysParams) ([]FairnessStat, error) {
+	var a args
+	optional(&a, "queue", "text", p.Queue)
+	optional(&a, "order_by", "text", p.OrderBy)
+	optional(&a, "max_keys", "integer", p.MaxKeys)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, fairnessStatColumns, "pgqueue.list_fairness_keys", &a, fairnessStatTargets)
+}
+
+// ListFairnessWeightsParams are the arguments of pgqueue.list_fairness_weights. What is nil is left out and takes the
+// function's default.
+type ListFairnessWeightsParams struct {
+	Namespace *string
+}
+
+// ListFairnessWeights calls pgqueue.list_fairness_weights.
+//
+// Lists the weights set by set_fairness_weight, ordered by key. namespace: default 'default'.
+func ListFairnessWeights(ctx context.Context, db DB, p ListFairnessWeightsParams) ([]WeightRule, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, weightRuleColumns, "pgqueue.list_fairness_weights", &a, weightRuleTargets)
 }
 
 // ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.
@@ -3335,8 +3435,9 @@ type ReleaseStaleParams struct {
 
 // ReleaseStale calls pgqueue.release_stale.
 //
-// Deletes active key rows whose task has finished or been deleted, and the state of resource keys unused for an hour. This only
-// saves space, since those keys are already free. Returns the number of active key rows deleted. Does not wait for locks.
+// Deletes active key rows whose task has finished or been deleted, the state of resource keys unused for an hour, and fair
+// scheduling cursors unused for 30 days. This only saves space, since those keys are already free. Returns the number of active
+// key rows deleted. Does not wait for locks.
 //
 // max_keys: the number of keys to check per namespace, starting at a random key; default 10000. namespace: default all. Errors:
 // 22023 bad argument.
@@ -3709,6 +3810,33 @@ func SendSignal(ctx context.Context, db DB, p SendSignalParams) (SignalReceipt, 
 	return one(ctx, db, signalReceiptColumns, "pgqueue.send_signal", &a, signalReceiptTargets)
 }
 
+// SetFairnessWeightParams are the arguments of pgqueue.set_fairness_weight. What is nil is left out and takes the function's
+// default.
+type SetFairnessWeightParams struct {
+	Key string
+
+	Weight    *int
+	Namespace *string
+}
+
+// SetFairnessWeight calls pgqueue.set_fairness_weight.
+//
+// Sets how many tasks a fairness key starts in each of its turns. It applies from the next claim, in every queue, including to
+// tasks that are already enqueued.
+//
+// key: a fairness key such as tenant:42, or a class such as tenant:*, which gives the weight to each key with that prefix.
+// weight: 1 to 100. Omit it to remove the setting: the key then has the weight of its class, or 1. namespace: default
+// 'default'.
+//
+// Errors: 22023 bad argument.
+func SetFairnessWeight(ctx context.Context, db DB, p SetFairnessWeightParams) error {
+	var a args
+	a.add("key", "text", p.Key)
+	optional(&a, "weight", "integer", p.Weight)
+	optional(&a, "namespace", "text", p.Namespace)
+	return exec(ctx, db, "pgqueue.set_fairness_weight", &a)
+}
+
 // SetProgressParams are the arguments of pgqueue.set_progress. What is nil is left out and takes the function's default.
 type SetProgressParams struct {
 	TaskID      uuid.UUID
@@ -3860,6 +3988,7 @@ type TryEnqueueParams struct {
 	GroupID      *uuid.UUID
 	Wait         *bool
 	Namespace    *string
+	FairnessKey  *string
 }
 
 // TryEnqueue calls pgqueue.try_enqueue.
@@ -3891,6 +4020,7 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
 }
 
@@ -3920,6 +4050,7 @@ type TryEnqueueUniqueParams struct {
 	GroupID      *uuid.UUID
 	Wait         *bool
 	Namespace    *string
+	FairnessKey  *string
 }
 
 // TryEnqueueUnique calls pgqueue.try_enqueue_unique.
@@ -3951,6 +4082,7 @@ func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Rec
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
 }
 

@@ -60,6 +60,9 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	if m := text("metadata", 3, `{"m": 1}`, `[]`); m != nil {
 		item.Metadata = json.RawMessage(*m)
 	}
+	if kind != plainItems {
+		item.FairnessKey = text("fairness", 3, "f", "g")
+	}
 	switch kind {
 	case plainItems:
 		item.Unique, item.Delay, item.MaxAttempts = false, nil, number("attempts", 3, 3)

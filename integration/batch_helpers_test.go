@@ -37,7 +37,8 @@ func (i batchItem) MarshalJSON() ([]byte, error) {
 	if i.Unique {
 		members["unique"] = true
 	}
-	for name, text := range map[string]*string{"queue": i.Queue, "active_key": i.ActiveKey, "window_key": i.WindowKey, "on_duplicate": i.OnDuplicate} {
+	for name, text := range map[string]*string{"queue": i.Queue, "active_key": i.ActiveKey, "window_key": i.WindowKey, "on_duplicate": i.OnDuplicate,
+		"fairness_key": i.FairnessKey} {
 		if text != nil {
 			members[name] = *text
 		}

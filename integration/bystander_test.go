@@ -70,6 +70,7 @@ var bystanderCalls = map[string][]string{
 
 	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
 	"count_waiting": {``}, "list_causes": {``}, "get_scope": {`'{type} run 1'`}, "group_graph": {`'{group}'`}, "run_now": {`array['{ready}']::uuid[], '1 minute'`},
+	"set_fairness_weight": {`'{type}:*', 2`}, "list_fairness_keys": {``}, "list_fairness_weights": {``},
 	"guard": {`'{run 1}', 1`}, "wake_step": {``}, "explain_scope": {`'{type} run 1'`}, "list_scopes": {``},
 	"declare_scope": {`'{type} run 1', 2`, `'{type}:*', rate => 2, per => '1 second'`}, "close_scope": {`'{type} run 1', delay => '1 hour'`},
 	"pause_queue": {`'{type}'`}, "resume_queue": {`'{type} paused'`}, "forget_window": {`'{type}', '{old window}'`},

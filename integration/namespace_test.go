@@ -21,6 +21,8 @@ func TestDeleteNamespace(t *testing.T) {
 		e.party(t, ns, "party of "+ns, role)
 		e.grant(t, gen.RoleKindProducer, role, ns)
 		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
+		exec(t, e.pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
+		exec(t, e.pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
 		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)

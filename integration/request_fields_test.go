@@ -71,6 +71,7 @@ var requestSamples = map[string]pgqueue.Request{
 	"Timeout":      {Timeout: time.Minute},
 	"Lease":        {Lease: time.Minute},
 	"ResourceKeys": {ResourceKeys: []string{"r"}},
+	"FairnessKey":  {FairnessKey: "tenant:1"},
 	"Metadata":     {Metadata: json.RawMessage(`{"m": 1}`)},
 	"NoWait":       {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
 }
@@ -101,8 +102,8 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		members, err := client.GroupResults(t.Context(), r.GroupID)
 		return show(len(members)) + value[string](t, e.pool, `
-			select jsonb_agg(to_jsonb(t) - '{id,namespace,waits_for}'::text[] - $2::text order by t.id)::text
-			from pgqueue.task_view t where t.namespace = $1::text and t.name <> 'other'`,
+			select jsonb_agg(to_jsonb(t) - '{id,namespace,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key) order by t.id)::text
+			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
 			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
 	}
 	for field := range reflect.TypeFor[pgqueue.Request]().Fields() {

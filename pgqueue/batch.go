@@ -174,6 +174,7 @@ func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
 		ScheduledAts:  column(requests, func(r *Request) *time.Time { return start(r.ScheduledAt) }),
 		OnDuplicates:  column(requests, (*Request).onDuplicate),
 		DelaysAtMost:  column(requests, func(r *Request) *time.Duration { return optional(r.DelayAtMost) }),
+		FairnessKeys:  column(requests, func(r *Request) *string { return optional(r.FairnessKey) }),
 		Uniques:       column(requests, func(r *Request) *bool { return optional(r.Unique) }),
 		Namespace:     &c.namespace,
 	}

@@ -47,6 +47,8 @@ type TaskOptions[T any] struct {
 	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
 	// starts only when each has a free slot. A key's concurrency limit is 1 unless Client.DeclareScope sets another.
 	ResourceKeys func(args T) []string
+	// FairnessKey returns whose work the task is, such as "tenant:42", or "" for no key. See Request.FairnessKey.
+	FairnessKey func(args T) string
 }
 
 // TaskType is a kind of task whose arguments, of type T, are encoded as JSON.
@@ -134,6 +136,9 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	if o.ResourceKeys != nil {
 		r.ResourceKeys = o.ResourceKeys(args)
 	}
+	if o.FairnessKey != nil {
+		r.FairnessKey = o.FairnessKey(args)
+	}
 	for _, option := range options {
 		option(r)
 	}
@@ -183,8 +188,8 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 }
 
 // Register declares the types in the database: their defaults, and that their active and window keys are required, also of enqueues from
-// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys and max_payload_bytes, which only
-// pgqueue.declare_task can set. TaskOptions.ResourceKeys is a Go function, so it applies only to enqueues through the Go type.
+// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys, fairness_key and max_payload_bytes, which only
+// pgqueue.declare_task can set. TaskOptions.ResourceKeys and FairnessKey are Go functions, so they apply only to enqueues through the Go type.
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
 		p := t.declaration()

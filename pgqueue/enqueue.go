@@ -36,6 +36,9 @@ type Request struct {
 	Queue string
 	// Priority ranges from -100 to 100, and higher runs first. Defaults to 0.
 	Priority *int
+	// FairnessKey names whose work this is, such as "tenant:42". Within a queue and priority, the keys that have due
+	// tasks take turns; see Client.SetFairnessWeight. It has the same limits as ActiveKey.
+	FairnessKey string
 	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
 	RunAfter time.Time
 	Delay    time.Duration
@@ -116,7 +119,7 @@ func (c *Client) try(ctx context.Context, db gen.DB, r Request) (gen.Receipt, er
 		OnDuplicate: r.onDuplicate(), DelayAtMost: optional(r.DelayAtMost), GroupID: optional(r.GroupID),
 		MaxAttempts: optional(r.MaxAttempts), Backoff: optional(r.Backoff), MaxBackoff: optional(r.MaxBackoff),
 		Timeout: optional(r.Timeout), Lease: optional(r.Lease),
-		ResourceKeys: r.ResourceKeys, Metadata: r.Metadata, Namespace: &c.namespace,
+		ResourceKeys: r.ResourceKeys, FairnessKey: optional(r.FairnessKey), Metadata: r.Metadata, Namespace: &c.namespace,
 	}
 	if r.NoWait {
 		wait := false
@@ -147,6 +150,7 @@ func (r Request) item() (map[string]any, error) {
 	put(item, "queue", r.Queue)
 	put(item, "active_key", r.ActiveKey)
 	put(item, "window_key", r.WindowKey)
+	put(item, "fairness_key", r.FairnessKey)
 	put(item, "unique", r.Unique)
 	put(item, "on_duplicate", value(r.onDuplicate()))
 	put(item, "max_attempts", r.MaxAttempts)
@@ -208,7 +212,7 @@ func (r Request) Check() error {
 		return r.err
 	}
 	for _, t := range []struct{ what, text string }{
-		{"active_key", r.ActiveKey}, {"window_key", r.WindowKey},
+		{"active_key", r.ActiveKey}, {"window_key", r.WindowKey}, {"fairness_key", r.FairnessKey},
 	} {
 		if !utf8.ValidString(t.text) {
 			return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: %s is not valid UTF-8: %q", t.what, t.text), err: ErrInvalidKey}

@@ -58,7 +58,7 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 		}
 		// The database cannot call a Go function, and the function may return no keys, so they cannot be required either.
 		// A declared type has no delay.
-		if name != "ResourceKeys" && name != "Delay" && name != "DelayAtMost" && reflect.DeepEqual(with.declaration(), without.declaration()) {
+		if name != "ResourceKeys" && name != "FairnessKey" && name != "Delay" && name != "DelayAtMost" && reflect.DeepEqual(with.declaration(), without.declaration()) {
 			t.Errorf("Register drops TaskOptions.%s", name)
 		}
 	}

@@ -46,6 +46,7 @@ var members = []member{
 	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
 	{"priority", kindInt, func(r *pgqueue.Request) any { return &r.Priority }, "", "-100 to 100, higher first (default 0)"},
+	{"fairness_key", kindKey, func(r *pgqueue.Request) any { return &r.FairnessKey }, "it is empty, a key is 1 to 512 bytes", "take turns with the other keys of the queue, such as tenant:42"},
 	{"delay", kindSpan, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
 	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
 	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},

@@ -13,13 +13,14 @@ begin
 	return query
 	with created as (
 		insert into pgqueue.task_live as t (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
-			lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
+			lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane)
 		select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', i.awaits),
 			case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) end, coalesce(i.priority, 0),
 			coalesce(i.max_attempts, 10), coalesce(i.run_after, pgqueue._later(p_now, i.delay), p_now),
 			coalesce(i.scheduled_at, i.run_after, pgqueue._later(p_now, i.delay)), p_now,
 			i.lock_key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null'), i.resource_keys, i.grouped,
-			case when num_nonnulls(i.backoff, i.max_backoff, i.timeout, i.lease) > 0 then pgqueue._policy(i.backoff, i.max_backoff, i.timeout, i.lease) end
+			case when num_nonnulls(i.backoff, i.max_backoff, i.timeout, i.lease) > 0 then pgqueue._policy(i.backoff, i.max_backoff, i.timeout, i.lease) end,
+			i.fairness_key, pgqueue._lane(i.fairness_key, (i.run_after > p_now or i.delay > interval '0') is not true)
 		from rows from (unnest(p_ids, p_lock_keys, p_wanted), unnest(p_requests)) i (id, lock_key, wanted)
 		where i.wanted and (cardinality(p_taken) = cardinality(p_ids) or i.lock_key is null or i.id in (select k.id from unnest(p_taken) k (id)))
 		returning t.id, t.queue, t.priority, t.run_after

@@ -22,7 +22,8 @@ create or replace function pgqueue.enqueue_arrays(
 	continue_on_conflict boolean default null,
 	wait boolean default null,
 	group_id uuid default null,
-	namespace text default null)
+	namespace text default null,
+	fairness_keys text[] default null)
 returns setof pgqueue.receipt
 language plpgsql
 volatile
@@ -46,7 +47,7 @@ declare
 		'scheduled_ats', cardinality(enqueue_arrays.scheduled_ats), 'on_duplicates', cardinality(enqueue_arrays.on_duplicates),
 		'delays_at_most', cardinality(enqueue_arrays.delays_at_most), 'uniques', cardinality(enqueue_arrays.uniques),
 		'payloads', pgqueue._array_length(enqueue_arrays.payloads), 'metadata', pgqueue._array_length(enqueue_arrays.metadata),
-		'resource_keys', pgqueue._array_length(enqueue_arrays.resource_keys))));
+		'fairness_keys', cardinality(enqueue_arrays.fairness_keys), 'resource_keys', pgqueue._array_length(enqueue_arrays.resource_keys))));
 	v_no_string constant jsonpath := jsonpath '$[*] ? (@.type() != "string" && @.type() != "null")';
 	v_ids uuid[];
 	v_created_at timestamptz;
@@ -57,7 +58,7 @@ begin
 	end if;
 	if num_nonnulls(enqueue_arrays.run_afters, enqueue_arrays.delays, enqueue_arrays.window_keys, enqueue_arrays.window_lengths, enqueue_arrays.backoffs,
 			enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases, enqueue_arrays.resource_keys, enqueue_arrays.scheduled_ats,
-			enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.group_id) = 0 then
+			enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.group_id, enqueue_arrays.fairness_keys) = 0 then
 		select b.ids, b.created_at, b.receipts into v_ids, v_created_at, v_receipts
 		from pgqueue._batch_plain(v_namespace, enqueue_arrays.task_names, enqueue_arrays.payloads, enqueue_arrays.queues, enqueue_arrays.priorities,
 			enqueue_arrays.active_keys, enqueue_arrays.max_attempts, enqueue_arrays.metadata, coalesce(enqueue_arrays.wait, true)) b;
@@ -75,16 +76,16 @@ begin
 				case when jsonb_typeof(i.resource_keys) = 'array' and not i.resource_keys @? v_no_string then array(select jsonb_array_elements_text(i.resource_keys)) end,
 				i.metadata, i.scheduled_at, i.on_duplicate, i.delay_at_most, null, enqueue_arrays.group_id is not null, null, i.is_unique, i.ordinal, false,
 				case when jsonb_typeof(i.resource_keys) not in ('array', 'null') or i.resource_keys @? v_no_string then pgqueue._refusal('22023',
-					format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(i.resource_keys))) end)::pgqueue._request
+					format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(i.resource_keys))) end, i.fairness_key)::pgqueue._request
 			from rows from (
 				unnest(enqueue_arrays.task_names, enqueue_arrays.queues, enqueue_arrays.priorities, enqueue_arrays.run_afters, enqueue_arrays.delays,
 					enqueue_arrays.active_keys, enqueue_arrays.window_keys, enqueue_arrays.window_lengths, enqueue_arrays.max_attempts,
 					enqueue_arrays.backoffs, enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases, enqueue_arrays.scheduled_ats,
-					enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques),
+					enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.fairness_keys),
 				jsonb_array_elements(enqueue_arrays.payloads), jsonb_array_elements(enqueue_arrays.resource_keys),
 				jsonb_array_elements(enqueue_arrays.metadata)
 			) with ordinality i (task_name, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff,
-				max_backoff, timeout, lease, scheduled_at, on_duplicate, delay_at_most, is_unique, payload, resource_keys, metadata, ordinal)
+				max_backoff, timeout, lease, scheduled_at, on_duplicate, delay_at_most, is_unique, fairness_key, payload, resource_keys, metadata, ordinal)
 		), coalesce(enqueue_arrays.wait, true), coalesce(enqueue_arrays.continue_on_conflict, false));
 	end if;
 	if enqueue_arrays.group_id is not null then
@@ -98,7 +99,7 @@ end
 $$;
 comment on function pgqueue.enqueue_arrays is
 'Like enqueue_many, but takes one array per field instead of one object per item. This is the fastest way to enqueue many tasks. Omit arrays that no item needs. The others must be as long as task_names, with null where an item uses the default.
-Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs, max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques.
+Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs, max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys.
 Arrays not described below correspond to the arguments of pgqueue.enqueue.
 payloads, metadata: a JSON array of any values. resource_keys: a JSON array of string arrays. uniques: true derives the active key if neither key is given. group_id, continue_on_conflict, wait, namespace: see enqueue_many.
 Returns one receipt per item, in input order. Errors: those of enqueue_many; 22023 the arrays differ in length.';

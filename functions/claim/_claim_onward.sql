@@ -5,6 +5,8 @@
 -- setting of its own, and its claims begin there for the next second. It is a hint and no more: a pooler that mixes sessions does no harm, and what
 -- is put before that place meanwhile waits for the next look from the beginning. Tasks of the last second are always looked at, because a task can be
 -- seen only a moment after the time that it is dated.
+--
+-- At a priority with fairness keys the position has no id: _claim_turns keeps one for each lane.
 create or replace function pgqueue._claim_onward(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz, p_setting text)
 returns pgqueue._claimed
@@ -15,7 +17,7 @@ declare
 	-- Priority, due time in microseconds, id, time of the last look from the beginning in microseconds. Anybody may write a setting:
 	-- what does not look like a position is none.
 	v_position text[] := string_to_array(substring(current_setting(p_setting, true)
-		from '^-?\d{1,3} -?\d{1,17} [0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12} \d{1,17}$'), ' ');
+		from '^-?\d{1,3} -?\d{1,17} (?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})? \d{1,17}$'), ' ', '');
 	v_since bigint := v_position[4]::bigint;
 	v_walked bigint;
 	v_claimed pgqueue._claimed;
@@ -38,6 +40,10 @@ begin
 		-- Count the second from here, not from the start of the call: if this look took longer than that, the next claim would begin at the front of
 		-- the queue again.
 		v_since := (extract(epoch from pgqueue._now()) * 1000000)::bigint;
+	end if;
+	if v_claimed.keyed_priority is not null then
+		perform set_config(p_setting, concat_ws(' ', v_claimed.keyed_priority, 0, '', v_since), false);
+		return v_claimed;
 	end if;
 	v_last := v_claimed.tasks[p_limit]; -- null when there were fewer; then the look has passed the lowest priority, -100
 	perform set_config(p_setting, concat_ws(' ', coalesce(v_last.priority, -101),

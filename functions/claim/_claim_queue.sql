@@ -1,9 +1,9 @@
 -- Claims due tasks of one queue, the higher priority first, then by due time and id. It reads one range of the index for each priority, so
--- that tasks that are not due yet are never walked.
+-- that tasks that are not due yet are never walked. From the first priority that has fairness keys, _claim_fairly takes over.
 --
 -- p_task_names: the task types to claim; null for all. p_floor: see _suspect_floor.
 -- p_priority, p_after, p_after_id: a position in the queue. Tasks of its priority that come before it are not looked at, and of higher
--- priorities not those that were due before p_seen.
+-- priorities not those that were due before p_seen. A position without p_after_id is a priority that has fairness keys.
 create or replace function pgqueue._claim_queue(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
 	p_priority integer default null, p_after timestamptz default null, p_after_id uuid default null, p_seen timestamptz default null)
@@ -14,18 +14,20 @@ as $$
 declare
 	v_claimed pgqueue._claimed;
 begin
+	-- A priority with fairness keys appears in level as 1000 less, which ends the recursion and matches no task. Its first index entry shows it, because
+	-- lane u sorts last. Ordering by lane explicitly would sort the whole queue while an upgrade is still building that index.
 	with recursive level (priority) as (
 		select 101
 		where not exists (select from pgqueue.queue q where q.namespace = p_namespace and q.name = p_queue and q.paused_at is not null)
 		union all
 		select coalesce((
-				select t.priority::integer
+				select case when t.lane = 'u' then t.priority else t.priority - 1000 end
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < l.priority
 					and t.priority > case when l.priority > p_priority then p_priority else -101 end
 				order by t.priority desc
 				limit 1
-			), case when l.priority > p_priority then p_priority end)
+			), case when l.priority > p_priority then p_priority - 1000 * num_nulls(p_after_id) end)
 		from level l
 		where l.priority is not null
 	), candidate as materialized (
@@ -34,7 +36,7 @@ begin
 		cross join lateral (
 			select t.ctid as place
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = l.priority and t.run_after <= p_now
+			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = l.priority and t.lane = 'u' and t.run_after <= p_now
 				and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
 				and (t.run_after, t.id) > (case when l.priority = p_priority then p_after when l.priority > p_priority then p_seen else '-infinity' end,
 					case when l.priority = p_priority then p_after_id else '00000000-0000-0000-0000-000000000000' end)
@@ -57,9 +59,12 @@ begin
 	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
 			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task
 		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null),
-		bool_or(c.attempt >= c.max_attempts)
+		bool_or(c.attempt >= c.max_attempts), case when count(*) < p_limit then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean
 	into v_claimed
 	from claimed c;
+	if v_claimed.keyed_priority is not null then
+		return pgqueue._claim_fairly(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, p_priority, v_claimed);
+	end if;
 	return v_claimed;
 end
 $$;

@@ -70,6 +70,9 @@ begin
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
+			if v_found.promoted then
+				perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
+			end if;
 			if v_found.suspects then
 				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
 			end if;
@@ -94,7 +97,7 @@ begin
 end
 $$;
 comment on function pgqueue.claim is
-'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
+'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
 A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while the queue has very many tasks of other types.
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled.

@@ -33,16 +33,17 @@ begin
 	elsif '*' = any (v_queues) then
 		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
 	end if;
-	-- One probe for each possible priority. Finding the priorities in use would walk the dead entries at the front of the queue.
+	-- One probe for each possible priority and lane. Finding the priorities in use would walk the dead entries at the front of the queue.
 	select min(n.run_after) into v_due
 	from unnest(v_queues) q (name)
 	cross join generate_series(-100, 100) p (priority)
+	cross join (values ('t'), ('u')) a (lane) -- the other lanes hold only due tasks
 	cross join lateral (
 		select s.run_after
 		from (
 			select t.run_after, t.name
 			from pgqueue.task_live t
-			where t.namespace = v_namespace and t.queue = q.name and t.claimable and t.priority = p.priority and t.run_after > v_after
+			where t.namespace = v_namespace and t.queue = q.name and t.claimable and t.priority = p.priority and t.lane = a.lane and t.run_after > v_after
 			order by t.run_after
 			limit 1000
 		) s

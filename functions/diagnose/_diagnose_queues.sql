@@ -21,11 +21,19 @@ begin
 		cross join lateral (
 			select min(d.run_after) as since, string_agg(distinct d.name, ', ') as types, min(d.name) as type
 			from (
-				select t.name, t.run_after
+				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable
-				order by t.priority desc, t.run_after, t.id
-				limit 100
+				order by t.priority desc -- and then in the order of task_claim_idx
+				limit 100)
+				union all
+				-- Tasks without a fairness key come after all those with one, even if these are not due.
+				(select t.name, t.run_after
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = 'u' and t.priority = (
+					select o.priority from pgqueue.task_live o where o.namespace = p_namespace and o.queue = q.name and o.claimable order by o.priority desc limit 1)
+				order by t.run_after, t.id
+				limit 100)
 			) d
 			where d.run_after <= p_now and (p.paused_at is not null or not exists (
 				select from worker s

@@ -36,7 +36,7 @@ begin
 			select t.id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = w.queue and t.claimable and t.run_after <= p_now
-			order by t.priority desc, t.run_after, t.id
+			order by t.priority desc
 			limit 1
 		) d on true
 		where f.ended = cardinality(h.holders) and f.since < p_now - interval '1 minute' and d.id is null;

@@ -65,6 +65,6 @@ begin
 		end if;
 	end if;
 	return pgqueue._gate(p_namespace, row(p_task_name, p_payload, p_queue, p_priority, null, null, p_active_key, null, null, p_max_attempts, null, null, null, null,
-		p_resource_keys, p_metadata, null, null, null, null, null, null, p_unique, 1, false, null)::pgqueue._request, true);
+		p_resource_keys, p_metadata, null, null, null, null, null, null, p_unique, 1, false, null, null)::pgqueue._request, true);
 end
 $$;

@@ -25,7 +25,7 @@ declare
 	r alias for p_request;
 	v_plain boolean := pgqueue._plain(p_namespace, r.task_name, r.queue, r.active_key, r.priority, r.max_attempts, r.payload,
 			num_nonnulls(r.run_after, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.group_id, r.delay, r.backoff, r.max_backoff, r.timeout, r.lease, r.window_key, r.window_length))
-		and pgqueue._plain_extras(r.metadata, r.resource_keys);
+		and pgqueue._plain_extras(r.metadata, r.resource_keys, r.fairness_key);
 	v_resolve boolean := false;
 	v_lock uuid := pgqueue._lock_key(r.task_name, r.active_key);
 	v_window uuid;
@@ -195,11 +195,12 @@ begin
 		v_also_waits_for := nullif(v_waits[2:], '{}');
 	end if;
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts, run_after, scheduled_at, created_at,
-		lock_key, active_key, payload, metadata, resource_keys, grouped, policy)
+		lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane)
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10),
 		coalesce(r.run_after, v_now), coalesce(r.scheduled_at, r.run_after), v_now,
-		v_lock, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, v_policy);
+		v_lock, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, v_policy,
+		r.fairness_key, pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true));
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now), 0, v_now,
 		null, null, null, null, null)::pgqueue.receipt;
 end

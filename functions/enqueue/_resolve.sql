@@ -26,6 +26,13 @@ begin
 	r.payload := coalesce(r.payload, 'null');
 	r.metadata := nullif(r.metadata, 'null');
 	r.resolved := true;
+	if r.fairness_key is not null then
+		r.refusal := coalesce(r.refusal,
+			case when r.fairness_key = '' and p_request.fairness_key is null then
+				pgqueue._refusal('PQ005', format('key_selector_failed: fairness_key %s of task %s must select one string, number or boolean, and not be empty',
+					to_jsonb(v_type.fairness_key), to_jsonb(r.task_name)), jsonb_build_object('what', 'fairness_key', 'selector', v_type.fairness_key)) end,
+			pgqueue._key_error('fairness_key', r.fairness_key));
+	end if;
 	r.refusal := coalesce(r.refusal,
 		case when array_position(r.resource_keys, null) is not null and array_position(p_request.resource_keys, null) is null then
 			pgqueue._refusal('PQ005', format('key_selector_failed: resource_keys %s of task %s: a path finds nothing in the payload, or no string, number or boolean',

@@ -53,7 +53,9 @@ begin
 			max_attempts = t.attempt + coalesce(r.max_attempts, 10), generation = p_id, progress = null,
 			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, r.delay_at_most)) end, t.run_after),
 			scheduled_at = coalesce(r.scheduled_at, v_start, t.scheduled_at),
-			queue = coalesce(r.queue, t.queue), priority = coalesce(r.priority, t.priority), grouped = t.grouped or r.grouped
+			queue = coalesce(r.queue, t.queue), priority = coalesce(r.priority, t.priority), grouped = t.grouped or r.grouped,
+			fairness_key = coalesce(r.fairness_key, t.fairness_key),
+			lane = pgqueue._lane(coalesce(r.fairness_key, t.fairness_key), coalesce(v_start, t.run_after) <= v_now)
 		where t.namespace = p_namespace and t.id = p_holder_id
 		returning 1, t.id, 'REPLACED'::pgqueue.disposition, 'ACTIVE'::pgqueue.duplicate_match, false, t.queue, t.status, t.priority::integer, t.run_after, t.attempt, t.created_at,
 			null::text, null::text, null::jsonb, null::uuid, null::uuid

@@ -20,7 +20,8 @@ create or replace function pgqueue.enqueue(
 	delay_at_most interval default null,
 	group_id uuid default null,
 	wait boolean default null,
-	namespace text default null)
+	namespace text default null,
+	fairness_key text default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -34,7 +35,7 @@ declare
 	v_receipt pgqueue.receipt;
 begin
 	if enqueue.wait is not false and num_nonnulls(enqueue.run_after, enqueue.delay, enqueue.window_key, enqueue.window_length, enqueue.backoff,
-			enqueue.max_backoff, enqueue.timeout, enqueue.lease, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most, enqueue.group_id) = 0
+			enqueue.max_backoff, enqueue.timeout, enqueue.lease, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most, enqueue.group_id, enqueue.fairness_key) = 0
 			then
 		v_receipt := pgqueue._enqueue(v_namespace, enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.active_key,
 			enqueue.max_attempts, enqueue.resource_keys, enqueue.metadata, false);
@@ -42,7 +43,7 @@ begin
 		v_receipt := pgqueue._gate(v_namespace, row(enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.run_after,
 			enqueue.delay, enqueue.active_key, enqueue.window_key, enqueue.window_length, enqueue.max_attempts, enqueue.backoff, enqueue.max_backoff,
 			enqueue.timeout, enqueue.lease, enqueue.resource_keys, enqueue.metadata, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most,
-			enqueue.group_id, null, null, false, 1, false, null)::pgqueue._request, coalesce(enqueue.wait, true));
+			enqueue.group_id, null, null, false, 1, false, null, enqueue.fairness_key)::pgqueue._request, coalesce(enqueue.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;
@@ -63,7 +64,8 @@ active_key: 1 to 512 bytes. No second task with this name and key is created whi
 window_key with window_length: an idempotency key and its lifetime, counted from the first accepted request. Repeating the request returns the same task, even if it has finished or been pruned.
 max_attempts: default 10. backoff: the first retry delay, doubled on each retry up to max_backoff; defaults 5 seconds and 1 hour. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a heartbeat; default the worker''s lease length.
 resource_keys: up to 16 strings of 1 to 512 bytes naming the resources the task uses, such as tenant:42. Each key has a concurrency limit of 1 unless declare_scope sets another. metadata: any JSON value up to 64 KiB, stored with the task. scheduled_at: the task''s logical time, passed to its worker; default the requested start.
-on_duplicate: what to do if a pending task has the active key. REUSE (the default, unless the type declares otherwise) returns that task and drops this payload. LATEST is for work that must see the newest state. It gives a task that has not started this payload, metadata, resource keys and policy, and the queue and priority if passed (REPLACED), or enqueues a follower behind a running task (CREATED). BY_PAYLOAD is the default behavior with the active key derived as in enqueue_unique, even if there is a window key. delay_at_most: bounds debouncing with LATEST and delay. A waiting task is postponed to at most this long after its creation.
+on_duplicate: what to do if a pending task has the active key. REUSE (the default, unless the type declares otherwise) returns that task and drops this payload. LATEST is for work that must see the newest state. It gives a task that has not started this payload, metadata, resource keys and policy, and the queue, priority and fairness key if passed (REPLACED), or enqueues a follower behind a running task (CREATED). BY_PAYLOAD is the default behavior with the active key derived as in enqueue_unique, even if there is a window key. delay_at_most: bounds debouncing with LATEST and delay. A waiting task is postponed to at most this long after its creation.
+fairness_key: 1 to 512 bytes, such as tenant:42. Within a queue and priority, the keys that have due tasks take turns, and tasks without a key share one turn; see set_fairness_weight. Default the type''s key, or none.
 group_id: an open group (see open_group) that the new or existing task joins.
 wait: what to do if an uncommitted transaction has enqueued the same key. If true (default), wait for it, up to lock_timeout. If false, fail immediately with 40001.
 namespace: default ''default''. A declared type (declare_task) has its own defaults for queue, priority and policy, and its keys apply to every call.

@@ -20,7 +20,8 @@ create or replace function pgqueue.enqueue_unique(
 	delay_at_most interval default null,
 	group_id uuid default null,
 	wait boolean default null,
-	namespace text default null)
+	namespace text default null,
+	fairness_key text default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -35,7 +36,7 @@ declare
 begin
 	if enqueue_unique.wait is not false and enqueue_unique.active_key is not null and num_nonnulls(enqueue_unique.run_after, enqueue_unique.delay,
 			enqueue_unique.window_key, enqueue_unique.window_length, enqueue_unique.backoff, enqueue_unique.max_backoff, enqueue_unique.timeout,
-			enqueue_unique.lease, enqueue_unique.scheduled_at, enqueue_unique.on_duplicate, enqueue_unique.delay_at_most, enqueue_unique.group_id) = 0 then
+			enqueue_unique.lease, enqueue_unique.scheduled_at, enqueue_unique.on_duplicate, enqueue_unique.delay_at_most, enqueue_unique.group_id, enqueue_unique.fairness_key) = 0 then
 		v_receipt := pgqueue._enqueue(v_namespace, enqueue_unique.task_name, enqueue_unique.payload, enqueue_unique.queue, enqueue_unique.priority,
 			enqueue_unique.active_key, enqueue_unique.max_attempts, enqueue_unique.resource_keys, enqueue_unique.metadata, true);
 	else
@@ -43,7 +44,7 @@ begin
 			enqueue_unique.run_after, enqueue_unique.delay, enqueue_unique.active_key, enqueue_unique.window_key, enqueue_unique.window_length,
 			enqueue_unique.max_attempts, enqueue_unique.backoff, enqueue_unique.max_backoff, enqueue_unique.timeout, enqueue_unique.lease,
 			enqueue_unique.resource_keys, enqueue_unique.metadata, enqueue_unique.scheduled_at, enqueue_unique.on_duplicate, enqueue_unique.delay_at_most,
-			enqueue_unique.group_id, null, null, true, 1, false, null)::pgqueue._request, coalesce(enqueue_unique.wait, true));
+			enqueue_unique.group_id, null, null, true, 1, false, null, enqueue_unique.fairness_key)::pgqueue._request, coalesce(enqueue_unique.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;

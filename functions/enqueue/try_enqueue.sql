@@ -20,7 +20,8 @@ create or replace function pgqueue.try_enqueue(
 	delay_at_most interval default null,
 	group_id uuid default null,
 	wait boolean default null,
-	namespace text default null)
+	namespace text default null,
+	fairness_key text default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -35,7 +36,7 @@ declare
 begin
 	if try_enqueue.wait is not false and num_nonnulls(try_enqueue.run_after, try_enqueue.delay, try_enqueue.window_key, try_enqueue.window_length,
 			try_enqueue.backoff, try_enqueue.max_backoff, try_enqueue.timeout, try_enqueue.lease, try_enqueue.scheduled_at, try_enqueue.on_duplicate,
-			try_enqueue.delay_at_most, try_enqueue.group_id) = 0 then
+			try_enqueue.delay_at_most, try_enqueue.group_id, try_enqueue.fairness_key) = 0 then
 		v_receipt := pgqueue._enqueue(v_namespace, try_enqueue.task_name, try_enqueue.payload, try_enqueue.queue, try_enqueue.priority,
 			try_enqueue.active_key, try_enqueue.max_attempts, try_enqueue.resource_keys, try_enqueue.metadata, false);
 	else
@@ -43,7 +44,7 @@ begin
 			try_enqueue.run_after, try_enqueue.delay, try_enqueue.active_key, try_enqueue.window_key, try_enqueue.window_length, try_enqueue.max_attempts,
 			try_enqueue.backoff, try_enqueue.max_backoff, try_enqueue.timeout, try_enqueue.lease, try_enqueue.resource_keys, try_enqueue.metadata,
 			try_enqueue.scheduled_at, try_enqueue.on_duplicate, try_enqueue.delay_at_most, try_enqueue.group_id, null, null, false, 1, false,
-			null)::pgqueue._request, coalesce(try_enqueue.wait, true));
+			null, try_enqueue.fairness_key)::pgqueue._request, coalesce(try_enqueue.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;

@@ -20,7 +20,8 @@ create or replace function pgqueue.try_enqueue_unique(
 	delay_at_most interval default null,
 	group_id uuid default null,
 	wait boolean default null,
-	namespace text default null)
+	namespace text default null,
+	fairness_key text default null)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -36,7 +37,7 @@ begin
 	if try_enqueue_unique.wait is not false and try_enqueue_unique.active_key is not null and num_nonnulls(try_enqueue_unique.run_after,
 			try_enqueue_unique.delay, try_enqueue_unique.window_key, try_enqueue_unique.window_length, try_enqueue_unique.backoff,
 			try_enqueue_unique.max_backoff, try_enqueue_unique.timeout, try_enqueue_unique.lease, try_enqueue_unique.scheduled_at,
-			try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most, try_enqueue_unique.group_id) = 0 then
+			try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most, try_enqueue_unique.group_id, try_enqueue_unique.fairness_key) = 0 then
 		v_receipt := pgqueue._enqueue(v_namespace, try_enqueue_unique.task_name, try_enqueue_unique.payload, try_enqueue_unique.queue,
 			try_enqueue_unique.priority, try_enqueue_unique.active_key, try_enqueue_unique.max_attempts, try_enqueue_unique.resource_keys,
 			try_enqueue_unique.metadata, true);
@@ -46,7 +47,7 @@ begin
 			try_enqueue_unique.window_key, try_enqueue_unique.window_length, try_enqueue_unique.max_attempts, try_enqueue_unique.backoff,
 			try_enqueue_unique.max_backoff, try_enqueue_unique.timeout, try_enqueue_unique.lease, try_enqueue_unique.resource_keys,
 			try_enqueue_unique.metadata, try_enqueue_unique.scheduled_at, try_enqueue_unique.on_duplicate, try_enqueue_unique.delay_at_most,
-			try_enqueue_unique.group_id, null, null, true, 1, false, null)::pgqueue._request, coalesce(try_enqueue_unique.wait, true));
+			try_enqueue_unique.group_id, null, null, true, 1, false, null, try_enqueue_unique.fairness_key)::pgqueue._request, coalesce(try_enqueue_unique.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;

@@ -19,11 +19,11 @@ begin
 	insert into pgqueue.task_history (
 		namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
 		started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload, metadata,
-		resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit,
+		resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
 		lease_id, worker)
 	select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status, t.attempt, t.lease_number,
 		t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for, t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata,
-		t.resource_keys, t.grouped, t.policy, t.generation, t.superseded_by, t.large_group, t.crash_limit,
+		t.resource_keys, t.grouped, t.policy, t.generation, t.superseded_by, t.large_group, t.crash_limit, t.fairness_key,
 		nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.ctid = any (p_places);

@@ -16,5 +16,6 @@ select pgqueue._sha256(jsonb_build_array(
 		extract(hour from p_request.delay) * 3600 + extract(minute from p_request.delay) * 60 + extract(second from p_request.delay))
 	end,
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), p_request.payload,
-	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}') else p_request.metadata end))
+	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}') else p_request.metadata end)
+	|| case when p_request.fairness_key is null then '[]' else jsonb_build_array(p_request.fairness_key) end)
 $$;

@@ -60,10 +60,11 @@ begin
 		get diagnostics v_deleted = row_count;
 		v_total := v_total + v_deleted;
 		perform pgqueue._release_resource_keys(v_namespace, v_max);
+		perform pgqueue._release_rotations(v_namespace, v_max);
 	end loop;
 	return v_total;
 end
 $$;
 comment on function pgqueue.release_stale is
-'Deletes active key rows whose task has finished or been deleted, and the state of resource keys unused for an hour. This only saves space, since those keys are already free. Returns the number of active key rows deleted. Does not wait for locks.
+'Deletes active key rows whose task has finished or been deleted, the state of resource keys unused for an hour, and fair scheduling cursors unused for 30 days. This only saves space, since those keys are already free. Returns the number of active key rows deleted. Does not wait for locks.
 max_keys: the number of keys to check per namespace, starting at a random key; default 10000. namespace: default all. Errors: 22023 bad argument.';

@@ -51,6 +51,8 @@ begin
 	delete from pgqueue.resource_start s where s.namespace = v_namespace;
 	delete from pgqueue.schedule s where s.namespace = v_namespace;
 	delete from pgqueue.scope s where s.namespace = v_namespace;
+	delete from pgqueue.fairness_weight w where w.namespace = v_namespace;
+	delete from pgqueue.rotation r where r.namespace = v_namespace;
 	delete from pgqueue.task_type y where y.namespace = v_namespace;
 	delete from pgqueue.retention r where r.namespace = v_namespace;
 	delete from pgqueue.count_log l where l.namespace = v_namespace;
@@ -60,6 +62,6 @@ begin
 end
 $$;
 comment on function pgqueue.delete_namespace is
-'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
+'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
 force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
 Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';

@@ -60,6 +60,7 @@ begin
 	end if;
 	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
+		lane = pgqueue._lane(t.fairness_key, false),
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false, lease_number = t.lease_number + 1
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);

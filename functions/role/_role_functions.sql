@@ -13,6 +13,7 @@ from (values
 		save_step,list_steps,get_checkpoint,sleep,await_signal,
 		guard,report_stuck,close_scope,wake_step,run_schedules,reap_lost,release_stale,archive_step,prune,prune_step,preview_prune,maintain,maintain_all,get_result,list_settled,group_results,schema_version}'),
 	('READER', '{find_tasks,list_errors,get_task,get_result,list_settled,group_results,expand_id,list_attempts,list_tasks,list_windows,list_workers,explain_key,explain_task,queue_activity,queue_stats,
+		list_fairness_keys,list_fairness_weights,
 		count_waiting,list_causes,get_scope,group_graph,
 		list_retention,list_steps,list_stuck_handlers,explain_scope,list_scopes,list_schedules,preview_prune,check_invariants,diagnose,pending_holder,unique_key,fingerprint,next_tick,cron_warning,schedule_warning,schema_version}')) k (kind, names)
 cross join unnest(k.names) f (name)

@@ -33,6 +33,7 @@ begin
 	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
 	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);
 	return coalesce((r.refusal).error_message, (pgqueue._argument_error(s.namespace, r, greatest(v_type.max_payload_bytes, 1048576))).error_message,
-		(pgqueue._key_error('active_key', r.active_key)).error_message, (pgqueue._key_error('window_key', r.window_key)).error_message);
+		(pgqueue._key_error('active_key', r.active_key)).error_message, (pgqueue._key_error('window_key', r.window_key)).error_message,
+		(pgqueue._key_error('fairness_key', r.fairness_key)).error_message);
 end
 $$;

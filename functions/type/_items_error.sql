@@ -10,7 +10,7 @@ declare
 		"run_after": "string", "delay": "string", "active_key": "string", "window_key": "string", "window_length": "string",
 		"max_attempts": "number", "backoff": "string", "max_backoff": "string", "timeout": "string", "lease": "string",
 		"resource_keys": "array of strings", "metadata": "value", "scheduled_at": "string", "on_duplicate": "string", "delay_at_most": "string", "unique": "boolean",
-		"after": "array of numbers", "needs_success": "boolean"}';
+		"fairness_key": "string", "after": "array of numbers", "needs_success": "boolean"}';
 	v_wrong record;
 begin
 	if jsonb_typeof(p_items) is distinct from 'array' then

@@ -17,5 +17,5 @@ select row(p_request.task_name, p_request.payload, coalesce(p_request.queue, p_t
 		and not coalesce(p_type.window_required, false) and pgqueue._size_error('payload', p_request.payload, p_type.max_payload_bytes) is null
 		and case when p_type.active_selector is null then p_request.active_key is not null or not coalesce(p_type.active_required, false)
 			else p_type.active_selector::text = '$' and p_request.active_key is null end,
-	p_request.refusal)::pgqueue._request
+	p_request.refusal, coalesce(p_request.fairness_key, pgqueue._declared_fairness(p_type.fairness_key, coalesce(p_request.payload, 'null'))))::pgqueue._request
 $$;

@@ -1,0 +1,3 @@
+select pgqueue.set_fairness_weight('premium:*', 5);
+-- example
+select * from pgqueue.list_fairness_weights();

@@ -1,0 +1,1 @@
+select pgqueue.set_fairness_weight('premium:*', 5);

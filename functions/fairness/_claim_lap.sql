@@ -1,0 +1,82 @@
+-- Claims up to p_limit tasks in one lap: the rest of the current lane's turn, then p_turns turns of each following lane.
+-- The query is lazy, so it visits and locks no more than it needs.
+--
+-- The lanes come from p_heads, or else from a skip scan that ignores tasks due before p_since.
+-- lane, served: the new cursor. round: the sum of the weights of the lanes that may have more tasks.
+create or replace function pgqueue._claim_lap(
+	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
+	p_priority integer, p_lane text, p_served integer, p_turns integer, p_heads pgqueue._lane_head[], p_since timestamptz, p_weighted boolean,
+	out tasks pgqueue.claimed_task[], out limited boolean, out suspects boolean, out last_attempts boolean, out lane text, out served integer, out round integer)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
+begin
+	with recursive scanned (step, lane, run_after, id, wrapped) as (
+		select 0, p_lane collate "C", p_since, v_nil, p_lane = 'u'
+		where p_heads is null
+		union all
+		-- After the last key comes lane u, and then the first key.
+		select s.step + 1, coalesce(n.lane, 'u'), coalesce(n.run_after, p_since), coalesce(n.id, v_nil), s.wrapped or n.lane is null
+		from scanned s
+		left join lateral (
+			select t.lane, t.run_after, t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.run_after >= p_since
+				and t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane <= case when s.wrapped and p_lane <> 'u' then p_lane else 'l' end
+				and (p_task_names is null or t.name = any (p_task_names))
+			order by t.lane, t.run_after, t.id
+			limit 1
+		) n on true
+		where (s.step = 0 or s.lane <> p_lane) and (n.lane is not null or not s.wrapped or p_lane = 'u')
+	), visit as (
+		select s.step, s.lane, s.run_after, s.id from scanned s
+		union all
+		select 0, h.lane, h.run_after, h.id from unnest(p_heads) h where h.lane = p_lane
+		union all
+		select (row_number() over (order by h.lane <= p_lane, h.lane))::integer, h.lane, h.run_after, h.id from unnest(p_heads) h
+	), candidate as materialized (
+		select c.place, v.step, v.lane, w.weight, c.run_after, c.id
+		from visit v
+		cross join lateral (
+			select case when p_weighted then coalesce(
+				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = substr(v.lane, 2) limit 1),
+				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = pgqueue._class(substr(v.lane, 2)) limit 1),
+				1) else 1 end as weight
+			offset 0 -- evaluate it once
+		) w
+		cross join lateral (
+			select t.ctid as place, t.run_after, t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = v.lane and t.run_after <= p_now
+				and (t.run_after, t.id) >= (v.run_after, v.id) and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+			order by t.run_after, t.id
+			-- A statement does not skip its own locks, so the current lane comes either first or last.
+			limit case when v.step = 0 then greatest(w.weight - p_served, 0) when v.lane = p_lane and p_served < w.weight then 0 else w.weight * p_turns end
+			for no key update skip locked
+		) c
+		limit p_limit
+	), numbered as (
+		select c.place, c.step, c.lane, c.weight,
+			(row_number() over (partition by c.step order by c.run_after, c.id))::integer + case when c.step = 0 then p_served else 0 end as served
+		from candidate c
+	), claimed as (
+		-- As in _claim_queue. A task that becomes READY again may be due later, so it moves to the timer lane.
+		update pgqueue.task_live t
+		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now, lane = pgqueue._lane(t.fairness_key, false),
+			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
+		from numbered c
+		where t.namespace = p_namespace and t.ctid = c.place
+		returning t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.policy, t.run_after,
+			t.scheduled_at, t.created_at, t.crash_limit, c.step, c.lane, c.weight, c.served
+	)
+	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
+			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task), '{}'),
+		bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null), bool_or(c.attempt >= c.max_attempts),
+		(array_agg(c.lane))[count(*)], (array_agg((c.served - 1) % c.weight + 1))[count(*)], (sum(c.weight) filter (where c.served = c.weight * p_turns))::integer
+	into tasks, limited, suspects, last_attempts, lane, served, round
+	from (select * from claimed o order by (o.served - 1) / o.weight, o.step, o.served) c;
+end
+$$;

@@ -1,0 +1,13 @@
+-- Deletes up to p_max cursors that no claim has moved for 30 days.
+create or replace function pgqueue._release_rotations(p_namespace text, p_max integer)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_before timestamptz := pgqueue._now() - interval '30 days';
+	v_places tid[] := array(select o.ctid from pgqueue.rotation o where o.namespace = p_namespace and o.used_at < v_before limit p_max for update skip locked);
+begin
+	delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (v_places);
+end
+$$;

@@ -1,0 +1,79 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// tenants is a queue with a stopped clock. Each task is named after its one-letter fairness key, or - if it has none.
+type tenants struct {
+	*env
+	clock  clock
+	worker uuid.UUID
+}
+
+func newTenants(t *testing.T) tenants {
+	t.Helper()
+	e, c := newClockEnv(t)
+	c.stop(t, noon)
+	return tenants{e, c, e.lease(t, 24*time.Hour)}
+}
+
+// fresh returns another namespace of the same database.
+func (q tenants) fresh(t *testing.T) tenants {
+	t.Helper()
+	e := q.scope()
+	return tenants{e, q.clock, e.lease(t, 24*time.Hour)}
+}
+
+// load enqueues n tasks for each letter of keys. fields are further JSON members of the items.
+func (q tenants) load(t *testing.T, keys string, n int, fields ...string) {
+	t.Helper()
+	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
+		select jsonb_agg(jsonb_build_object('task_name', k, 'fairness_key', nullif(k, '-'), 'payload', i) || $3::text::jsonb order by k, i)
+		from string_to_table($1::text, null) k, generate_series(1, $2::integer) i), namespace => $4::text)`,
+		keys, n, "{"+strings.Join(fields, ",")+"}", q.ns)
+	q.clock.forward(t, time.Millisecond)
+}
+
+func (q tenants) weigh(t *testing.T, key string, weight int) {
+	t.Helper()
+	if err := gen.SetFairnessWeight(t.Context(), q.pool, gen.SetFairnessWeightParams{Key: key, Weight: &weight, Namespace: &q.ns}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// handling returns the queue as a worker with only these task types sees it.
+func (q tenants) handling(t *testing.T, names ...string) tenants {
+	t.Helper()
+	var err error
+	q.worker, err = gen.OpenLease(t.Context(), q.pool, gen.OpenLeaseParams{Worker: "w", TaskNames: names, Length: new(time.Hour), Namespace: &q.ns})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return q
+}
+
+// turns makes one claim of each size and returns the names of the tasks.
+func (q tenants) turns(t *testing.T, db gen.DB, sizes ...int) string {
+	t.Helper()
+	var names strings.Builder
+	for _, size := range sizes {
+		for _, task := range q.claimMany(t, db, q.worker, size) {
+			names.WriteString(task.Name)
+		}
+	}
+	return names.String()
+}
+
+func (q tenants) wantTurns(t *testing.T, db gen.DB, want string, sizes ...int) {
+	t.Helper()
+	if got := q.turns(t, db, sizes...); got != want {
+		t.Fatalf("claims of %v started %q, want %q", sizes, got, want)
+	}
+}

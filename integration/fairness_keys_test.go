@@ -1,0 +1,98 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+func (e *env) fairnessKey(t *testing.T, id uuid.UUID) string {
+	t.Helper()
+	return value[string](t, e.pool, "select coalesce(fairness_key, '') from pgqueue.task where namespace = $1 and id = $2", e.ns, id)
+}
+
+func TestQ6_KeyRulesOnEveryPath(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.declare_task('typed', fairness_key => 'tenant:{$.id}', namespace => $1)", e.ns)
+	exec(t, e.pool, "select pgqueue.declare_task('typed', keep_limits => true, namespace => $1)", e.ns)
+	exec(t, e.pool, "select pgqueue.declare_task('literal', fairness_key => 'reports', namespace => $1)", e.ns)
+	const item = "jsonb_build_object('task_name', $1::text, 'payload', $2::text::jsonb, 'fairness_key', $3::text)"
+	longest := strings.Repeat("é", 256)
+	for _, call := range []string{
+		"enqueue($1::text, $2::text::jsonb, fairness_key => $3::text",
+		"enqueue($1::text, $2::text::jsonb, fairness_key => $3::text, delay => '1 s'",
+		"enqueue_unique($1::text, $2::text::jsonb, fairness_key => $3::text, active_key => gen_random_uuid()::text",
+		"enqueue_arrays(array[$1::text], jsonb_build_array($2::text::jsonb), fairness_keys => array[$3::text]",
+		"enqueue_many(jsonb_build_array(" + item + ")",
+		"open_group(" + item,
+	} {
+		for _, c := range []struct {
+			name, payload string
+			key           *string
+			want          string
+		}{
+			{"plain", "1", nil, ""}, {"plain", "1", &longest, longest},
+			{"plain", "1", new(""), "PQ006"}, {"plain", "1", new(longest + "x"), "PQ006"}, {"typed", "1", new("a\n"), "PQ006"},
+			{"literal", "1", nil, "reports"}, {"typed", `{"id": 7}`, nil, "tenant:7"}, {"typed", "{}", new("own"), "own"},
+			{"typed", "{}", nil, "PQ005"}, {"typed", `{"id": {}}`, nil, "PQ005"}, {"typed", `[{"id": 1}, {"id": 2}]`, nil, "PQ005"},
+			{"typed", `{"id": "\t"}`, nil, "PQ006"},
+		} {
+			var id uuid.UUID
+			err := e.pool.QueryRow(t.Context(), "select task_id from pgqueue."+call+", namespace => $4::text)", c.name, c.payload, c.key, e.ns).Scan(&id)
+			if strings.HasPrefix(c.want, "PQ") {
+				wantError(t, err, c.want)
+			} else if err != nil || e.fairnessKey(t, id) != c.want {
+				t.Errorf("%s: did not store %q: %v", call, c.want, err)
+			}
+		}
+	}
+	for call, code := range map[string]string{
+		"declare_task('t', fairness_key => '')": "22023", "declare_task('t', fairness_key => '{$.}')": "22023",
+		"declare_task('t', fairness_key => '{$.a}b')": "22023", "declare_task('t', fairness_key => chr(9))": "PQ006",
+		`declare_schedule('s', '{"task_name": "t", "fairness_key": ""}', '@daily')`: "22023",
+		"enqueue_arrays('{t}', fairness_keys => '{a,b}')":                           "22023",
+	} {
+		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call)
+		wantError(t, err, code)
+	}
+}
+
+func TestQ6_KeyThroughATasksLife(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	r := q.active("k")
+	r.FairnessKey = new("first")
+	id := q.create(t, r)
+	for _, step := range []struct {
+		policy string
+		key    *string
+		want   string
+	}{{"REUSE", new("second"), "first"}, {"LATEST", new("second"), "second"}, {"LATEST", nil, "second"}} {
+		r.OnDuplicate, r.FairnessKey = &step.policy, step.key
+		if got := q.fairnessKey(t, *q.enqueue(t, r).TaskID); got != step.want {
+			t.Errorf("%s: the key is %q, want %q", step.policy, got, step.want)
+		}
+	}
+	q.discard(t, q.pool, id)
+	q.clock.forward(t, time.Minute)
+	exec(t, q.pool, "select pgqueue.archive_step($1)", q.ns)
+	if n := value[int](t, q.pool, "select count(*) from pgqueue.task_history"); n != 1 {
+		t.Fatalf("%d tasks are archived", n)
+	}
+	q.load(t, "-", 3)
+	q.retry(t, q.pool, id)
+	q.wantTurns(t, q.pool, r.TaskName, 1)
+
+	r = q.window("w", time.Hour)
+	r.FairnessKey, r.Payload = new("first"), json.RawMessage("1")
+	id = q.create(t, r)
+	wantReused(t, q.enqueue(t, r), id, gen.DuplicateMatchWindow)
+	r.FairnessKey = new("second")
+	wantRefusal(t, tryEnqueue(t, q.pool, r), "PQ001")
+}

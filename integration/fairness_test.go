@@ -1,0 +1,237 @@
+package integration_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// Q1, Q2, Q3: whatever the sizes of the claims and their sessions, tasks start in the order of a weighted round robin.
+func TestQ1_WeightedRoundRobin(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	base := newTenants(t)
+	sessions := []gen.DB{base.pool, base.session(t, serializable)}
+	for seed := range uint64(12) {
+		q, random := base.fresh(t), rand.New(rand.NewPCG(seed, 0))
+		rounds := make([][]string, 25)
+		for _, key := range strings.Split("abcd-", "")[seed%4 : 4+seed%3%2] {
+			n, weight := 1+random.IntN(len(rounds)), 1
+			if key != "-" && seed%5 > 0 {
+				weight += random.IntN(4)
+				q.weigh(t, key, weight)
+			}
+			q.load(t, key, n, fmt.Sprintf(`"delay": "%d s"`, random.IntN(2)))
+			q.load(t, key, 1, `"delay": "1 day"`)
+			for i := range n {
+				rounds[i/weight] = append(rounds[i/weight], fmt.Sprint(key, i+1))
+			}
+		}
+		q.clock.forward(t, time.Second)
+		var got []string
+		for full := true; full; {
+			size := []int{1, 1, 2, 3, 7, 30}[random.IntN(6)]
+			tasks := q.claimMany(t, sessions[random.IntN(2)], q.worker, size)
+			for _, task := range tasks {
+				got = append(got, task.Name+string(task.Payload))
+			}
+			full = len(tasks) == size
+		}
+		if want := slices.Concat(rounds...); !slices.Equal(got, want) {
+			t.Errorf("seed %d:\n got %v\nwant %v", seed, got, want)
+		}
+	}
+	checkInvariants(t, base.pool)
+}
+
+func TestQ1_PriorityComesFirst(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.load(t, "-", 1, `"priority": 100`)
+	q.load(t, "z", 1, `"priority": 9, "delay": "1 hour"`)
+	q.load(t, "cd", 2, `"priority": 1`)
+	q.load(t, "-", 2)
+	q.load(t, "ab", 2, `"priority": -100`)
+	exec(t, q.pool, "select pgqueue.pause_queue('default', $1)", q.ns)
+	q.wantTurns(t, q.pool, "", 5)
+	exec(t, q.pool, "select pgqueue.resume_queue('default', $1)", q.ns)
+	q.wantTurns(t, q.pool, "-cdcd--abab", 2, 6, 9)
+}
+
+func TestQ2_WeightsApplyToTheBacklog(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.load(t, "a", 20, `"fairness_key": "paid:1"`)
+	q.load(t, "b", 20, `"fairness_key": "paid:2"`)
+	q.load(t, "-", 20)
+	q.wantTurns(t, q.pool, "ab-", 3)
+	q.weigh(t, "paid:*", 3)
+	q.weigh(t, "paid:2", 2)
+	q.wantTurns(t, q.pool, "aaabb-", 6)
+	exec(t, q.pool, "select pgqueue.set_fairness_weight('paid:2', namespace => $1)", q.ns)
+	q.wantTurns(t, q.pool, "aaabbb-", 7)
+	for _, bad := range []string{"'k', 0", "'k', 101", "'', 1", "null, 1", "'*', 1", "'a*', 1"} {
+		_, err := q.pool.Exec(t.Context(), "select pgqueue.set_fairness_weight("+bad+")")
+		wantError(t, err, "22023")
+	}
+}
+
+// Q3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
+func TestQ3_OpenTransactions(t *testing.T) {
+	t.Parallel()
+	base := newTenants(t)
+	for _, level := range []string{readCommitted, repeatableRead, serializable} {
+		first, second := base.session(t, level), base.session(t, readCommitted)
+		for _, delay := range []string{`"delay": "0"`, `"delay": "1 ms"`} {
+			q := base.fresh(t)
+			q.load(t, "abc", 3, delay)
+			exec(t, first, "begin")
+			q.wantTurns(t, first, "a", 1)
+			q.wantTurns(t, second, "abcabcbc", 1, 1, 1, 9)
+			q.load(t, "a", 1)
+			exec(t, first, "rollback")
+			q.wantTurns(t, second, "aa", 9)
+		}
+	}
+}
+
+// Q3: a worker for other task types does not move this worker's turn.
+func TestQ3_WorkersWithDifferentTypes(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.load(t, "abc", 4)
+	first, second := q.handling(t, "a", "b"), q.handling(t, "c")
+	for _, want := range []string{"a", "b", "a", "b"} {
+		first.wantTurns(t, q.pool, want, 1)
+		second.wantTurns(t, q.pool, "c", 1)
+	}
+	second.wantTurns(t, q.pool, "", 1)
+}
+
+func TestQ4_BlockedKeyLosesItsTurn(t *testing.T) {
+	t.Parallel()
+	base := newTenants(t)
+	for _, limit := range []string{"capacity => 2", "rate => 2, per => '1 hour'"} {
+		q := base.fresh(t)
+		exec(t, q.pool, "select pgqueue.declare_scope('tenant:*', "+limit+", namespace => $1)", q.ns)
+		q.weigh(t, "a", 100)
+		q.load(t, "a", 200, `"resource_keys": ["tenant:a"]`)
+		q.wantTurns(t, q.pool, "aa", 2)
+		q.load(t, "b", 2, `"resource_keys": ["tenant:b"]`)
+		q.wantTurns(t, q.pool, "bb", 1, 1)
+		if n := value[int](t, q.pool, "select count(waits_for) from pgqueue.task where namespace = $1", q.ns); n != 2 {
+			t.Errorf("%s: %d tasks were blocked in two turns", limit, n)
+		}
+	}
+}
+
+// Q5: however a task is postponed, it sets the workers' timer and then takes its key's turn.
+func TestQ5_PostponedTasks(t *testing.T) {
+	t.Parallel()
+	base := newTenants(t)
+	for _, call := range []string{
+		"fail(id, lease_number, 'e', retry_after => '1 minute'", "snooze(id, lease_number, delay => '1 minute'",
+		"reschedule(id, delay => '1 minute'", "enqueue('b', active_key => 'k', on_duplicate => 'LATEST', delay => '1 minute'",
+	} {
+		q := base.fresh(t)
+		id := q.add(t, gen.EnqueueParams{TaskName: "b", FairnessKey: new("b"), ActiveKey: new("k")})
+		if strings.Contains(call, "lease_number") {
+			q.wantTurns(t, q.pool, "b", 1)
+		}
+		exec(t, q.pool, "select pgqueue."+call+", namespace => $1::text) from pgqueue.get_task($2::uuid, $1::text)", q.ns, id)
+		if due := value[string](t, q.pool, "select pgqueue.next_due($1, namespace => $2)::text", q.worker, q.ns); due != "00:01:00" {
+			t.Errorf("%s: the next task is due in %s", call, due)
+		}
+		q.load(t, "a-", 9)
+		q.turns(t, q.pool, 4)
+		q.clock.forward(t, time.Minute)
+		if got := q.turns(t, q.pool, 1, 1, 1); !strings.Contains(got, "b") {
+			t.Errorf("%s: started %q", call, got)
+		}
+	}
+}
+
+func TestQ5_ManyTasksBecomeDue(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.load(t, "a", 1500, `"delay": "1 minute"`)
+	q.load(t, "c", 1, `"delay": "1 minute"`)
+	q.load(t, "a", 1500, `"delay": "1 minute"`)
+	q.load(t, "b", 1, `"delay": "1 minute"`)
+	q.clock.forward(t, time.Minute)
+	q.wantTurns(t, q.pool, "abca", 1, 1, 1, 1)
+	for i, task := range q.claimMany(t, q.pool, q.worker, 200) {
+		if string(task.Payload) != fmt.Sprint(i+3) {
+			t.Fatalf("task %s started in position %d", task.Payload, i+3)
+		}
+	}
+}
+
+// Q5, L13: claims do not keep reading tasks that are not due, are of other types, or are visible only to an old snapshot.
+func TestQ5_ClaimsStayCheap(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	base := newTenants(t)
+	const crowd = 3000
+	conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
+	exec(t, report, "begin")
+	exec(t, report, "select 1")
+	manyKeys := func(q tenants, delay string) {
+		exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'x', 'fairness_key', 'a' || i, 'delay', $3::text))
+			from generate_series(1, $2::integer) i), namespace => $1::text)`, q.ns, crowd, delay)
+	}
+	for name, prepare := range map[string]func(tenants){
+		"future":      func(q tenants) { manyKeys(q, "1 day") },
+		"other types": func(q tenants) { manyKeys(q, "0") },
+		"claimed":     func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
+	} {
+		q := base.fresh(t).handling(t, "a", "b", "c")
+		prepare(q)
+		q.load(t, "ab", 13)
+		q.clock.forward(t, time.Minute)
+		exec(t, conn, "begin")
+		q.turns(t, conn, 2, 2, 2)
+		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
+		before := value[int64](t, conn, walked)
+		if got := q.turns(t, conn, slices.Repeat([]int{1}, 22)...); len(got) != 20 || strings.Contains(got, "aa") {
+			t.Errorf("%s: started %q", name, got)
+		}
+		q.load(t, "c", 1)
+		q.wantTurns(t, conn, "c", 1)
+		if n := value[int64](t, conn, walked) - before; n > crowd {
+			t.Errorf("%s: the claims read %d index entries", name, n)
+		}
+		exec(t, conn, "commit")
+	}
+}
+
+// Q1: during an online upgrade the claim index has no lanes yet.
+func TestQ1_BeforeTheIndexIsRebuilt(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	exec(t, q.pool, "drop index pgqueue.task_claim_idx")
+	exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
+	q.load(t, "-", 1)
+	q.load(t, "ab", 2)
+	q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
+}
+
+func TestQ3_UnusedCursorsAreDeleted(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.load(t, "a", 1)
+	q.wantTurns(t, q.pool, "a", 1)
+	for _, want := range []int{1, 0} {
+		q.clock.forward(t, 20*24*time.Hour)
+		exec(t, q.pool, "select pgqueue.release_stale()")
+		if n := value[int](t, q.pool, "select count(*) from pgqueue.rotation"); n != want {
+			t.Errorf("%d cursors, want %d", n, want)
+		}
+	}
+}
