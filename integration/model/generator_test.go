@@ -10,7 +10,7 @@ import (
 // Each history uses a random subset of the features (swarm testing), which makes deep combinations of a few of them likely.
 var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
-	"leases", "operator", "retry", "retention", "isolation", "failures",
+	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.
@@ -166,6 +166,7 @@ func (g *generator) request() args {
 	if g.with("queues", 30) {
 		r["priority"] = oneOf(g, -1, 0, 1)
 	}
+	g.addFairnessKey(r)
 	if g.chance(10) {
 		r["metadata"], r["timeout"] = oneOf(g, 1, 2), oneOf(g, time.Minute, time.Hour)
 	}

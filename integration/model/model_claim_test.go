@@ -87,6 +87,7 @@ func claimOrder(a, b *task) int {
 func (m *model) claim(a args, claimed []row) {
 	from := argOr(a, "queues", queues[:1])
 	wanted := func(t *task) bool { return m.runnable(t) && (from[0] == "*" || slices.Contains(from, t.queue)) }
+	m.noteWaitingLanes()
 	for _, r := range claimed {
 		t := m.byID[r.ID]
 		if t == nil || !wanted(t) {
@@ -104,6 +105,7 @@ func (m *model) claim(a args, claimed []row) {
 			_, rate, _ := m.limits.of(key)
 			m.reached.when(rate > 0, "start under a rate")
 		}
+		m.takeTurn(t)
 		m.reached.add("start")
 	}
 	for _, r := range claimed {
@@ -112,7 +114,7 @@ func (m *model) claim(a args, claimed []row) {
 		}
 	}
 	for _, t := range m.where(wanted) {
-		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && claimOrder(t, m.byID[r.ID]) < 0 })
+		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && precedes(t, m.byID[r.ID]) })
 		// A claim isolates tasks before it checks resource keys, so the one that it preferred may not have started.
 		displaced := t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && wanted(u) && len(u.resources) > 0 })
 		if len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {

@@ -33,7 +33,7 @@ func (m *model) resolve(item args) args {
 // fingerprint is equal for requests that W5 calls the same.
 func fingerprint(r args) string {
 	return text([]any{
-		r["payload"], r["queue"], r["priority"], r["run_after"], r["delay"], r["active_key"], r["resource_keys"], r["metadata"],
+		r["payload"], r["queue"], r["priority"], r["run_after"], r["delay"], r["active_key"], r["resource_keys"], r["metadata"], r["fairness_key"],
 	})
 }
 
@@ -149,6 +149,7 @@ func (t *task) take(r args) {
 	t.payload, t.metadata, t.resources = arg[payload](r, "payload"), arg[int](r, "metadata"), arg[[]string](r, "resource_keys")
 	t.maxAttempts, t.timeout = t.attempt+arg[int](r, "max_attempts"), arg[time.Duration](r, "timeout")
 	t.queue, t.priority = argOr(r, "queue", t.queue), argOr(r, "priority", t.priority)
+	t.fairnessKey = argOr(r, "fairness_key", t.fairnessKey)
 }
 
 // replace implements F2 and F4.

@@ -17,6 +17,7 @@ type task struct {
 	due   time.Time
 	slack time.Duration
 
+	fairnessKey                string
 	lease                      string
 	cancelled, deleted, joined bool
 	suspect                    bool // it was reaped and has reported no outcome since (L18)
@@ -53,6 +54,7 @@ type model struct {
 	paused    map[string]bool
 	retention map[scoped]args // by task name and queue
 	limits    limits
+	turns     turns
 	adopting  bool // adoptedType has its selector
 	// unannounced holds the tasks that ended above READ COMMITTED or were deleted by hand since the last maintenance (G2).
 	unannounced map[*task]bool
@@ -77,7 +79,7 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 	return &model{
 		byID: map[string]*task{}, holders: map[scoped]*task{}, windows: map[scoped]window{}, leases: map[string]*lease{},
 		paused: map[string]bool{}, retention: map[scoped]args{}, limits: newLimits(), reached: reached, askHolder: askHolder,
-		unannounced: map[*task]bool{},
+		unannounced: map[*task]bool{}, turns: newTurns(),
 	}
 }
 
@@ -158,6 +160,8 @@ func (m *model) perform(c *call, a answer) {
 		m.adopt()
 	case "declare_scope", "close_scope":
 		m.limits.change(c, m.now)
+	case "set_fairness_weight":
+		m.turns.setWeight(c.args)
 	case "set_retention":
 		m.retention[scoped{arg[string](c.args, "task_name"), arg[string](c.args, "queue")}] = c.args
 	case "prune", "prune_step", "release_stale":

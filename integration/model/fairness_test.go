@@ -1,0 +1,97 @@
+package model_test
+
+import (
+	"cmp"
+	"maps"
+	"time"
+)
+
+const fairnessClass = "f:*"
+
+var fairnessKeys = []string{"f:1", "f:2", "f:3"}
+
+func (g *generator) addFairnessKey(r args) {
+	if g.with("fairness", 70) && g.current {
+		r["fairness_key"] = oneOf(g, fairnessKeys...)
+	}
+}
+
+func (g *generator) setWeight() *call {
+	if !g.current {
+		return nil
+	}
+	a := args{"key": oneOf(g, fairnessClass, fairnessKeys[0], fairnessKeys[1])}
+	if g.chance(70) {
+		a["weight"] = oneOf(g, 1, 2, 3)
+	}
+	return newCall("set_fairness_weight", a)
+}
+
+// lane identifies the tasks that share a turn.
+type lane struct {
+	queue    string
+	priority int
+	key      string
+}
+
+func (t *task) lane() lane { return lane{t.queue, t.priority, t.fairnessKey} }
+
+// precedes reports whether a claim must take t before u, which is in the same queue (L1, Q1).
+func precedes(t, u *task) bool {
+	return t.priority > u.priority || t.lane() == u.lane() && claimOrder(t, u) < 0
+}
+
+// turns checks that no key gets a second turn while another waits for its first. The order of the keys is left open.
+type turns struct {
+	weights map[string]int
+	passed  map[lane]map[string]int // for each waiting lane, the starts of other keys since its last one
+	since   time.Time
+}
+
+func newTurns() turns { return turns{weights: map[string]int{}, passed: map[lane]map[string]int{}} }
+
+func (s *turns) setWeight(a args) {
+	s.weights[arg[string](a, "key")] = arg[int](a, "weight")
+	clear(s.passed)
+}
+
+func (s *turns) weight(key string) int {
+	if key == "" {
+		return 1
+	}
+	return cmp.Or(s.weights[key], s.weights[fairnessClass], 1)
+}
+
+// noteWaitingLanes tracks the lanes that are sure to use their turn. A limit or crash isolation may cost the others theirs (Q4).
+func (m *model) noteWaitingLanes() {
+	if m.now.Sub(m.turns.since) > 29*day { // maintenance may have deleted the cursor
+		clear(m.turns.passed)
+		m.turns.since = m.now
+	}
+	sure := map[lane]bool{}
+	for _, t := range m.where(m.runnable) {
+		soFar, seen := sure[t.lane()]
+		sure[t.lane()] = (soFar || !seen) && len(t.resources) == 0 && !t.suspect
+	}
+	for l := range sure {
+		if m.turns.passed[l] == nil {
+			m.turns.passed[l] = map[string]int{}
+		}
+	}
+	maps.DeleteFunc(m.turns.passed, func(l lane, _ map[string]int) bool { return !sure[l] })
+}
+
+// takeTurn checks the start of a task that is now RUNNING.
+func (m *model) takeTurn(t *task) {
+	delete(m.turns.passed, t.lane())
+	for l, starts := range m.turns.passed {
+		if l.queue != t.queue || l.priority != t.priority {
+			continue
+		}
+		m.reached.add("start while another fairness key waits")
+		if starts[t.fairnessKey]++; starts[t.fairnessKey] > m.turns.weight(t.fairnessKey) {
+			differ("Q1 Q2 a key missed its turn", "%q waits while %s starts", l.key, t.id)
+		}
+	}
+	m.noteWaitingLanes()
+}
