@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+const (
+	behindBacklog = "one task behind another key's backlog"
+	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
+
+	weightedStarts  = 10_000
+	weightedWorkers = 8
+)
+
+// W17: what fairness keys cost, and how fair they are.
+func workload17() workload {
+	return workload{"W17", "fair scheduling", func(e *env) []group {
+		cost := group{Name: "W5 with fairness keys", rounds: e.rounds, Variants: []variant{
+			e.drainKeys(mine, 0, 0),
+			e.drainKeys(mine+", 10 keys", 10, 0),
+			e.drainKeys(mine+", 1000 keys", 1000, 0),
+			e.drainKeys(fmt.Sprintf("%s, %d keys", mine, e.waiting), e.waiting, 0),
+			e.drainKeys(fmt.Sprintf("%s, 10 keys beside %d with only future tasks", mine, e.waiting), 10, e.waiting),
+		}}
+		return []group{
+			cost,
+			{Name: weighted, rounds: 1, Variants: []variant{e.shares(1), e.shares(25)}},
+			{Name: behindBacklog, rounds: 1, Variants: []variant{e.behind("no limit reached", 1000), e.behind("at its capacity", 5)}},
+		}
+	}}
+}
+
+// loadKeys enqueues tasks for the fairness keys prefix0, prefix1 and so on in rotation, or without a key if keys is 0.
+// fields is a JSON object with further members of the items.
+func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys int, fields string) error {
+	return i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		return batches(tasks, func(from, to int) error {
+			_, err := conn.Exec(ctx, `select count(*) from pgqueue.enqueue_many((
+				select jsonb_agg(jsonb_build_object('task_name', $1::text, 'payload', $2::jsonb, 'fairness_key', $3::text || n % nullif($4::int, 0)) || $5::jsonb)
+				from generate_series($6::int, $7::int - 1) n))`, taskName, newOrder(from), prefix, keys, fields, from, to)
+			return err
+		})
+	})
+}
+
+// drainKeys measures a worker on a backlog that lasts for all rounds.
+func (e *env) drainKeys(name string, keys, future int) variant {
+	backlog := max(e.waiting, e.rounds*(e.tasks+5*warmTasks))
+	h := history{pgqueueSystem(), " W17 " + name, backlog, func(ctx context.Context, i *instance, tasks int) error {
+		return errors.Join(loadKeys(ctx, i, future, "later:", future, `{"delay": "1 day"}`), loadKeys(ctx, i, tasks, "tenant:", keys, "{}"))
+	}}
+	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
+		if err := e.fill(ctx, h); err != nil {
+			return sample{}, err
+		}
+		return e.work(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, backlog: backlog})
+	}}
+}
+
+// onBacklog is a variant that measures claims from SQL. measure returns the number of starts and its figure.
+func (e *env) onBacklog(name, figure string, h history, measure func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error)) variant {
+	return variant{Name: name, run: func(ctx context.Context, _ int) (s sample, err error) {
+		if err := e.fill(ctx, h); err != nil {
+			return s, err
+		}
+		i, err := e.instance(ctx, h.system, h.label)
+		if err != nil {
+			return s, err
+		}
+		pool, _, err := i.connect(ctx, weightedWorkers)
+		if err != nil {
+			return s, err
+		}
+		defer pool.Close()
+		var lease string
+		if err := pool.QueryRow(ctx, "select pgqueue.open_lease('bench', '1 day')::text").Scan(&lease); err != nil {
+			return s, err
+		}
+		start, err := e.read(ctx)
+		if err != nil {
+			return s, err
+		}
+		starts, value, err := measure(ctx, pool, lease)
+		if err != nil {
+			return s, err
+		}
+		s, err = e.since(ctx, start, starts, time.Since(start.at))
+		s.Extra = map[string]float64{figure: value}
+		return s, err
+	}}
+}
+
+// shares measures the largest relative error of a key's share.
+func (e *env) shares(claimSize int) variant {
+	name := fmt.Sprintf("%s, claims of %d", mine, claimSize)
+	h := history{pgqueueSystem(), " W17 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
+		return loadKeys(ctx, i, tasks, "tenant:", 3, "{}")
+	}}
+	return e.onBacklog(name, "share_error", h, func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error) {
+		if _, err := pool.Exec(ctx, "select pgqueue.set_fairness_weight('tenant:1', 2), pgqueue.set_fairness_weight('tenant:2', 7)"); err != nil {
+			return 0, 0, err
+		}
+		var asked atomic.Int64
+		var workers sync.WaitGroup
+		errs := make([]error, weightedWorkers)
+		for w := range errs {
+			workers.Go(func() {
+				for errs[w] == nil && asked.Add(int64(claimSize)) <= weightedStarts {
+					_, errs[w] = pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => $2)", lease, claimSize)
+				}
+			})
+		}
+		workers.Wait()
+		var worst float64
+		err := pool.QueryRow(ctx, "select max(abs(running / (weight / 10.0 * $1::int) - 1)) from pgqueue.list_fairness_keys()", weightedStarts).Scan(&worst)
+		return weightedStarts, worst, errors.Join(append(errs, err)...)
+	})
+}
+
+// behind measures the most claims of one task that it takes to start a newcomer's task.
+func (e *env) behind(state string, capacity int) variant {
+	h := history{pgqueueSystem(), " W17 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
+		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)
+	}}
+	name := fmt.Sprintf("%s, %d tasks, %s", mine, e.pending, state)
+	return e.onBacklog(name, "claims", h, func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error) {
+		if _, err := pool.Exec(ctx, "select pgqueue.declare_scope('tenant:*', $1)", capacity); err != nil {
+			return 0, 0, err
+		}
+		if _, err := pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => 5)", lease); err != nil {
+			return 0, 0, err
+		}
+		newcomers, most := []string{"a", "a", "z", "z", "a", ""}, 0.0
+		for _, key := range newcomers {
+			_, err := pool.Exec(ctx, "select pgqueue.enqueue('newcomer', fairness_key => nullif($1, ''))", key)
+			for claims, started := 1.0, false; err == nil && !started && claims <= 100; claims++ {
+				err = pool.QueryRow(ctx, "select exists (select from pgqueue.claim($1) where name = 'newcomer')", lease).Scan(&started)
+				most = math.Max(most, claims)
+			}
+			if err != nil {
+				return 0, 0, err
+			}
+		}
+		return len(newcomers), most, nil
+	})
+}
+
+func fairnessBars(g group, add func(g group, what string, value float64, atLeast bool, target float64)) {
+	for _, v := range g.Variants {
+		switch {
+		case g.Name == behindBacklog:
+			add(g, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))), false, 2)
+		case g.Name == weighted:
+			add(g, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))), false, 5)
+		case v.Name != mine:
+			add(g, "rate, "+v.Name+" / without keys", ratio(v.Samples, g.samples(mine), rate), true, 0.7)
+		}
+	}
+}
