@@ -99,7 +99,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 	}
 	add(groupTasks, newEnqueueCommand(a), newWorkCommand(a))
 	add(groupLook, newUICommand(a), newDoctorCommand(a))
-	add(groupLook, newStatsCommand(a), newTasksCommand(a), newTaskCommand(a), newErrorsCommand(a), newGroupCommand(a), newKeyCommand(a), newWindowsCommand(a), newScopesCommand(a), newSchedulesCommand(a), newWorkersCommand(a))
+	add(groupLook, newStatsCommand(a), newTasksCommand(a), newTaskCommand(a), newErrorsCommand(a), newGroupCommand(a), newKeyCommand(a), newWindowsCommand(a), newScopesCommand(a), newFairnessCommand(a), newWeightsCommand(a), newSchedulesCommand(a), newWorkersCommand(a))
 	add(groupRepair, newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newPauseCommand(a), newResumeCommand(a), newAdoptCommand(a))
 	add(groupSetup, newDemoCommand(), newMigrateCommand(a), withExtensionFlag(a, newSQLCommand(a)), newUninstallCommand(a), newDevCommand(a), newVersionCommand(a))
 	add(groupCare, newPruneCommand(a), newReapCommand(a), newHammerCommand())

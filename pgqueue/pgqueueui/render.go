@@ -77,7 +77,7 @@ func parseTemplates() map[string]*template.Template {
 	}
 	layout := template.Must(template.New("").Funcs(functions).ParseFS(files, "templates/layout.html", "templates/parts.html"))
 	parsed := map[string]*template.Template{}
-	for _, name := range []string{"overview", "errors", "sweep", "tasks", "task", "keys", "schedules", "workers", "confirm", "operated", "error"} {
+	for _, name := range []string{"overview", "errors", "sweep", "tasks", "task", "keys", "fairness", "schedules", "workers", "confirm", "operated", "error"} {
 		parsed[name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+name+".html"))
 	}
 	return parsed

@@ -44,6 +44,7 @@ type Handler struct {
 	counts     *cache[counts]
 	causes     *cache[causes]
 	activities activities
+	tenants    fairnessLists
 
 	sweepsMu sync.Mutex
 	sweeps   map[string]*sweep
@@ -63,6 +64,7 @@ func New(client *pgqueue.Client, options Options) *Handler {
 		counts:     newCache(b, func(ctx context.Context) (*counts, error) { return countAll(ctx, client) }),
 		causes:     newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
 		activities: activities{background: b, client: client, kept: map[selection]*cache[activity]{}},
+		tenants:    newFairnessLists(b, client),
 		sweeps:     map[string]*sweep{},
 	}
 	pages := http.NewServeMux()
@@ -72,6 +74,7 @@ func New(client *pgqueue.Client, options Options) *Handler {
 	pages.Handle("GET /tasks", s.page(s.tasks))
 	pages.Handle("GET /tasks/{id}", s.page(s.task))
 	pages.HandleFunc("GET /tasks/{id}/{document}", s.document)
+	pages.Handle("GET /fairness", s.page(s.fairness))
 	pages.Handle("GET /keys", s.page(s.keys))
 	pages.Handle("POST /keys", s.page(s.changeLimits))
 	pages.Handle("GET /schedules", s.page(s.schedules))

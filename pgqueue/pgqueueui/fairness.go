@@ -1,0 +1,43 @@
+package pgqueueui
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// fairnessLists caches the fairness keys in each order, because listing them reads all pending tasks.
+type fairnessLists map[string]*cache[[]pgqueue.FairnessStat]
+
+func newFairnessLists(b *background, client *pgqueue.Client) fairnessLists {
+	lists := fairnessLists{}
+	for _, order := range []string{"backlog", "wait"} {
+		lists[order] = newCache(b, func(ctx context.Context) (*[]pgqueue.FairnessStat, error) {
+			keys, err := client.ListFairnessKeys(ctx, pgqueue.FairnessFilter{OrderBy: &order})
+			return &keys, err
+		})
+	}
+	return lists
+}
+
+type fairnessData struct {
+	Keys       []pgqueue.FairnessStat
+	Counted    bool
+	Order, Err string
+}
+
+func (s *Handler) fairness(r *http.Request) (view, error) {
+	data := fairnessData{Order: r.URL.Query().Get("sort")}
+	if s.tenants[data.Order] == nil {
+		data.Order = "backlog"
+	}
+	found, err := s.tenants[data.Order].read(r.Context())
+	if err != nil {
+		data.Err = s.options.Explain(err)
+	}
+	if found != nil {
+		data.Keys, data.Counted = *found, true
+	}
+	return view{template: "fairness", title: "Fairness", data: data}, nil
+}
