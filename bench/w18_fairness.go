@@ -21,9 +21,9 @@ const (
 	weightedWorkers = 8
 )
 
-// W17: what fairness keys cost, and how fair they are.
-func workload17() workload {
-	return workload{"W17", "fair scheduling", func(e *env) []group {
+// W18: what fairness keys cost, and how fair they are.
+func workload18() workload {
+	return workload{"W18", "fair scheduling", func(e *env) []group {
 		cost := group{Name: "W5 with fairness keys", rounds: e.rounds, Variants: []variant{
 			e.drainKeys(mine, 0, 0),
 			e.drainKeys(mine+", 10 keys", 10, 0),
@@ -55,7 +55,7 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 // drainKeys measures a worker on a backlog that lasts for all rounds.
 func (e *env) drainKeys(name string, keys, future int) variant {
 	backlog := max(e.waiting, e.rounds*(e.tasks+5*warmTasks))
-	h := history{pgqueueSystem(), " W17 " + name, backlog, func(ctx context.Context, i *instance, tasks int) error {
+	h := history{pgqueueSystem(), " W18 " + name, backlog, func(ctx context.Context, i *instance, tasks int) error {
 		return errors.Join(loadKeys(ctx, i, future, "later:", future, `{"delay": "1 day"}`), loadKeys(ctx, i, tasks, "tenant:", keys, "{}"))
 	}}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
@@ -102,7 +102,7 @@ func (e *env) onBacklog(name, figure string, h history, measure func(ctx context
 // shares measures the largest relative error of a key's share.
 func (e *env) shares(claimSize int) variant {
 	name := fmt.Sprintf("%s, claims of %d", mine, claimSize)
-	h := history{pgqueueSystem(), " W17 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
+	h := history{pgqueueSystem(), " W18 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 3, "{}")
 	}}
 	return e.onBacklog(name, "share_error", h, func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error) {
@@ -128,7 +128,7 @@ func (e *env) shares(claimSize int) variant {
 
 // behind measures the most claims of one task that it takes to start a newcomer's task.
 func (e *env) behind(state string, capacity int) variant {
-	h := history{pgqueueSystem(), " W17 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
+	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)
 	}}
 	name := fmt.Sprintf("%s, %d tasks, %s", mine, e.pending, state)
