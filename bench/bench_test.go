@@ -148,3 +148,13 @@ func workOff(ctx context.Context, t *testing.T, q queue, tasks int) {
 		t.Fatal(err)
 	}
 }
+
+func TestWorkloadsAreDistinct(t *testing.T) {
+	seen := make(map[string]bool)
+	for _, w := range workloads() {
+		if seen[w.id] {
+			t.Errorf("%s is listed twice", w.id)
+		}
+		seen[w.id] = true
+	}
+}
