@@ -131,6 +131,13 @@ func bars(groups []group) []bar {
 			add(g, "peak memory of the worker, MB", own("worker_peak_mb"), false, 50)
 			add(g, "pruning, seconds behind at the end", own("pruning_lag_s"), false, 60)
 			add(g, "archiving, seconds behind at the end", own("archiving_lag_s"), false, 60)
+		case "W19":
+			if g.Name != fiveSteps {
+				of(g, mine+alone, rate, true, 0.95, "rate")
+				continue
+			}
+			of(g, dbosSystem(true).name, rate, true, 1.5, "rate")
+			of(g, dbosSystem(false).name, rate, true, 1.5, "rate")
 		case "W15":
 			if g.Name == oneWorker {
 				add(g, "rate, members of one group / others", ratio(g.samples(grouped), g.samples(mine), rate), true, 0.85)

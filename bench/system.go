@@ -101,7 +101,7 @@ func versions() map[string]string {
 	if !ok {
 		return found
 	}
-	for _, s := range systems() {
+	for _, s := range append(systems(), dbosSystem(false).system) {
 		for _, d := range info.Deps {
 			if d.Path == s.module {
 				found[s.module] = d.Version

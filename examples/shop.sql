@@ -8,3 +8,7 @@ create table if not exists shop_invoice (
 	number bigint not null unique, -- without gaps, so only one invoice may be written at a time
 	written_at timestamptz not null default now()
 );
+create table if not exists shop_reservation (
+	order_id bigint primary key,
+	state text not null default 'reserved'
+);

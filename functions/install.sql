@@ -65,6 +65,7 @@
 -- wait
 {{ template "wait/_waits_before.sql" . }}
 {{ template "fairness/_lane.sql" . }}
+{{ template "wait/_step_wait.sql" . }}
 {{ template "wait/_let_wait.sql" . }}
 {{ template "wait/_wake.sql" . }}
 {{ template "wait/_waiting_keys.sql" . }}

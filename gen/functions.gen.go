@@ -1308,7 +1308,8 @@ type WaitingCount struct {
 	Retrying int64
 	// Tasks whose first attempt is not due yet.
 	Scheduled int64
-	// Tasks that wait for a resource key, a group or an older task. They can also be retrying or scheduled.
+	// Tasks that wait for a resource key, a group or an older task, which can also be retrying or scheduled; and tasks that sleep
+	// or wait for a signal, which are neither.
 	Blocked int64
 }
 
@@ -2996,8 +2997,8 @@ type ListTasksParams struct {
 
 // ListTasks calls pgqueue.list_tasks.
 //
-// Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. For full
-// details, use get_task and list_attempts. namespace: default 'default'.
+// Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can
+// also be sleep NAME or signal NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
 func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -3629,9 +3630,9 @@ type RunNowParams struct {
 
 // RunNow calls pgqueue.run_now.
 //
-// Ends the backoff or delay of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts,
-// dependencies, resource key limits and pauses still apply. It skips tasks in other states and tasks that another transaction
-// has locked.
+// Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes:
+// attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal keeps its deadline. It skips
+// tasks in other states and tasks that another transaction has locked.
 //
 // task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service;
 // default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With

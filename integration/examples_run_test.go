@@ -37,8 +37,10 @@ func TestExamples(t *testing.T) {
 	exampleRequest(t, produced, spoken)
 	exampleImport(t, produced)
 	exampleService(t, produced)
+	exampleOrder(t, produced, "go run ./examples/go/order")
 	if len(spoken) == len(languages) {
 		exampleGORM(t, produced)
+		exampleOrder(t, produced, "examples/python/order.py")
 	}
 	for i, l := range spoken {
 		t.Run(l.name, func(t *testing.T) {

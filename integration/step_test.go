@@ -65,6 +65,15 @@ func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
 		s.wantNoStepRows()
 		s.sendPaid(s.pool, "NOT_FOUND")
 
+		// An early signal that is never read.
+		s.claimed.ID = s.create(t, s.active("k"))
+		s.sendPaid(s.pool, "SENT")
+		s.sweepSteps()
+		s.resume()
+		s.complete(t, s.pool, s.claimed)
+		s.prune(t, s.pool)
+		s.wantNoStepRows()
+
 		// A completion whose snapshot is older than a step.
 		s.claimed = s.claim(t, s.pool, s.leaseID, value[[16]byte](t, s.pool, "select task_id from pgqueue.enqueue('send', namespace => $1)", s.ns))
 		exec(t, conn, "begin; select 1")

@@ -11,7 +11,7 @@ Never null: queue, retrying, scheduled, blocked.';
 comment on column pgqueue.waiting_count.queue is 'The queue''s name.';
 comment on column pgqueue.waiting_count.retrying is 'Tasks that have used an attempt and wait for the next, whether or not it is due.';
 comment on column pgqueue.waiting_count.scheduled is 'Tasks whose first attempt is not due yet.';
-comment on column pgqueue.waiting_count.blocked is 'Tasks that wait for a resource key, a group or an older task. They can also be retrying or scheduled.';
+comment on column pgqueue.waiting_count.blocked is 'Tasks that wait for a resource key, a group or an older task, which can also be retrying or scheduled; and tasks that sleep or wait for a signal, which are neither.';
 
 create type pgqueue.error_cause as (
 	cause text,

@@ -45,6 +45,7 @@ a retried task wait for it again.`,
 			unasked: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost}, retry: &options,
 		})
 	cmd.Flags().BoolVar(&options.IgnoreMembers, "ignore-members", false, "do not wait for the members of a sealed group")
+	cmd.Flags().BoolVar(&options.StartOver, "start-over", false, "delete saved steps, signals and progress, so that all steps run again")
 	return cmd
 }
 

@@ -97,7 +97,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 			root.AddCommand(c)
 		}
 	}
-	add(groupTasks, newEnqueueCommand(a), newWorkCommand(a))
+	add(groupTasks, newEnqueueCommand(a), newSignalCommand(a), newWorkCommand(a))
 	add(groupLook, newUICommand(a), newDoctorCommand(a))
 	add(groupLook, newStatsCommand(a), newTasksCommand(a), newTaskCommand(a), newErrorsCommand(a), newGroupCommand(a), newKeyCommand(a), newWindowsCommand(a), newScopesCommand(a), newFairnessCommand(a), newWeightsCommand(a), newSchedulesCommand(a), newWorkersCommand(a))
 	add(groupRepair, newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newPauseCommand(a), newResumeCommand(a), newAdoptCommand(a))

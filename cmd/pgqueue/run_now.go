@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -25,6 +26,9 @@ recovering service is not flooded. This can delay a task that was due sooner.`,
 				_, err := c.RunNow(ctx, ids, pgqueue.RunNowOptions{Spread: time.Duration(spread), OnResult: func(r pgqueue.RunNowResult) error {
 					if r.Err != nil {
 						return report(operated{ID: r.TaskID, Error: new(explain(r.Err))})
+					}
+					if waits.Parse(r.WaitsFor).Kind == waits.Signal {
+						return report(operated{ID: r.TaskID, Done: "UNCHANGED", Status: pgqueue.Ready, RunAfter: &r.RunAfter, WaitsFor: r.WaitsFor})
 					}
 					return report(operated{
 						ID: r.TaskID, Done: "DUE", Status: pgqueue.Ready, RunAfter: &r.RunAfter, WaitsFor: r.WaitsFor, Paused: r.Paused, within: time.Duration(spread),

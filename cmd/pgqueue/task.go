@@ -20,9 +20,9 @@ func newTaskCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "task ID",
 		Short: "Show a task's payload, keys, worker and failed attempts",
-		Long: `Shows a task's payload, keys, worker, failed attempts and what blocks it. ID is
-the full ID or a suffix, such as the eight digits that pgqueue tasks shows in a
-terminal.`,
+		Long: `Shows a task's payload, keys, worker, steps, failed attempts and what blocks it.
+ID is the full ID or a suffix, such as the eight digits that pgqueue tasks shows
+in a terminal.`,
 		Example: `  pgqueue task 1b2c3d4e
   pgqueue task --json 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e | jq .attempts`,
 		Args: oneID,
@@ -107,6 +107,7 @@ type taskOut struct {
 	// WaitsForAll has every reason; WaitsFor is the first.
 	WaitsForAll  []string        `json:"waits_for_all"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
+	Steps        []stepOut       `json:"steps"`
 }
 
 type attemptOut struct {
@@ -158,6 +159,9 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	}
 	for _, f := range attempts {
 		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
+	}
+	if out.Steps, err = listSteps(ctx, c, id); err != nil {
+		return err
 	}
 	explained, err := c.ExplainTask(ctx, id)
 	if err != nil {

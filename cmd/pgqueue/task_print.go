@@ -86,6 +86,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	document("policy (ms)", t.Policy)
 	document("progress", t.Progress)
 	document("result", t.Result)
+	a.printSteps(t.Steps)
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
 	}

@@ -6,7 +6,7 @@ language sql
 stable
 as $$
 with recent as not materialized (
-	select t.id, t.name, t.status, t.attempt, t.run_after, t.started_at, t.finished_at
+	select t.id, t.name, t.status, t.attempt, t.run_after, t.suspended_in = t.lease_number as suspended, t.started_at, t.finished_at
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id >= pgqueue._first_id(p_now - interval '1 day')
 ), failure as materialized (
@@ -22,7 +22,7 @@ with recent as not materialized (
 	from looked_at l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
 		-- After a failure a READY task waits for its next attempt.
-		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now)
+		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried, n.name, n.for_good, e.error),

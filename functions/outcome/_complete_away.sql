@@ -50,7 +50,7 @@ begin
 		delete from pgqueue.task_live t
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.place
-		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null as attempted, -- others had no attempt before this one
+		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted, -- see _deleted
 			pgqueue._uncounted(t.queue, t.name, 'SUCCESSFUL', 0, t.counted, t.created_at, v_now, t.run_after, t.started_at) as tally,
 			pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
 	)

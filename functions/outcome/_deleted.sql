@@ -1,6 +1,6 @@
 -- Finishes the deletion of tasks: groups and window keys keep their outcomes, and what belonged to the tasks is removed. Every statement that deletes tasks
 -- passes them here. It must be a later statement than the delete, so that it sees the joins that committed until then (see _pin_tasks).
--- p_attempted: those that may have rows in attempt.
+-- p_attempted: those that may have rows in attempt, or signals that step_check no longer covers.
 create or replace function pgqueue._deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
 returns void
 language plpgsql
@@ -21,8 +21,11 @@ begin
 	end if;
 	select exists (select from pgqueue.group_member m where m.namespace = p_namespace),
 		exists (select from pgqueue.unique_window w where w.namespace = p_namespace and w.expires_at > v_now),
-		exists (select from pgqueue.step s where s.namespace = p_namespace) or exists (select from pgqueue.signal g where g.namespace = p_namespace)
+		exists (select from pgqueue.step s where s.namespace = p_namespace)
 	into v_groups, v_windows, v_steps;
+	if not v_steps and p_attempted is not null then
+		v_steps := exists (select from pgqueue.signal g where g.namespace = p_namespace);
+	end if;
 	if v_steps then
 		perform pgqueue._delete_steps(p_namespace, array(select d.task_id from unnest(p_tasks) d));
 	end if;

@@ -27,8 +27,8 @@ begin
 		return;
 	end if;
 	foreach v_id in array coalesce(v_ready, '{}') loop
-		-- A new row version keeps transactions whose snapshot lacks the signal from claiming the task.
-		update pgqueue.task_live t set suspended_in = t.suspended_in where t.namespace = p_namespace and t.id = v_id;
+		-- A new row version keeps transactions whose snapshot lacks the signal from claiming the task. Its generation tells _complete_away to look for signals.
+		update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 		woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 	end loop;
 	perform pgqueue._delete_steps(p_namespace, v_deleted);

@@ -1,10 +1,11 @@
+-- Volatile, so that it sees a claim in the same statement.
 create or replace function pgqueue.get_checkpoint(
 	task_id uuid,
 	lease_number integer,
 	namespace text default null)
 returns pgqueue.task_checkpoint
 language plpgsql
-stable
+volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp

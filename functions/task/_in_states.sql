@@ -1,13 +1,13 @@
 -- Whether a task has one of these statuses, or is READY and in one of the derived states RETRYING, SCHEDULED and BLOCKED.
 create or replace function pgqueue._in_states(
-	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_now timestamptz)
+	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_suspended boolean, p_now timestamptz)
 returns boolean
 language sql
 stable
 parallel safe
 as $$
 select p_status::text = any (p_states) or p_status = 'READY' and (
-	'RETRYING' = any (p_states) and p_attempt > 0
-	or 'SCHEDULED' = any (p_states) and p_attempt = 0 and p_run_after > p_now
-	or 'BLOCKED' = any (p_states) and p_waits_for is not null)
+	'RETRYING' = any (p_states) and p_attempt > 0 and p_suspended is not true
+	or 'SCHEDULED' = any (p_states) and p_attempt = 0 and p_run_after > p_now and p_suspended is not true
+	or 'BLOCKED' = any (p_states) and (p_waits_for is not null or p_suspended is true and p_run_after > p_now))
 $$;

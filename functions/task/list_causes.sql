@@ -42,7 +42,7 @@ begin
 		cross join lateral (
 			select n.finished_at from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
 		) a
-		where t.namespace = v_namespace and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, null)
+		where t.namespace = v_namespace and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, t.suspended_in = t.lease_number, null)
 			and t.name = coalesce(list_causes.task_name, t.name) and t.queue = coalesce(list_causes.queue, t.queue)
 			and a.finished_at >= coalesce(list_causes.since, '-infinity')
 		order by t.id desc

@@ -11,9 +11,14 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('list_tasks', list_tasks.namespace);
+	v_now timestamptz := pgqueue._now();
 begin
 	return query
-	select t.id, t.name::text, t.queue::text, t.status, t.waits_for::text, t.priority::integer, t.attempt, t.max_attempts, t.run_after,
+	select t.id, t.name::text, t.queue::text, t.status,
+		coalesce(t.waits_for, case when t.status = 'READY' and t.suspended_in = t.lease_number and t.run_after > v_now then (
+			select max(pgqueue._step_wait(s.kind, s.name)) from pgqueue.step s
+			where s.namespace = v_namespace and s.task_id = t.id and s.lease_number = t.lease_number and s.state = 'WAITING') end)::text,
+		t.priority::integer, t.attempt, t.max_attempts, t.run_after,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, coalesce(l.worker, t.worker), t.active_key::text, left(t.payload::text, 200),
 		(
 			select regexp_replace(a.error, '^(.{200}).+', '\1...') from pgqueue.attempt a
@@ -28,4 +33,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_tasks is
-'Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. For full details, use get_task and list_attempts. namespace: default ''default''.';
+'Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be sleep NAME or signal NAME. For full details, use get_task and list_attempts. namespace: default ''default''.';

@@ -30,6 +30,8 @@ declare
 	v_queue text;
 	v_id uuid;
 	v_due timestamptz;
+	v_suspended boolean;
+	v_signal text;
 	v_result pgqueue.run_now_result;
 begin
 	if v_error is not null then
@@ -37,16 +39,24 @@ begin
 	end if;
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
-		select t.status, t.run_after, t.waits_for, t.queue into v_result.status, v_result.run_after, v_result.waits_for, v_queue
+		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number
+		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY'
 		for no key update skip locked;
+		v_signal := case when v_suspended then (
+			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w where w.kind = 'SIGNAL' and not w.decided) end;
 		if not found then
 			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
+		elsif v_signal is not null then
+			v_result.waits_for := case when v_result.run_after > v_now then v_signal else v_result.waits_for end;
 		elsif v_result.run_after > v_now or v_spread + v_delay > interval '0' then
 			v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
 			update pgqueue.task_live t set run_after = v_due where t.namespace = v_namespace and t.id = v_id;
 			v_result.run_after := v_due;
+			if v_suspended then
+				perform pgqueue._move_deadline(v_namespace, v_id, v_due);
+			end if;
 			if pgqueue._is_wait(v_result.waits_for, 'key') then -- only due tasks queue for a key; the next claim checks it again
 				perform pgqueue._set_waits(v_namespace, v_id, null);
 				v_result.waits_for := null;
@@ -63,6 +73,6 @@ begin
 end
 $$;
 comment on function pgqueue.run_now is
-'Ends the backoff or delay of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply. It skips tasks in other states and tasks that another transaction has locked.
+'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal keeps its deadline. It skips tasks in other states and tasks that another transaction has locked.
 task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
 Errors: 22023 bad argument.';

@@ -105,6 +105,7 @@ func runWorker(ctx context.Context, pool *pgxpool.Pool, name string, j *journal,
 		DrainTimeout: 3 * time.Second,
 	})
 	pgqueue.Handle(w, jobType, func(ctx context.Context, t *pgqueue.Task[work]) error { return handle(ctx, t, name, j) })
+	pgqueue.Handle(w, steppedType, func(ctx context.Context, t *pgqueue.Task[int]) error { return handleSteps(ctx, t, j) })
 	return w.Run(ctx)
 }
 

@@ -10,7 +10,7 @@ import (
 // Each history uses a random subset of the features (swarm testing), which makes deep combinations of a few of them likely.
 var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
-	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness",
+	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.

@@ -155,6 +155,7 @@ func (t *task) take(r args) {
 // replace implements F2 and F4.
 func (m *model) replace(t *task, r args) {
 	t.take(r)
+	m.startOver(t)
 	t.due = argOr(r, "run_after", t.due)
 	if r.has("delay") {
 		t.due = m.now.Add(arg[time.Duration](r, "delay"))

@@ -54,6 +54,7 @@ func (m *model) report(c *call, a answer) {
 			}
 		case c.outcome() == "snooze":
 			t.attempt, t.due = t.attempt-1, m.now.Add(arg[time.Duration](item, "delay"))
+			m.suspend(t)
 			m.handBack(t)
 		default:
 			m.fail(t, item)
@@ -141,6 +142,9 @@ func (m *model) operate(c *call, a answer) {
 	switch {
 	case c.function == "retry":
 		m.retry(t, arg[bool](c.args, "ignore_members"))
+		if c.args.has("start_over") {
+			m.startOver(t)
+		}
 		holds := decode[struct {
 			Key bool `json:"holds_key"`
 		}](a)[0]
@@ -149,6 +153,7 @@ func (m *model) operate(c *call, a answer) {
 		t.priority = argOr(c.args, "priority", t.priority)
 		if c.args.has("delay") {
 			t.due = m.now.Add(arg[time.Duration](c.args, "delay"))
+			m.moveDeadlines(t)
 		}
 	case c.function == deleteByHand:
 		t.deleted, t.status, m.unannounced[t] = true, "", true

@@ -23,7 +23,9 @@ type task struct {
 	suspect                    bool // it was reaped and has reported no outcome since (L18)
 	succeededLate              bool
 	follows, supersededBy      *task
+	usedSteps                  bool
 	group
+	checkpoint
 }
 
 func (t *task) pending() bool { return t != nil && !t.deleted && isPending(t.status) }
@@ -113,6 +115,10 @@ func (m *model) rejections(c *call) []string {
 			return []string{"PQ008"}
 		}
 		valid = t.is(operatorStatuses[c.function]...)
+	case "save_step", "sleep", "await_signal":
+		if t := m.byID[arg[string](c.args, "task_id")]; !t.is(running) || t.number != c.args["lease_number"] {
+			return []string{"PQ011"}
+		}
 	case "seal_group":
 		valid = m.byID[arg[string](c.args, "group_id")].joinable()
 	case "claim":
@@ -143,6 +149,10 @@ func (m *model) perform(c *call, a answer) {
 		m.claim(c.args, decode[row](a))
 	case "seal_group":
 		m.seal(m.byID[arg[string](c.args, "group_id")], arg[bool](c.args, "needs_success"))
+	case "save_step", "sleep", "await_signal":
+		m.reachStep(c, a)
+	case "send_signal":
+		m.sendSignal(c, a)
 	case "reap_lost":
 		m.reap()
 	case "maintain":
@@ -201,7 +211,7 @@ func (m *model) compare() {
 			differ("start time", "%s: got %s, want %s (+%s)", t.id, text(r.RunAfter), text(t.due), t.slack)
 		}
 		t.due, t.slack, t.attempt, t.maxAttempts = r.RunAfter, 0, r.Attempt, r.MaxAttempts
-		t.finished = r.FinishedAt
+		t.finished, t.suspended = r.FinishedAt, t.suspended && t.status == ready
 		m.compareWaits(t, r)
 	}
 }

@@ -40,6 +40,9 @@ func (s *sequential) step() {
 	} else if c := s.next(); c != nil && s.supported(c) {
 		s.doAt(level, c)
 	}
+	if s.with("steps", 25) && *schemaFile == "" {
+		s.useSteps(level)
+	}
 	if audit {
 		s.audit()
 	}
@@ -55,9 +58,9 @@ func (s *sequential) supported(c *call) bool {
 			return false
 		}
 	}
-	// Deletion by hand, except of a pending task (G6) without members whose rows it would orphan.
+	// Deletion by hand, except of a pending task (G6) without members or steps whose rows it would orphan.
 	t := s.model.byID[arg[string](c.args, "task_id")]
-	return c.function != deleteByHand || t.pending() && len(t.members) == 0
+	return c.function != deleteByHand || t.pending() && len(t.members) == 0 && !t.usedSteps
 }
 
 func (s *sequential) do(c *call) answer { return s.doAt(readCommitted, c) }
@@ -97,6 +100,7 @@ func (s *sequential) audit() {
 	s.reached.when(cycle, "cycle")
 	for _, t := range s.model.tasks {
 		s.checkResults(t)
+		s.checkSteps(t)
 	}
 }
 

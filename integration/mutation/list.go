@@ -408,4 +408,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_expired", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, combined...)
+}, append(steps, combined...)...)

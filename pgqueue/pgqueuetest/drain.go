@@ -107,14 +107,9 @@ func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 	for _, task := range tasks {
 		served := slices.Contains(w.Queues, task.Queue) || slices.Contains(w.Queues, "*")
 		handled := w.TaskNames == nil || slices.Contains(w.TaskNames, task.Name)
-		if !served || !handled || task.WaitsFor != nil {
-			continue
-		}
-		explained, err := gen.ExplainTask(ctx, w.DB, gen.ExplainTaskParams{TaskID: task.ID, Namespace: &w.Namespace})
-		if err != nil {
-			return err
-		}
-		if !timeOutSignals && slices.ContainsFunc(explained, awaitsSignal) {
+		kind := waits.Parse(task.WaitsFor).Kind
+		timed := kind == waits.None || kind == waits.Sleep || kind == waits.Signal && timeOutSignals
+		if !served || !handled || !timed {
 			continue
 		}
 		if _, err := gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace}); err != nil {
@@ -122,8 +117,4 @@ func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 		}
 	}
 	return nil
-}
-
-func awaitsSignal(task gen.TaskExplanation) bool {
-	return slices.ContainsFunc(waits.ParseAll(task.WaitsFor), func(r waits.Reason) bool { return r.Kind == waits.Signal })
 }

@@ -125,7 +125,7 @@ func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.Ta
 	if a.do != nil {
 		return prepared{rounds: [][]pgqueue.TaskID{ids}, do: func(id pgqueue.TaskID) (retry.Result, error) { return retry.Result{}, a.do(c, ctx, id) }}, nil
 	}
-	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{IgnoreMembers: form.Get("ignore_members") == "true"})
+	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{IgnoreMembers: form.Get("ignore_members") == "true", StartOver: form.Get("start_over") == "true"})
 	if err != nil {
 		return prepared{}, err
 	}

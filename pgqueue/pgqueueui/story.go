@@ -3,6 +3,7 @@ package pgqueueui
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/waits"
@@ -23,13 +24,15 @@ type event struct {
 	// ErrorType is the class of the error, where the worker has named it.
 	ErrorType string
 	Trace     string
+	// Value is the start of a step's result or a signal's value.
+	Value string
 }
 
 // Ahead tells whether the event is still to come.
 func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
 // story tells the life of a task from what is stored: attempts that did not succeed have rows, the last one is in the task.
-func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt) []event {
+func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo) []event {
 	events := []event{{At: t.CreatedAt, Title: "Created", Note: "in queue " + t.Queue}}
 	for _, a := range attempts {
 		e := event{At: a.FinishedAt, Status: pgqueue.TaskStatus(a.Outcome), Worker: text(a.Worker), Error: text(a.Error), ErrorType: text(a.ErrorType), Trace: text(a.ErrorTrace)}
@@ -50,9 +53,27 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt) []event {
 	if t.CancelRequestedAt != nil && t.Status == pgqueue.Running {
 		events = append(events, event{At: *t.CancelRequestedAt, Title: "Cancellation requested", Status: pgqueue.Discarded, Note: "The worker is notified at its next heartbeat."})
 	}
-	events = append(events, outcome(t))
+	last := outcome(t)
+	for _, s := range steps {
+		events = append(events, stepEvent(s))
+	}
+	if len(steps) > 0 && t.FinishedAt != nil {
+		last.At = *t.FinishedAt // after the steps of that attempt
+	}
+	events = append(events, last)
 	slices.SortStableFunc(events, func(a, b event) int { return a.At.Compare(b.At) })
 	return events
+}
+
+func stepEvent(s pgqueue.StepInfo) (e event) {
+	const shown = 500
+	e.Title, e.At = waits.DescribeStep(s)
+	if len(s.Result) > shown {
+		e.Value = strings.ToValidUTF8(string(s.Result[:shown]), "") + "…"
+	} else if string(s.Result) != "null" {
+		e.Value = string(s.Result)
+	}
+	return e
 }
 
 // outcome tells how things stand now.
@@ -63,6 +84,8 @@ func outcome(t *pgqueue.TaskInfo) event {
 		if reason := waits.Parse(t.WaitsFor); reason.OfGroup() {
 			e.Title = fmt.Sprintf("Waits for its group, attempt %d of %d", t.Attempt+1, t.MaxAttempts)
 			e.Note = reason.Describe(t.Status)
+		} else if reason.Kind == waits.Signal || reason.Kind == waits.Sleep {
+			e.Title = fmt.Sprintf("Waits for %s until", reason)
 		} else if reason.Kind != waits.None {
 			e.Title = fmt.Sprintf("Waits for %s, attempt %d of %d", reason, t.Attempt+1, t.MaxAttempts)
 		} else if e.Ahead() {

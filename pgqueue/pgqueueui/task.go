@@ -72,7 +72,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	data := taskData{TaskInfo: info, Events: story(info, attempts), Actions: actionsFor(info.Status)}
+	data := taskData{TaskInfo: info, Actions: actionsFor(info.Status)}
 	explained, err := s.client.ExplainTask(r.Context(), id)
 	if err != nil {
 		return view{}, err
@@ -81,8 +81,15 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if info.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}
-	data.KeptBack = blocking
-	if time.Until(info.RunAfter) <= 0 {
+	steps, err := s.client.Steps(r.Context(), id)
+	if err != nil {
+		return view{}, err
+	}
+	if info.WaitsFor == nil && len(data.Reasons) > 0 { // task_view omits sleeps and signals
+		info.WaitsFor = &explained.WaitsFor[0]
+	}
+	data.Events, data.KeptBack = story(info, attempts, steps), blocking
+	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).Kind == waits.Signal {
 		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
 	}
 	connected, err := s.client.Dependencies(r.Context(), id)

@@ -61,6 +61,8 @@ class Task:
         self.id: str = row.id
         self.name: str = row.name
         self.attempt: int = row.attempt
+        self.lease_number: int = row.lease_number
+        self.namespace = db.config.namespace
         self.fence: int | None = row.fence
         self.lease = lease
         self.deadline: float = math.inf if row.timeout is None else monotonic() + row.timeout

@@ -1,0 +1,68 @@
+// Command order fulfills orders in steps: reserve, charge, wait for the payment webhook, ship. It exits when no task is due.
+package main
+
+import (
+	"context"
+	"errors"
+	"log"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+type order struct {
+	ID int64 `json:"order_id"`
+}
+
+var fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders"})
+
+func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
+	write := func(step, statement string) error {
+		_, err := pgqueue.StepTx(ctx, task, step, func(ctx context.Context, tx pgx.Tx) (int64, error) {
+			tag, err := tx.Exec(ctx, statement, task.Args.ID)
+			return tag.RowsAffected(), err
+		})
+		return err
+	}
+	if err := write("reserve", "insert into shop_reservation (order_id) values ($1)"); err != nil {
+		return err
+	}
+	if _, err := pgqueue.Step(ctx, task, "charge", charge); err != nil {
+		return err
+	}
+	paid, err := pgqueue.AwaitSignal[bool](ctx, task, "paid", 24*time.Hour)
+	if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {
+		return err // this is also how the task starts waiting
+	}
+	if !paid {
+		return write("release", "update shop_reservation set state = 'released' where order_id = $1")
+	}
+	return write("ship", "update shop_reservation set state = 'shipped' where order_id = $1")
+}
+
+// charge stands in for a payment provider, which would deduplicate requests by their Idempotency-Key header.
+func charge(_ context.Context, idempotencyKey string) (string, error) {
+	log.Printf("charging with idempotency key %s", idempotencyKey)
+	return "ch_" + idempotencyKey, nil
+}
+
+func main() {
+	ctx := context.Background()
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ExitWhenEmpty: true})
+	pgqueue.Handle(worker, fulfillOrder, fulfill)
+	if err := worker.Run(ctx); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,20 @@
+package mutation
+
+// steps are the faults in steps and signals.
+var steps = []Mutation{
+	{
+		Name:  "step saved by a stale attempt",
+		Edits: []Edit{{"save_step", " and t.lease_number = save_step.lease_number", ""}},
+		Tests: "TestE1_E3_",
+	},
+	{
+		Name:  "replacement that keeps its idempotency keys",
+		Edits: []Edit{{"_supersede", "generation = p_id, ", ""}},
+		Tests: "TestE1_E3_",
+	},
+	{
+		Name:  "signal check dropped while its task runs",
+		Edits: []Edit{{"_sweep_steps", " and o.status <> 'RUNNING'", ""}},
+		Tests: "TestE5_E6_SignalAtEveryPoint",
+	},
+}

@@ -1,0 +1,31 @@
+package waits
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// DescribeStep returns the text and time of a row of list_steps in a task's timeline.
+func DescribeStep(s gen.TaskStep) (text string, at time.Time) {
+	format := "Step %q saved"
+	switch sleep := s.Kind == gen.StepKindSleep; {
+	case s.State == gen.StepStateWaiting && sleep:
+		format = "Sleep %q began"
+	case sleep:
+		format = "Sleep %q ended"
+	case s.State == gen.StepStateWaiting:
+		format = "Wait for signal %q began"
+	case s.State == gen.StepStateTimedOut:
+		format = "Wait for signal %q timed out"
+	case s.State == gen.StepStateUnread:
+		format = "Signal %q sent"
+	case s.Kind == gen.StepKindSignal:
+		format = "Signal %q received"
+	}
+	if at = s.CreatedAt; s.SavedAt != nil {
+		at = *s.SavedAt
+	}
+	return fmt.Sprintf(format, s.Name), at
+}
