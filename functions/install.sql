@@ -38,6 +38,7 @@
 {{ template "common/_raise.sql" . }}
 {{ template "common/_argument_error.sql" . }}
 {{ template "common/_plain.sql" . }}
+{{ template "common/_plain_key.sql" . }}
 {{ template "common/_plain_extras.sql" . }}
 {{ template "common/_policy.sql" . }}
 {{ template "common/_policy_hash.sql" . }}

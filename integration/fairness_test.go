@@ -187,9 +187,10 @@ func TestQ5_ClaimsStayCheap(t *testing.T) {
 			from generate_series(1, $2::integer) i), namespace => $1::text)`, q.ns, crowd, delay)
 	}
 	for name, prepare := range map[string]func(tenants){
-		"future":      func(q tenants) { manyKeys(q, "1 day") },
-		"other types": func(q tenants) { manyKeys(q, "0") },
-		"claimed":     func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
+		"future":       func(q tenants) { manyKeys(q, "1 day") },
+		"other types":  func(q tenants) { manyKeys(q, "0") },
+		"their timers": func(q tenants) { manyKeys(q, "1 s") },
+		"claimed":      func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
 	} {
 		q := base.fresh(t).handling(t, "a", "b", "c")
 		prepare(q)
@@ -206,6 +207,27 @@ func TestQ5_ClaimsStayCheap(t *testing.T) {
 		q.wantTurns(t, conn, "c", 1)
 		if n := value[int64](t, conn, walked) - before; n > crowd {
 			t.Errorf("%s: the claims read %d index entries", name, n)
+		}
+		exec(t, conn, "commit")
+	}
+}
+
+// Q5: plans made for a few tasks do not scan a backlog that has grown since.
+func TestQ5_PlansSuitABacklog(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	conn := q.session(t, readCommitted)
+	q.weigh(t, "a", 2)
+	const many = 1500
+	const read = `select sum(pg_stat_get_xact_tuples_returned(oid))::bigint from pg_class where relnamespace = 'pgqueue'::regnamespace`
+	for _, n := range []int{2, many} {
+		q.load(t, "a", n)
+		q.load(t, "b", 1, `"delay": "1 ms"`)
+		exec(t, conn, "begin")
+		before := value[int64](t, conn, read)
+		q.wantTurns(t, conn, "aab", 3)
+		if rows := value[int64](t, conn, read) - before; rows > many/10 {
+			t.Errorf("with a backlog of %d, a claim read %d rows", n, rows)
 		}
 		exec(t, conn, "commit")
 	}

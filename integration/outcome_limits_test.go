@@ -134,7 +134,7 @@ func TestL1_ClaimWithAStrangePosition(t *testing.T) {
 	for _, position := range []string{"garbage", "not what it was", "0 0 " + id + " 99999999999999999999", "x 0 " + id + " now", "0 0 id now",
 		"0 99999999999999999999 " + id + " now", "-999 -99999999999999999 " + id + " now", "999 99999999999999999 " + id + " now"} {
 		position = strings.Replace(position, "now", value[string](t, conn, "select ((extract(epoch from pgqueue._now()) * 1000000)::bigint)::text"), 1)
-		exec(t, conn, "select set_config('pgqueue.position_' || md5($1::text || '/default'), $2::text, false)", e.ns, position)
+		exec(t, conn, "select set_config('pgqueue.position_' || to_hex(hashtextextended('default', hashtextextended($1::text, 0))), $2::text, false)", e.ns, position)
 		e.complete(t, conn, e.claim(t, conn, lease, e.add(t, gen.EnqueueParams{})))
 	}
 }

@@ -42,6 +42,8 @@ create table pgqueue.rotation (
 	limited_task_id uuid,
 	heads pgqueue._lane_head[],
 	heads_at timestamptz,
+	first_timer timestamptz,
+	first_timer_at timestamptz,
 	primary key (namespace, queue, priority, task_names_hash, slot, used_at)
 ) with (fillfactor = 50, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 1000);
 comment on table pgqueue.rotation is 'Cursors of the round robin over lanes. Concurrent claims use different slots. Deleting a row only restarts its round.';
@@ -50,6 +52,7 @@ comment on column pgqueue.rotation.used_at is 'In whole seconds. It is in the ke
 comment on column pgqueue.rotation.served is 'How many tasks the lane has had in its current turn.';
 comment on column pgqueue.rotation.limited_task_id is 'The last task claimed, if it has resource keys. If they blocked it, the turn is over.';
 comment on column pgqueue.rotation.heads is 'The lanes that had due tasks at heads_at. Cached for a second when finding them is expensive.';
+comment on column pgqueue.rotation.first_timer is 'The same cache for the timer lane: at first_timer_at, no task was due earlier.';
 
 create type pgqueue.weight_rule as (
 	key text,

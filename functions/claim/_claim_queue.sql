@@ -53,13 +53,12 @@ begin
 			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
 		from candidate c
 		where t.namespace = p_namespace and t.ctid = c.place
-		returning t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.policy, t.run_after,
-			t.scheduled_at, t.created_at, t.crash_limit
+		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
+			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.priority, t.run_after, t.id
 	)
-	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
-			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task
-		order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null),
-		bool_or(c.attempt >= c.max_attempts), case when count(*) < p_limit then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean
+	select coalesce(array_agg(c.task order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
+		case when count(*) < p_limit then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean
 	into v_claimed
 	from claimed c;
 	if v_claimed.keyed_priority is not null then

@@ -27,6 +27,7 @@ declare
 	v_queue text;
 	v_found pgqueue._claimed;
 	v_tasks pgqueue.claimed_task[];
+	v_task pgqueue.claimed_task;
 	v_woken text[];
 	v_suspects uuid[];
 	v_floor integer;
@@ -63,24 +64,28 @@ begin
 			exit when v_left = 0 or v_unsafe is not null and v_left <= claim.prefetch;
 			v_found := pgqueue._claim_from(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now);
 			v_tasks := v_found.tasks;
-			if claim.prefetch > 0 and (v_found.limited or v_found.suspects or v_found.last_attempts) then
-				v_unsafe := pgqueue._unsafe_to_prefetch(v_namespace, v_found, v_left - claim.prefetch);
-				if v_unsafe is not null then
-					v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_unsafe);
-					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
+			if v_found.limited or v_found.suspects or v_found.last_attempts or v_found.promoted then
+				if claim.prefetch > 0 and (v_found.limited or v_found.suspects or v_found.last_attempts) then
+					v_unsafe := pgqueue._unsafe_to_prefetch(v_namespace, v_found, v_left - claim.prefetch);
+					if v_unsafe is not null then
+						v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_unsafe);
+						perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
+					end if;
+				end if;
+				if v_found.promoted then
+					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
+				end if;
+				if v_found.suspects then
+					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+				end if;
+				if v_found.limited then
+					select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
+					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 			end if;
-			if v_found.promoted then
-				perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
-			end if;
-			if v_found.suspects then
-				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
-			end if;
-			if v_found.limited then
-				select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
-				perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
-			end if;
-			return query select t.* from unnest(v_tasks) t;
+			foreach v_task in array v_tasks loop -- cheaper than starting a query
+				return next v_task;
+			end loop;
 			v_left := v_left - cardinality(v_tasks);
 			exit when cardinality(v_tasks) = cardinality(v_found.tasks);
 			-- Tasks that may not start have made way for others. Look for these, but not without end: the next claim goes on.

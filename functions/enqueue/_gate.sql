@@ -25,7 +25,7 @@ declare
 	r alias for p_request;
 	v_plain boolean := pgqueue._plain(p_namespace, r.task_name, r.queue, r.active_key, r.priority, r.max_attempts, r.payload,
 			num_nonnulls(r.run_after, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.group_id, r.delay, r.backoff, r.max_backoff, r.timeout, r.lease, r.window_key, r.window_length))
-		and pgqueue._plain_extras(r.metadata, r.resource_keys, r.fairness_key);
+		and pgqueue._plain_extras(r.metadata, r.resource_keys);
 	v_resolve boolean := false;
 	v_lock uuid := pgqueue._lock_key(r.task_name, r.active_key);
 	v_window uuid;
@@ -55,6 +55,9 @@ begin
 		end if;
 		v_resolve := num_nonnulls(r.window_key, r.window_length) > 0
 			or r.resolved is not true and not pgqueue._keeps_rules(p_namespace, r);
+	end if;
+	if r.fairness_key is not null then -- a statement of its own, which other requests do not compile
+		v_resolve := v_resolve or not pgqueue._plain_key(r.fairness_key);
 	end if;
 
 	loop

@@ -69,12 +69,11 @@ begin
 			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
 		from numbered c
 		where t.namespace = p_namespace and t.ctid = c.place
-		returning t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.policy, t.run_after,
-			t.scheduled_at, t.created_at, t.crash_limit, c.step, c.lane, c.weight, c.served
+		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
+			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, c.step, c.lane, c.weight, c.served
 	)
-	select coalesce(array_agg(row(c.id, c.name, c.queue, c.payload, c.metadata, c.resource_keys, c.priority, c.attempt, c.max_attempts, c.lease_number,
-			(c.policy ->> 'timeout')::bigint * interval '1 millisecond', c.run_after, c.scheduled_at, c.created_at, p_now, null)::pgqueue.claimed_task), '{}'),
-		bool_or(c.resource_keys is not null), bool_or(c.crash_limit is not null), bool_or(c.attempt >= c.max_attempts),
+	select coalesce(array_agg(c.task), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
 		(array_agg(c.lane))[count(*)], (array_agg((c.served - 1) % c.weight + 1))[count(*)], (sum(c.weight) filter (where c.served = c.weight * p_turns))::integer
 	into tasks, limited, suspects, last_attempts, lane, served, round
 	from (select * from claimed o order by (o.served - 1) / o.weight, o.step, o.served) c;

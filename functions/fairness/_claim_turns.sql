@@ -19,18 +19,30 @@ declare
 	v_timer timestamptz;
 	v_weighted boolean;
 	v_promoted uuid[];
-	v_walked bigint;
+	v_walked bigint := pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass);
 	v_lap record;
 	v_changed boolean;
 begin
+	if r.first_timer_at is not null then
+		if p_now - r.first_timer_at not between interval '-1 second' and interval '1 second' then
+			r.first_timer := null;
+			r.first_timer_at := null;
+		end if;
+	end if;
 	select (
 			select t.run_after
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = 't' and t.run_after <= p_now
+				and t.run_after >= coalesce(r.first_timer, '-infinity') and (p_task_names is null or t.name = any (p_task_names))
 			order by t.run_after
 			limit 1
 		), exists (select from pgqueue.fairness_weight w where w.namespace = p_namespace)
 	into v_timer, v_weighted;
+	if pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass) - v_walked > 2000 then
+		r.first_timer := least(v_timer, p_now - interval '1 second');
+		r.first_timer_at := coalesce(r.first_timer_at, pgqueue._now());
+		v_changed := true;
+	end if;
 	if v_timer is not null then
 		v_promoted := pgqueue._promote(p_namespace, r, p_task_names, p_floor, v_left, p_now, v_timer);
 	end if;

@@ -18,13 +18,16 @@ begin
 	)
 	update pgqueue.rotation o
 	set used_at = v_second, lane = r.lane, served = r.served, limited_task_id = r.limited_task_id, heads_at = r.heads_at,
+		first_timer = r.first_timer, first_timer_at = r.first_timer_at,
 		heads = case when o.heads = r.heads then o.heads else r.heads end -- keeps a TOASTed value
 	from free f
 	where o.namespace = p_namespace and o.ctid = f.place;
 	if not found then
 		v_second := greatest(v_second, r.used_at + interval '1 second');
-		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id, heads, heads_at)
-		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_second, r.lane, r.served, r.limited_task_id, r.heads, r.heads_at)
+		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id, heads, heads_at,
+			first_timer, first_timer_at)
+		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_second, r.lane, r.served, r.limited_task_id, r.heads, r.heads_at,
+			r.first_timer, r.first_timer_at)
 		on conflict do nothing;
 	end if;
 end

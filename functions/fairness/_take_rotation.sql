@@ -24,7 +24,7 @@ begin
 	order by o.used_at desc
 	limit 1;
 	if not found then
-		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, 'u', 100, null, null, null)::pgqueue.rotation;
+		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, 'u', 100, null, null, null, null, null)::pgqueue.rotation;
 	elsif r.limited_task_id is not null then
 		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = r.limited_task_id limit 1) is not null then
 			r.served := 100; -- the highest weight, so the turn is over

@@ -8,6 +8,5 @@ parallel safe
 as $$
 select num_nonnulls(p_request.window_key, p_request.window_length, (pgqueue._argument_error(p_namespace, p_request)).error_code,
 	(pgqueue._key_error('active_key', p_request.active_key)).error_code,
-	case when p_request.fairness_key is not null then (pgqueue._key_error('fairness_key', p_request.fairness_key)).error_code end,
 	case when p_request.active_key is null then p_request.on_duplicate end) = 0
 $$;

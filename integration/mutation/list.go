@@ -1,5 +1,7 @@
 package mutation
 
+import "slices"
+
 // All slips, each of which somebody could make in one line of a function.
 var All = append([]Mutation{
 	{
@@ -408,4 +410,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_expired", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, append(steps, combined...)...)
+}, slices.Concat(steps, combined, fairness)...)
