@@ -2,6 +2,8 @@
 -- The query is lazy, so it visits and locks no more than it needs.
 --
 -- The lanes come from p_heads, or else from a skip scan that ignores tasks due before p_since.
+-- An index probe tests every condition on the rest of its page, which dominates the cost. So the skip scan first tries with the fewest conditions,
+-- and the task that it finds is locked without a second probe.
 -- lane, served: the new cursor. round: the sum of the weights of the lanes that may have more tasks.
 create or replace function pgqueue._claim_lap(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
@@ -14,29 +16,40 @@ as $$
 declare
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
 begin
-	with recursive scanned (step, lane, run_after, id, wrapped) as (
-		select 0, p_lane collate "C", p_since, v_nil, p_lane = 'u'
+	with recursive scanned (step, lane, run_after, id, place, wrapped) as (
+		select 0, p_lane collate "C", p_since, v_nil, null::tid, p_lane = 'u'
 		where p_heads is null
 		union all
 		-- After the last key comes lane u, and then the first key.
-		select s.step + 1, coalesce(n.lane, 'u'), coalesce(n.run_after, p_since), coalesce(n.id, v_nil), s.wrapped or n.lane is null
+		select s.step + 1, coalesce(n.lane, 'u'), coalesce(n.run_after, p_since), coalesce(n.id, v_nil), n.place, s.wrapped or n.lane is null
 		from scanned s
 		left join lateral (
-			select t.lane, t.run_after, t.id
+			select e.lane, e.run_after, e.id, e.place
+			from (
+				select t.lane, t.run_after, t.id, t.ctid as place, t.name
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
+					and t.lane > case when s.lane = 'u' then '' else s.lane end and p_since = '-infinity'
+				order by t.lane, t.run_after, t.id
+				limit 1
+			) e
+			where p_task_names is null or e.name = any (p_task_names)
+			union all
+			(select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.run_after >= p_since
-				and t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane <= case when s.wrapped and p_lane <> 'u' then p_lane else 'l' end
-				and (p_task_names is null or t.name = any (p_task_names))
+				and t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane < 't' and (p_task_names is null or t.name = any (p_task_names))
 			order by t.lane, t.run_after, t.id
+			limit 1)
 			limit 1
-		) n on true
+		) n on n.lane < 't' and (not s.wrapped or n.lane <= p_lane)
 		where (s.step = 0 or s.lane <> p_lane) and (n.lane is not null or not s.wrapped or p_lane = 'u')
 	), visit as (
-		select s.step, s.lane, s.run_after, s.id from scanned s
+		select s.step, s.lane, s.run_after, s.id, s.place from scanned s
 		union all
-		select 0, h.lane, h.run_after, h.id from unnest(p_heads) h where h.lane = p_lane
+		select 0, h.lane, h.run_after, h.id, null from unnest(p_heads) h where h.lane = p_lane
 		union all
-		select (row_number() over (order by h.lane <= p_lane, h.lane))::integer, h.lane, h.run_after, h.id from unnest(p_heads) h
+		select (row_number() over (order by h.lane <= p_lane, h.lane))::integer, h.lane, h.run_after, h.id, null from unnest(p_heads) h
 	), candidate as materialized (
 		select c.place, v.step, v.lane, w.weight, c.run_after, c.id
 		from visit v
@@ -48,14 +61,28 @@ begin
 			offset 0 -- evaluate it once
 		) w
 		cross join lateral (
-			select t.ctid as place, t.run_after, t.id
-			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = v.lane and t.run_after <= p_now
-				and (t.run_after, t.id) >= (v.run_after, v.id) and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
-			order by t.run_after, t.id
+			select h.*
+			from (
+				select t.ctid as place, t.run_after, t.id
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.ctid = v.place and t.status = 'READY' and t.waits_for is null and t.run_after <= p_now
+					and (t.crash_limit > p_floor) is not false
+				for no key update skip locked
+			) h
+			union all
+			select o.*
+			from (
+				select t.ctid, t.run_after, t.id
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = v.lane and t.run_after <= p_now
+					and (t.run_after, t.id) >= (v.run_after, v.id) and t.ctid is distinct from v.place
+					and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+				order by t.run_after, t.id
+				limit p_limit
+				for no key update skip locked
+			) o
 			-- A statement does not skip its own locks, so the current lane comes either first or last.
 			limit case when v.step = 0 then greatest(w.weight - p_served, 0) when v.lane = p_lane and p_served < w.weight then 0 else w.weight * p_turns end
-			for no key update skip locked
 		) c
 		limit p_limit
 	), numbered as (
