@@ -24,7 +24,7 @@ const (
 // W18: what fairness keys cost, and how fair they are.
 func workload18() workload {
 	return workload{"W18", "fair scheduling", func(e *env) []group {
-		cost := group{Name: "W5 with fairness keys", rounds: e.rounds, Variants: []variant{
+		cost := group{Name: fmt.Sprintf("throughput over %d tasks", e.waiting), rounds: e.slowRounds, Variants: []variant{
 			e.drainKeys(mine, 0, 0),
 			e.drainKeys(mine+", 10 keys", 10, 0),
 			e.drainKeys(mine+", 1000 keys", 1000, 0),
@@ -52,17 +52,21 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 	})
 }
 
-// drainKeys measures a worker on a backlog that lasts for all rounds.
+// drainKeys measures a worker on one task for each of the most keys. A run as short as W5 would end before archiving
+// starts in some variants, but not in others.
 func (e *env) drainKeys(name string, keys, future int) variant {
-	backlog := max(e.waiting, e.rounds*(e.tasks+5*warmTasks))
-	h := history{pgqueueSystem(), " W18 " + name, backlog, func(ctx context.Context, i *instance, tasks int) error {
-		return errors.Join(loadKeys(ctx, i, future, "later:", future, `{"delay": "1 day"}`), loadKeys(ctx, i, tasks, "tenant:", keys, "{}"))
-	}}
+	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: e.waiting, mark: 1000, backlog: e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
-		if err := e.fill(ctx, h); err != nil {
+		i, err := e.instance(ctx, cell.system, cell.label)
+		if err != nil {
 			return sample{}, err
 		}
-		return e.work(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, backlog: backlog})
+		err = errors.Join(i.empty(ctx), e.checkpoint(ctx),
+			loadKeys(ctx, i, future, "later:", future, `{"delay": "1 day"}`), loadKeys(ctx, i, cell.backlog, "tenant:", keys, "{}"))
+		if err != nil {
+			return sample{}, err
+		}
+		return e.work(ctx, cell)
 	}}
 }
 

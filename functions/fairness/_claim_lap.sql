@@ -90,9 +90,9 @@ begin
 			(row_number() over (partition by c.step order by c.run_after, c.id))::integer + case when c.step = 0 then p_served else 0 end as served
 		from candidate c
 	), claimed as (
-		-- As in _claim_queue. A task that becomes READY again may be due later, so it moves to the timer lane.
+		-- As in _claim_queue.
 		update pgqueue.task_live t
-		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now, lane = pgqueue._lane(t.fairness_key, false),
+		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now,
 			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline()), cancel_requested_at = null
 		from numbered c
 		where t.namespace = p_namespace and t.ctid = c.place

@@ -24,7 +24,7 @@ var fairness = []Mutation{
 	},
 	{
 		Name:  "retried task that stays in its key's lane",
-		Edits: []Edit{{"_claim_lap", "pgqueue._lane(t.fairness_key, false)", "t.lane"}},
+		Edits: []Edit{{"_end_tasks", "pgqueue._lane(t.fairness_key, false)", "t.lane"}},
 		Tests: "TestQ5_",
 	},
 	{
