@@ -16,7 +16,7 @@ func (e *env) fairnessKey(t *testing.T, id uuid.UUID) string {
 	return value[string](t, e.pool, "select coalesce(fairness_key, '') from pgqueue.task where namespace = $1 and id = $2", e.ns, id)
 }
 
-func TestQ6_KeyRulesOnEveryPath(t *testing.T) {
+func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.declare_task('typed', fairness_key => 'tenant:{$.id}', namespace => $1)", e.ns)
@@ -63,7 +63,7 @@ func TestQ6_KeyRulesOnEveryPath(t *testing.T) {
 	}
 }
 
-func TestQ6_KeyThroughATasksLife(t *testing.T) {
+func TestJ6_KeyThroughATasksLife(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	r := q.active("k")

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Q1, Q2, Q3: whatever the sizes of the claims and their sessions, tasks start in the order of a weighted round robin.
-func TestQ1_WeightedRoundRobin(t *testing.T) {
+// J1, J2, J3: whatever the sizes of the claims and their sessions, tasks start in the order of a weighted round robin.
+func TestJ1_WeightedRoundRobin(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	base := newTenants(t)
@@ -50,7 +50,7 @@ func TestQ1_WeightedRoundRobin(t *testing.T) {
 	checkInvariants(t, base.pool)
 }
 
-func TestQ1_PriorityComesFirst(t *testing.T) {
+func TestJ1_PriorityComesFirst(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	q.load(t, "-", 1, `"priority": 100`)
@@ -64,7 +64,7 @@ func TestQ1_PriorityComesFirst(t *testing.T) {
 	q.wantTurns(t, q.pool, "-cdcd--abab", 2, 6, 9)
 }
 
-func TestQ2_WeightsApplyToTheBacklog(t *testing.T) {
+func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	q.load(t, "a", 20, `"fairness_key": "paid:1"`)
@@ -82,8 +82,8 @@ func TestQ2_WeightsApplyToTheBacklog(t *testing.T) {
 	}
 }
 
-// Q3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
-func TestQ3_OpenTransactions(t *testing.T) {
+// J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
+func TestJ3_OpenTransactions(t *testing.T) {
 	t.Parallel()
 	base := newTenants(t)
 	for _, level := range []string{readCommitted, repeatableRead, serializable} {
@@ -101,8 +101,8 @@ func TestQ3_OpenTransactions(t *testing.T) {
 	}
 }
 
-// Q3: a worker for other task types does not move this worker's turn.
-func TestQ3_WorkersWithDifferentTypes(t *testing.T) {
+// J3: a worker for other task types does not move this worker's turn.
+func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	q.load(t, "abc", 4)
@@ -114,7 +114,7 @@ func TestQ3_WorkersWithDifferentTypes(t *testing.T) {
 	second.wantTurns(t, q.pool, "", 1)
 }
 
-func TestQ4_BlockedKeyLosesItsTurn(t *testing.T) {
+func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
 	t.Parallel()
 	base := newTenants(t)
 	for _, limit := range []string{"capacity => 2", "rate => 2, per => '1 hour'"} {
@@ -131,8 +131,8 @@ func TestQ4_BlockedKeyLosesItsTurn(t *testing.T) {
 	}
 }
 
-// Q5: however a task is postponed, it sets the workers' timer and then takes its key's turn.
-func TestQ5_PostponedTasks(t *testing.T) {
+// J5: however a task is postponed, it sets the workers' timer and then takes its key's turn.
+func TestJ5_PostponedTasks(t *testing.T) {
 	t.Parallel()
 	base := newTenants(t)
 	for _, call := range []string{
@@ -157,7 +157,7 @@ func TestQ5_PostponedTasks(t *testing.T) {
 	}
 }
 
-func TestQ5_ManyTasksBecomeDue(t *testing.T) {
+func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	q.load(t, "a", 1500, `"delay": "1 minute"`)
@@ -173,8 +173,8 @@ func TestQ5_ManyTasksBecomeDue(t *testing.T) {
 	}
 }
 
-// Q5, L13: claims do not keep reading tasks that are not due, are of other types, or are visible only to an old snapshot.
-func TestQ5_ClaimsStayCheap(t *testing.T) {
+// J5, L13: claims do not keep reading tasks that are not due, are of other types, or are visible only to an old snapshot.
+func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	base := newTenants(t)
@@ -212,8 +212,8 @@ func TestQ5_ClaimsStayCheap(t *testing.T) {
 	}
 }
 
-// Q5: plans made for a few tasks do not scan a backlog that has grown since.
-func TestQ5_PlansSuitABacklog(t *testing.T) {
+// J5: plans made for a few tasks do not scan a backlog that has grown since.
+func TestJ5_PlansSuitABacklog(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	conn := q.session(t, readCommitted)
@@ -233,8 +233,8 @@ func TestQ5_PlansSuitABacklog(t *testing.T) {
 	}
 }
 
-// Q1: during an online upgrade the claim index has no lanes yet.
-func TestQ1_BeforeTheIndexIsRebuilt(t *testing.T) {
+// J1: during an online upgrade the claim index has no lanes yet.
+func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	exec(t, q.pool, "drop index pgqueue.task_claim_idx")
@@ -244,7 +244,7 @@ func TestQ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
 }
 
-func TestQ3_UnusedCursorsAreDeleted(t *testing.T) {
+func TestJ3_UnusedCursorsAreDeleted(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
 	q.load(t, "a", 1)

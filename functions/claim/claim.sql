@@ -83,9 +83,13 @@ begin
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 			end if;
-			foreach v_task in array v_tasks loop -- cheaper than starting a query
-				return next v_task;
-			end loop;
+			if cardinality(v_tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
+				foreach v_task in array v_tasks loop
+					return next v_task;
+				end loop;
+			else
+				return query select t.* from unnest(v_tasks) t;
+			end if;
 			v_left := v_left - cardinality(v_tasks);
 			exit when cardinality(v_tasks) = cardinality(v_found.tasks);
 			-- Tasks that may not start have made way for others. Look for these, but not without end: the next claim goes on.
@@ -94,7 +98,9 @@ begin
 			end if;
 		end loop;
 	end loop;
-	if claim.wait_for > interval '0' and v_left = v_most then
+	if claim.wait_for is null then
+		return;
+	elsif claim.wait_for > interval '0' and v_left = v_most then
 		perform pgqueue._announce(v_namespace, v_queues, claim.wait_for);
 	elsif claim.wait_for = interval '0' and v_left < v_most then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_left > 0, v_task_names) q;

@@ -36,7 +36,7 @@ type lane struct {
 
 func (t *task) lane() lane { return lane{t.queue, t.priority, t.fairnessKey} }
 
-// precedes reports whether a claim must take t before u, which is in the same queue (L1, Q1).
+// precedes reports whether a claim must take t before u, which is in the same queue (L1, J1).
 func precedes(t, u *task) bool {
 	return t.priority > u.priority || t.lane() == u.lane() && claimOrder(t, u) < 0
 }
@@ -62,7 +62,7 @@ func (s *turns) weight(key string) int {
 	return cmp.Or(s.weights[key], s.weights[fairnessClass], 1)
 }
 
-// noteWaitingLanes tracks the lanes that are sure to use their turn. A limit or crash isolation may cost the others theirs (Q4).
+// noteWaitingLanes tracks the lanes that are sure to use their turn. A limit or crash isolation may cost the others theirs (J4).
 func (m *model) noteWaitingLanes() {
 	if m.now.Sub(m.turns.since) > 29*day { // maintenance may have deleted the cursor
 		clear(m.turns.passed)
@@ -90,7 +90,7 @@ func (m *model) takeTurn(t *task) {
 		}
 		m.reached.add("start while another fairness key waits")
 		if starts[t.fairnessKey]++; starts[t.fairnessKey] > m.turns.weight(t.fairnessKey) {
-			differ("Q1 Q2 a key missed its turn", "%q waits while %s starts", l.key, t.id)
+			differ("J1 J2 a key missed its turn", "%q waits while %s starts", l.key, t.id)
 		}
 	}
 	m.noteWaitingLanes()

@@ -5,36 +5,36 @@ var fairness = []Mutation{
 	{
 		Name:  "turn that is forgotten between claims",
 		Edits: []Edit{{"_claim_turns", "if v_changed then", "if false then"}},
-		Tests: "TestQ1_",
+		Tests: "TestJ1_",
 	},
 	{
 		Name:  "class weight that is ignored",
 		Edits: []Edit{{"_claim_lap", "pgqueue._class(substr(v.lane, 2))", "''"}},
-		Tests: "TestQ2_",
+		Tests: "TestJ2_",
 	},
 	{
 		Name:  "one rotation for all task types",
 		Edits: []Edit{{"_take_rotation", "if p_task_names is not null then", "if false then"}},
-		Tests: "TestQ3_",
+		Tests: "TestJ3_",
 	},
 	{
 		Name:  "blocked key that keeps its turn",
 		Edits: []Edit{{"_take_rotation", "r.served := 100;", "null;"}},
-		Tests: "TestQ4_",
+		Tests: "TestJ4_",
 	},
 	{
 		Name:  "retried task that stays in its key's lane",
 		Edits: []Edit{{"_end_tasks", "pgqueue._lane(t.fairness_key, false)", "t.lane"}},
-		Tests: "TestQ5_",
+		Tests: "TestJ5_",
 	},
 	{
 		Name:  "lane heads that are never used",
 		Edits: []Edit{{"_claim_turns", "elsif r.heads is not null then", "elsif false then"}},
-		Tests: "TestQ5_",
+		Tests: "TestJ5_",
 	},
 	{
 		Name:  "replacement that keeps the old fairness key",
 		Edits: []Edit{{"_supersede", "fairness_key = coalesce(r.fairness_key, t.fairness_key),", ""}},
-		Tests: "TestQ6_",
+		Tests: "TestJ6_",
 	},
 }
