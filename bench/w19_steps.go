@@ -38,17 +38,35 @@ func workload19() workload {
 		for _, s := range []stepSystem{{pgqueueSystem(), startPgqueueSteps, "pgqueue.step"}, dbosSystem(false), dbosSystem(true), bareStepSystem()} {
 			steps.Variants = append(steps.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.runSteps(ctx, s) }})
 		}
-		others := group{Name: fmt.Sprintf("W5 while %d tasks wait for a signal", e.waiting), rounds: e.rounds}
+		others := group{Name: fmt.Sprintf("%d tasks while as many wait for a signal", e.waiting), rounds: e.slowRounds}
 		for _, waiting := range []int{e.waiting, 0} {
 			s, name := pgqueueSystem(), mine
 			if waiting == 0 {
 				name += alone
 			}
 			s.install = withSuspended(s.install, waiting)
-			others.Variants = append(others.Variants, e.workVariant(name, workCell{system: s, label: " W19 " + name, tasks: e.tasks, mark: 1000, keep: true, vacuum: true}))
+			cell := workCell{system: s, label: " W19 " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true}
+			others.Variants = append(others.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) { return e.workUnarchived(ctx, cell) }})
 		}
 		return []group{steps, others}
 	}}
+}
+
+// workUnarchived archives before the cell instead of during it. Archiving starts at a random time, so cells would get unequal shares of it.
+func (e *env) workUnarchived(ctx context.Context, c workCell) (sample, error) {
+	i, err := e.instance(ctx, c.system, c.label)
+	if err != nil {
+		return sample{}, err
+	}
+	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, `select pgqueue._archive_step('default', 'infinity', 1000000);
+			update pgqueue.chore set due_at = now() + interval '1 hour' where name = 'archive'`)
+		return err
+	})
+	if err != nil {
+		return sample{}, err
+	}
+	return e.work(ctx, c)
 }
 
 func withSuspended(install func(context.Context, *pgx.Conn) error, tasks int) func(context.Context, *pgx.Conn) error {
