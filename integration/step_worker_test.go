@@ -170,3 +170,23 @@ func TestE5_SignalRaces(t *testing.T) {
 	t.Logf("tasks by timeout, signal and runs: %v", outcomes)
 	checkInvariants(t, pool)
 }
+
+func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, "drop function pgqueue.get_checkpoint")
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		if task.LeaseNumber == 1 {
+			return pgqueue.Snooze(0)
+		}
+		if task.Progress() != nil || ctx.Err() == nil {
+			t.Error("the handler continues without its progress")
+		}
+		return nil
+	})
+	start(t, w)
+	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
+	h.awaitStatus(t, id, pgqueue.Failed)
+	wantInOutput(t, *h.onlyAttempt(t, id).Error, "load the task's steps and progress")
+}
