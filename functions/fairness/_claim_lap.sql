@@ -4,11 +4,12 @@
 -- The lanes come from p_heads, or else from a skip scan that ignores tasks due before p_since.
 -- An index probe tests every condition on the rest of its page, which dominates the cost. So the skip scan first tries with the fewest conditions,
 -- and the task that it finds is locked without a second probe.
--- lane, served: the new cursor. round: the sum of the weights of the lanes that may have more tasks.
+-- lane, served: the new cursor. heads: where to continue in the lanes that may have more tasks. round: the sum of their weights.
 create or replace function pgqueue._claim_lap(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
 	p_priority integer, p_lane text, p_served integer, p_turns integer, p_heads pgqueue._lane_head[], p_since timestamptz, p_weighted boolean,
-	out tasks pgqueue.claimed_task[], out limited boolean, out suspects boolean, out last_attempts boolean, out lane text, out served integer, out round integer)
+	out tasks pgqueue.claimed_task[], out limited boolean, out suspects boolean, out last_attempts boolean, out lane text, out served integer, out round integer,
+	out heads pgqueue._lane_head[])
 returns record
 language plpgsql
 volatile
@@ -98,11 +99,12 @@ begin
 		where t.namespace = p_namespace and t.ctid = c.place
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
-			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, c.step, c.lane, c.weight, c.served
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.run_after, t.id, c.step, c.lane, c.weight, c.served
 	)
 	select coalesce(array_agg(c.task), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
-		(array_agg(c.lane))[count(*)], (array_agg((c.served - 1) % c.weight + 1))[count(*)], (sum(c.weight) filter (where c.served = c.weight * p_turns))::integer
-	into tasks, limited, suspects, last_attempts, lane, served, round
+		(array_agg(c.lane))[count(*)], (array_agg((c.served - 1) % c.weight + 1))[count(*)], (sum(c.weight) filter (where c.served = c.weight * p_turns))::integer,
+		array_agg(row(c.lane, c.run_after, c.id)::pgqueue._lane_head) filter (where c.served = c.weight * p_turns)
+	into tasks, limited, suspects, last_attempts, lane, served, round, heads
 	from (select * from claimed o order by (o.served - 1) / o.weight, o.step, o.served) c;
 end
 $$;

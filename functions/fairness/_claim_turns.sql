@@ -16,6 +16,7 @@ declare
 	v_since timestamptz := timestamptz '-infinity';
 	v_turns integer := 1;
 	v_heads pgqueue._lane_head[];
+	v_cached boolean;
 	v_timer timestamptz;
 	v_weighted boolean;
 	v_promoted uuid[];
@@ -52,6 +53,7 @@ begin
 			r.heads_at := null;
 		elsif r.heads is not null then
 			v_heads := r.heads;
+			v_cached := true;
 			v_since := least(r.heads_at - interval '1 second', v_timer);
 		end if;
 	end if;
@@ -71,9 +73,10 @@ begin
 			r.served := 100; -- the highest weight, so the turn is over
 		end if;
 		if v_lap.round is null then
-			exit when v_heads is null;
-			v_heads := null;
+			exit when v_cached is not true;
+			v_cached := false;
 		end if;
+		v_heads := v_lap.heads;
 		v_turns := greatest(v_left / v_lap.round, 1);
 	end loop;
 

@@ -2,7 +2,7 @@
 create or replace function pgqueue._declared_fairness(p_template text, p_payload jsonb)
 returns text
 language plpgsql
-stable
+immutable
 strict
 parallel safe
 as $$
