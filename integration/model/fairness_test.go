@@ -16,6 +16,17 @@ func (g *generator) addFairnessKey(r args) {
 	}
 }
 
+// backlog enqueues enough tasks for keys to compete over several claims.
+func (g *generator) backlog() *call {
+	c := newCall("enqueue_many", args{})
+	for i := range 6 {
+		r := args{"task_name": plainType, "payload": payload{"x", i + 1}, "max_attempts": 2}
+		g.addFairnessKey(r)
+		c.items = append(c.items, r)
+	}
+	return c
+}
+
 func (g *generator) setWeight() *call {
 	if !g.current {
 		return nil

@@ -47,8 +47,14 @@ func (l *ledger) checkRows(events []event, before view) {
 		if r == nil {
 			same("L10 pending task deleted", e.id, isPending(was) && e.result == 0 && prune < 0, false)
 			e.erased = e.erased || was != "" && prune >= 0 && (events[prune].strict || isPending(was) && e.result == 0)
+			if isPending(was) && e.next != nil { // maintain can supersede and delete it in one call
+				e.followers = append(e.followers, e.next)
+			}
 			e.ended = l.now
 			continue
+		}
+		if followed := l.entries[r.reason("task")]; followed != nil {
+			followed.next = e
 		}
 		same("F1 stored payload", e.id, r.Payload, e.payload)
 		same("stored result", e.id, r.Result, e.result)

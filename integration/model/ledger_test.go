@@ -31,6 +31,7 @@ type entry struct {
 	result                      int       // nonzero after a success
 	mayDiscard, wasLost, erased bool
 	followers                   []*entry // that have superseded it
+	next                        *entry   // the follower last seen waiting for it
 }
 
 type dependency struct {
