@@ -106,7 +106,7 @@ func (e *env) party(t *testing.T, ns, name, role string) *party {
 		`select pgqueue.declare_task('{type} window', queue => '{type}', window_key_selector => '$.id', window_length => '1 hour', namespace => '{ns}')`,
 		`select pgqueue.pause_queue('{type} paused', '{ns}')`,
 		`select pgqueue.set_retention('1 day', namespace => '{ns}')`,
-		// The first of these calls ever in a namespace makes the row of its chore, and another first one waits for that.
+		// The first of these calls in a namespace creates the row of its chore, for which another waits briefly.
 		`select pgqueue.prune_step('{ns}')`,
 		`select pgqueue.wake_step('{ns}')`,
 		`select pgqueue._take_chore('{ns}', 'resource keys', 'epoch')`,
@@ -134,6 +134,7 @@ func (e *env) party(t *testing.T, ns, name, role string) *party {
 		ask(what, `select id::text from pgqueue.claim('{lease}', array['{type} run'], namespace => '{ns}')`)
 	}
 	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
+	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`)) // a retry waits while its own task is being archived
 	return p
 }
 

@@ -200,7 +200,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
-	exec(t, e.pool, "alter table pgqueue.task set (autovacuum_enabled = false)")
+	exec(t, e.pool, "alter table pgqueue.task_live set (autovacuum_enabled = false)")
 	exec(t, e.pool, "alter table pgqueue.unique_lock set (autovacuum_enabled = false)")
 	work := func(tx gen.DB) {
 		claimed := e.claimMany(t, tx, lease, 3)

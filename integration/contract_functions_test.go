@@ -76,7 +76,8 @@ var functionRules = map[string]string{
 		where public and prokind = 'f' and not 'search_path=pg_catalog, pg_temp' = any (coalesce(proconfig, '{}'))`,
 	"an internal function has no settings, except that PL/pgSQL may pin its plans": functionsSQL + `
 		select format('%s: %s', signature, c) from function, unnest(proconfig) c
-		where not public and (language = 'sql' or c not in ('enable_seqscan=off', 'cpu_index_tuple_cost=100', 'plan_cache_mode=force_generic_plan', 'jit=off'))`,
+		where not public and (language = 'sql' or c not in ('enable_seqscan=off', 'cpu_index_tuple_cost=100', 'plan_cache_mode=force_generic_plan', 'jit=off',
+			'enable_bitmapscan=off', 'plan_cache_mode=force_custom_plan'))`,
 	"a public function may change planner settings, nothing else": functionsSQL + `
 		select format('%s: %s', signature, c) from function, unnest(proconfig) c
 		where public and c not in ('search_path=pg_catalog, pg_temp', 'enable_seqscan=off', 'enable_hashjoin=off', 'enable_mergejoin=off',
@@ -149,7 +150,8 @@ var bodyRules = map[string]string{
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
 	"deleted tasks are passed to _deleted": functionsSQL + `
 		select f.signature from function f
-		where f.prosrc ~ 'delete from pgqueue\.task ' and f.prosrc !~ 'pgqueue\._deleted\(' and f.name <> 'delete_namespace'`,
+		where f.prosrc ~ 'delete from pgqueue\.task(_live|_history)? ' and f.prosrc !~ 'pgqueue\._deleted\('
+			and f.name not in ('delete_namespace', '_archive', '_reopen')`,
 	"only _now reads a clock": functionsSQL + `
 		select f.signature from function f
 		where f.name <> '_now' and f.prosrc ~* '\m(now\(\)|(clock|statement|transaction)_timestamp\(|current_(timestamp|time|date)|localtime)'`,

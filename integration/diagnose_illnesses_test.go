@@ -169,6 +169,13 @@ var illnesses = map[string]illness{
 		},
 		also: []string{"expired_leases"},
 	},
+	"nobody archives": {
+		check: "archiving", severity: gen.SeverityWarning, words: "finished over an hour ago are not archived",
+		cause: func(t *testing.T, e *env, _ clock) {
+			e.old(t, 1000, gen.TaskStatusSuccessful, 2*time.Hour)
+			exec(t, e.pool, "update pgqueue.task set lease_id = id where namespace = $1::text", e.ns)
+		},
+	},
 	"old windows": {
 		check: "expired_windows", severity: gen.SeverityWarning, words: "windows that expired 8 days ago",
 		cause: func(t *testing.T, e *env, clock clock) {
@@ -242,7 +249,7 @@ var illnesses = map[string]illness{
 	"autovacuum off for a table": {
 		check: "settings", severity: gen.SeverityWarning, words: "autovacuum is off for table pgqueue.task",
 		cause: func(t *testing.T, e *env, _ clock) {
-			exec(t, e.pool, "alter table pgqueue.task set (autovacuum_enabled = off)")
+			exec(t, e.pool, "alter table pgqueue.task_live set (autovacuum_enabled = off)")
 		},
 	},
 	"rights of everybody": {

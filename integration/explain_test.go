@@ -212,7 +212,9 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"a decided wait agrees with its signal": {
 			"insert into pgqueue.step values ($1::text, $2::uuid, 'paid', 1, 'SIGNAL', 'TIMED_OUT', 1, 0, now())",
 		},
-		"a window ends after it begins": {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
+		"an archived task is finished and stored once": {fmt.Sprintf(update, "claimable = null")},
+		"counts equal a recount":                       {fmt.Sprintf(update, "claimable = null, status = 'DISCARDED', finished_at = now()")},
+		"a window ends after it begins":                {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
 	source := value[string](t, e.pool, "select prosrc from pg_catalog.pg_proc where oid = 'pgqueue.check_invariants(text)'::regprocedure")
 	if rules := strings.Count(source, "select v_namespace, '"); rules != len(broken) {
@@ -239,7 +241,7 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 			exec(t, e.pool, way, e.ns, id.String())
 			reported := false
 			for _, v := range violations(&e.ns) {
-				reported = reported || v.Rule == rule && v.TaskID != nil && *v.TaskID == id && v.Namespace == e.ns && v.Details != ""
+				reported = reported || v.Rule == rule && (rule == "counts equal a recount" || v.TaskID != nil && *v.TaskID == id) && v.Namespace == e.ns && v.Details != ""
 				where[e.ns]++
 			}
 			if !reported {

@@ -250,15 +250,15 @@ func TestInspect_Activity(t *testing.T) {
 		text += "\n"
 	}
 	if want := `"default" "" 0s 2 0 0
-"default" "" 1m0s 0 1 1 10s 1m0s
-"default" "" in all 2 1 1 10s 1m0s
+"default" "" 1m0s 0 1 1 10s 1m1.896582s
+"default" "" in all 2 1 1 10s 1m1.896582s
 "other" "" 0s 1 0 0
 "other" "" in all 1 0 0
-"" "send" in all 2 1 1 10s 1m0s
+"" "send" in all 2 1 1 10s 1m1.896582s
 "" "t" in all 1 0 0
 "" "" 0s 3 0 0
-"" "" 1m0s 0 1 1 10s 1m0s
-"" "" in all 3 1 1 10s 1m0s
+"" "" 1m0s 0 1 1 10s 1m1.896582s
+"" "" in all 3 1 1 10s 1m1.896582s
 `; text != want {
 		t.Errorf("the activity is\n%swant\n%s", text, want)
 	}

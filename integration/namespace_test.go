@@ -24,6 +24,7 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
+		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1), pgqueue.retry(r.task_id, $1) from pgqueue.enqueue('retried', namespace => $1) r", ns)
 		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}
@@ -48,8 +49,8 @@ func TestDeleteNamespace(t *testing.T) {
 		t.Errorf("a refused call has changed %s to %s", show(before), show(now))
 	}
 	exec(t, e.pool, "update pgqueue.lease set expires_at = 'epoch' where namespace = 'a'")
-	if n, err := deleted(gen.DeleteNamespaceParams{Namespace: ptr("a")}); err != nil || n != int64(before["pgqueue.task"]) {
-		t.Errorf("%d tasks deleted, want %d: %v", n, before["pgqueue.task"], err)
+	if n, err := deleted(gen.DeleteNamespaceParams{Namespace: ptr("a")}); err != nil || n != int64(before["pgqueue.task_live"]+before["pgqueue.task_history"]) {
+		t.Errorf("%d tasks deleted, want %d: %v", n, before["pgqueue.task_live"]+before["pgqueue.task_history"], err)
 	}
 	for table, n := range count("a") {
 		if before[table] == 0 {

@@ -103,31 +103,24 @@ func TestM1_OneAtATime(t *testing.T) {
 	}
 }
 
-// M1: a step walks over a bounded number of tasks that are kept, and the next one goes on there.
+// M1: a step finds expired tasks without reading those that are kept, even older ones.
 func TestM1_ManyKeptTasks(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	e, clock := newClockEnv(t)
-	clock.stop(t, noon)
-	e.old(t, 25000, gen.TaskStatusFailed, 20*24*time.Hour)
+	e := newEnv(t)
+	e.old(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)
+	e.old(t, 3000, gen.TaskStatusSuccessful, 6*24*time.Hour)
 	e.old(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)
-	exec(t, e.pool, "vacuum analyze pgqueue.task")
-	const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_pkey'::regclass)"
-	for round := range 2 {
-		for step, want := range []int64{0, 0, 7} {
-			conn := e.session(t, readCommitted)
-			exec(t, conn, "begin")
-			if n := e.pruneStep(t, conn); n != want {
-				t.Errorf("round %d, step %d pruned %d tasks, want %d", round, step, n, want)
-			}
-			if n := value[int64](t, conn, walked); n > 2*10000+100 {
-				t.Errorf("step %d walked over %d index entries", step, n)
-			}
-			exec(t, conn, "commit")
-			clock.forward(t, 5*time.Second)
-		}
-		e.old(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	e.archiveAll(t)
+	conn := e.session(t, readCommitted)
+	exec(t, conn, "begin")
+	before := value[int64](t, conn, historyRowsRead)
+	if n := e.pruneStep(t, conn); n != 7 {
+		t.Errorf("pruned %d tasks, want 7", n)
 	}
+	if n := value[int64](t, conn, historyRowsRead) - before; n > 50 {
+		t.Errorf("the step read %d archived rows", n)
+	}
+	exec(t, conn, "commit")
 }
 
 // M2: a setting of the type comes before one of the queue, that before one of the namespace; all hold for tasks that are there, and null

@@ -138,7 +138,7 @@ func checkRelations(t *testing.T, conn *pgx.Conn, kind gen.RoleKind) {
 	for _, r := range relations {
 		view, name := r[0] == 'v', r[1:]
 		_, err := conn.Exec(t.Context(), fmt.Sprintf("select from pgqueue.%s limit 1", name))
-		if want := view && (kind == gen.RoleKindReader || kind == gen.RoleKindAdmin); (err == nil) != want {
+		if want := view && name[0] != '_' && (kind == gen.RoleKindReader || kind == gen.RoleKindAdmin); (err == nil) != want {
 			t.Errorf("a role of kind %q reads %s: %v", kind, name, err)
 		}
 		for _, sql := range []string{"delete from pgqueue.%s", "insert into pgqueue.%s default values", "truncate pgqueue.%s"} {

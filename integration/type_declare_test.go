@@ -88,8 +88,8 @@ func TestD1_NoWayAround(t *testing.T) {
 	got := value[[]string](t, e.pool, `
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
-		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~* 'insert\s+into\s+pgqueue\.task\M'`)
-	if want := []string{"_batch_plain", "_create_tasks", "_enqueue", "_gate"}; !slices.Equal(got, want) {
+		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~* 'insert\s+into\s+pgqueue\.task(_live)?\M'`)
+	if want := []string{"_batch_plain", "_create_tasks", "_enqueue", "_gate", "_reopen"}; !slices.Equal(got, want) { // _reopen only moves a task
 		t.Errorf("tasks are inserted by %v, want %v", got, want)
 	}
 	got = value[[]string](t, e.pool, `

@@ -295,12 +295,12 @@ func TestUI_Rates(t *testing.T) {
 		body = site.get(t, "/?queue=mail", http.StatusOK)
 	}
 	for words, times := range map[string]int{
-		"<dd>120<small>/min":                2, // created and finished
-		`<data value="120">120</data>`:      10,
-		`<data value="2">2.0s</data>`:       15,
-		`<data value="3">3.0s</data>`:       15,
-		`<td>600</td>`:                      2,
-		fmt.Sprintf("%s / mail", "</span>"): 0,
+		"<dd>120<small>/min":                 2, // created and finished
+		`<data value="120">120</data>`:       10,
+		`<data value="1.957342">2.0s</data>`: 15,
+		`<data value="2.872985">2.9s</data>`: 15,
+		`<td>600</td>`:                       2,
+		fmt.Sprintf("%s / mail", "</span>"):  0,
 	} {
 		if got := strings.Count(body, words); got != times {
 			t.Errorf("the page has %q %d times, want %d", words, got, times)

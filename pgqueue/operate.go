@@ -112,7 +112,7 @@ func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned,
 		total.Tasks += part.Tasks
 		total.Windows += part.Windows
 		total.Locks += part.Locks
-		total.LastID, options.After = part.LastID, part.LastID
+		total.LastID = part.LastID
 	}
 	return total, nil
 }

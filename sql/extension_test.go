@@ -46,7 +46,7 @@ func setFree(t testing.TB, conn *pgx.Conn) {
 				from pg_depend d cross join lateral pg_identify_object(d.classid, d.objid, 0) i
 				where d.refclassid = 'pg_extension'::regclass and d.deptype = 'e' and d.refobjid = (select oid from pg_extension where extname = 'pgqueue')
 					-- From PostgreSQL 17 on, array and row types are members too, and leave with their parent.
-					and not exists (select from pg_depend o where (o.classid, o.objid, o.deptype) = (d.classid, d.objid, 'i'))
+					and not exists (select from pg_depend o where (o.classid, o.objid, o.objsubid, o.deptype) = (d.classid, d.objid, 0, 'i'))
 			loop
 				execute 'alter extension pgqueue drop ' || v_member;
 			end loop;
@@ -74,6 +74,8 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.set_retention('1 day');
 		select pgqueue.prune_step();
 		insert into pgqueue.group_check (namespace, task_id, id, as_member) select namespace, id, id, false from pgqueue.task where name = 'second';
+		select pgqueue.discard((pgqueue.enqueue('archived')).task_id), pgqueue._archive_step('default', 'infinity', 100);
+		select pgqueue.discard(r.task_id), pgqueue.retry(r.task_id) from pgqueue.enqueue('retried', queue => 'retried') r;
 		select pgqueue.save_step(id, lease_number, 'a'), pgqueue.send_signal('b', task_id => id) from pgqueue.task where name = 'call';
 		select pgqueue.grant_admin('shop');
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)

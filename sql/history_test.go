@@ -65,7 +65,7 @@ func (s site) cli(t testing.TB, program string, args ...string) string {
 // catalog is the schema dump without the order of table columns, their comments, and grants.
 func (s site) catalog(t testing.TB) string {
 	t.Helper()
-	unordered := regexp.MustCompile(`(?m)^CREATE TABLE pgqueue\.(task|lease|task_type) \(\n(    .*\n)+|(^(COMMENT ON COLUMN|GRANT) .*\n)+`)
+	unordered := regexp.MustCompile(`(?m)^CREATE TABLE pgqueue\.(task|task_live|task_history|lease|task_type) \(\n(    .*\n)+|(^(COMMENT ON COLUMN|GRANT) .*\n)+`)
 	return unordered.ReplaceAllStringFunc(s.dump(t, "--schema-only"), func(block string) string {
 		return strings.Join(slices.Sorted(strings.Lines(strings.ReplaceAll(block, ",\n", "\n"))), "")
 	})

@@ -47,7 +47,7 @@ func disruptiveRelease(t testing.TB) []migration {
 	last.text = pinned + last.functions
 	name := fmt.Sprintf("after/%03d_", len(next))
 	err := loadAfterSteps(fstest.MapFS{
-		name + "index.sql": {Data: []byte("-- A comment.\ncreate index concurrently made_up_idx on pgqueue.task (namespace, made_up);\n")},
+		name + "index.sql": {Data: []byte("-- A comment.\ncreate index concurrently made_up_idx on pgqueue.task_live (namespace, made_up);\n")},
 		name + "repair.sql": {Data: []byte(`begin
 			perform pgqueue._permitted('enqueue', null);
 			update pgqueue.task set made_up = 1 where id = (select id from pgqueue.task where made_up is null limit 1);
@@ -206,7 +206,7 @@ func TestUnknownSchemaIsRejected(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for change, want := range map[string]string{
-		"alter table pgqueue.task drop grouped":                                       "different: task ",
+		"alter table pgqueue.task drop grouped":                                       "different: task, task_history, task_live ",
 		"alter type pgqueue.task_status add value 'MINE'":                             "different: task_status ",
 		"drop table pgqueue.chore":                                                    "different: chore ",
 		"drop type pgqueue._request; update pgqueue.schema_migration set version = 3": "different: _batch, ",

@@ -46,12 +46,12 @@ func TestUninstallRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for create, want := range map[string]string{
-		"view mine as select id from pgqueue.task_view":                                             "view public.mine",
-		"materialized view mine as select id from pgqueue.task":                                     "materialized view public.mine",
-		"table mine (id int, state pgqueue.task_status)":                                            "column state of table public.mine",
-		"table mine (namespace text, id uuid, foreign key (namespace, id) references pgqueue.task)": "on table public.mine",
-		"function mine(pgqueue.receipt) returns int language sql as 'select 1'":                     "function public.mine(pgqueue.receipt)",
-		"domain mine as pgqueue.task_status":                                                        "type public.mine",
+		"view mine as select id from pgqueue.task_view":                                                  "view public.mine",
+		"materialized view mine as select id from pgqueue.task":                                          "materialized view public.mine",
+		"table mine (id int, state pgqueue.task_status)":                                                 "column state of table public.mine",
+		"table mine (namespace text, id uuid, foreign key (namespace, id) references pgqueue.task_live)": "on table public.mine",
+		"function mine(pgqueue.receipt) returns int language sql as 'select 1'":                          "function public.mine(pgqueue.receipt)",
+		"domain mine as pgqueue.task_status":                                                             "type public.mine",
 	} {
 		execute(t, conn, "create schema if not exists public; create "+strings.Replace(create, "mine", "public.mine", 1))
 		if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "depend on pgqueue: ") || !strings.Contains(err.Error(), want) {

@@ -81,7 +81,6 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruning) error {
 			}
 			return err
 		}
-		p.options.After = part.LastID
 		total.Tasks += part.Tasks
 		total.Windows += part.Windows
 		total.Locks += part.Locks

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -90,7 +91,7 @@ func (a *app) printFrame(stats []queueCounts, namespace string, watch time.Durat
 		} else if !first {
 			a.printf("\n")
 		}
-		a.printf("%s, every %s\n\n", time.Now().Format(time.TimeOnly), watch)
+		a.printf("%s, every %s\n\n", parse.FormatTime(time.Now().Truncate(time.Second)), watch)
 	}
 	return a.printStats(stats, namespace)
 }

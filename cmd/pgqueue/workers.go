@@ -18,8 +18,7 @@ func newWorkersCommand(a *app) *cobra.Command {
 		Short: "List workers and their running task counts",
 		Long: `Lists worker sessions. LEASE is the time left without another heartbeat. Once a
 lease is EXPIRED, other workers or pgqueue reap reclaim its tasks, and the
-worker is listed as LOST for a day. The command scans every task that has not
-been pruned.`,
+worker is listed as LOST for a day.`,
 		Example: `  pgqueue workers
   pgqueue workers --json | jq 'select(.expired)'`,
 		Args: flagsOnly,

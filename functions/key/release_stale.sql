@@ -10,6 +10,8 @@ set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
 set enable_hashjoin = off
 set enable_mergejoin = off
+set cpu_index_tuple_cost = 100
+set jit = off
 as $$
 declare
 	v_max integer := coalesce(release_stale.max_keys, 10000);
@@ -37,9 +39,9 @@ begin
 		), free as materialized (
 			select k.key, k.task_id
 			from looked_at k
-			where not exists (
-				select from pgqueue.task_live t
-				where t.namespace = v_namespace and t.id = k.task_id and t.status in ('READY', 'RUNNING'))
+			where (
+				select true from pgqueue.task_live t
+				where t.namespace = v_namespace and t.id = k.task_id and t.status in ('READY', 'RUNNING')) is null
 		)
 		select array_agg(l.key) into v_keys
 		from free f
@@ -54,9 +56,12 @@ begin
 		-- Whoever puts a settled task back to READY locks its key's row first. These rows are locked here, so this second look decides.
 		delete from pgqueue.unique_lock l
 		where l.namespace = v_namespace and l.key = any (v_keys)
-			and not exists (
-				select from pgqueue.task_live t
-				where t.namespace = v_namespace and t.id = any (l.task_id || l.beside) and t.status in ('READY', 'RUNNING'));
+			and (
+				select true
+				from unnest(l.task_id || l.beside) i (id)
+				cross join lateral (
+					select from pgqueue.task_live t where t.namespace = v_namespace and t.id = i.id and t.status in ('READY', 'RUNNING') limit 1) p
+				limit 1) is null;
 		get diagnostics v_deleted = row_count;
 		v_total := v_total + v_deleted;
 		perform pgqueue._release_resource_keys(v_namespace, v_max);

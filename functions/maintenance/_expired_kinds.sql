@@ -12,7 +12,7 @@ as $$
 declare
 	v_queue text := '';
 	v_name text := '';
-	v_status pgqueue.task_status := 'READY';
+	v_status pgqueue.task_status := 'READY'::pgqueue.task_status;
 	v_length interval;
 begin
 	loop

@@ -11,7 +11,7 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	v_after uuid := '00000000-0000-0000-0000-000000000000';
+	v_after uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_part record;
 	v_ids uuid[];
 	v_places tid[];

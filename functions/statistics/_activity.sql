@@ -7,7 +7,7 @@ stable
 as $$
 declare
 	v_period record;
-	v_covered timestamptz := 'infinity'; -- the statistics cover the time from here on
+	v_covered timestamptz := timestamptz 'infinity'; -- the statistics cover the time from here on
 	v_first_id uuid := pgqueue._first_id(p_since);
 	v_covered_id uuid;
 begin

@@ -13,6 +13,9 @@ declare
 	v_corrections pgqueue._tally[];
 	v_tasks bigint;
 begin
+	if not exists (select from pgqueue._miscounted(v_namespace)) then
+		return bigint '0';
+	end if;
 	-- Concurrent recounts take turns, or both would apply the same correction.
 	insert into pgqueue.chore (namespace, name, due_at) values (v_namespace, 'recount', v_now)
 	on conflict on constraint chore_pkey do update set due_at = excluded.due_at;

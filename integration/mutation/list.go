@@ -127,7 +127,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "session forgotten with its end",
-		Edits: []Edit{{"_prune_leases", "and not exists (select from pgqueue.task t where t.namespace = p_namespace and t.lease_id = l.id)", ""}},
+		Edits: []Edit{{"_prune_leases", "t.lease_id between l.id and l.id", "false"}},
 		Tests: "TestL15_",
 	},
 	{
@@ -160,7 +160,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "attempts of a task that was LOST left behind when it is deleted",
-		Edits: []Edit{{"_complete_away", " or g.status = 'LOST'", ""}},
+		Edits: []Edit{{"_complete_away", " or t.counted is not null", ""}},
 		Tests: "TestM3_",
 	},
 	{
@@ -202,13 +202,33 @@ var All = append([]Mutation{
 		Tests: "TestM1_OneAtATime",
 	},
 	{
-		Name:  "pruning that begins anew at each step",
-		Edits: []Edit{{"prune_step", "set position = v_last", "set position = null"}},
+		Name:  "pruning that reads the kept tasks",
+		Edits: []Edit{{"_prune_history", "t.finished_at between v_kind.oldest and v_kind.cutoff", "t.finished_at - v_kind.cutoff <= '0'"}},
 		Tests: "TestM1_ManyKeptTasks",
 	},
 	{
+		Name:  "archived task loses its progress",
+		Edits: []Edit{{"_archive", "t.result, t.progress", "t.result, null"}},
+		Tests: "TestM4_ArchivedTasksLookTheSame",
+	},
+	{
+		Name:  "retry misses a task that is being archived",
+		Edits: []Edit{{"_reopen", "exit when found;", "exit when found; return false;"}},
+		Tests: "TestM4_ChangeDuringArchiving",
+	},
+	{
+		Name:  "outcome counted twice",
+		Edits: []Edit{{"_uncounted", "case when p_counted is not true then p_finished_at end", "p_finished_at"}},
+		Tests: "TestM5_CountsAreExact",
+	},
+	{
+		Name:  "histogram replaced instead of merged",
+		Edits: []Edit{{"_count", "s.ran || excluded.ran", "excluded.ran"}},
+		Tests: "TestM5_StatisticsOutliveTasks",
+	},
+	{
 		Name:  "queue's retention before the type's",
-		Edits: []Edit{{"_expired", "order by r.task_name desc", "order by r.queue desc"}},
+		Edits: []Edit{{"_retention", "y.retention, q.retention", "q.retention, y.retention"}},
 		Tests: "TestM2_",
 	},
 	{
@@ -407,7 +427,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "members pruned before the last task has read them",
-		Edits: []Edit{{"_expired", "w.status in ('READY', 'RUNNING')", "false"}},
+		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
 }, slices.Concat(steps, combined, fairness)...)

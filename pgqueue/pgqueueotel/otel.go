@@ -100,7 +100,7 @@ func (h *telemetry) instruments(m metric.Meter) error {
 }
 
 // Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, and its stuck handlers as pgqueue.stuck_handlers,
-// until the registration is undone. Each collection counts all tasks of the client's namespace.
+// until the registration is undone. Each collection reads the pending tasks of the client's namespace.
 func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Registration, error) {
 	m := provider.Meter(scope)
 	gauge, err := m.Int64ObservableGauge("pgqueue.tasks", metric.WithUnit("{task}"), metric.WithDescription("Tasks by queue and state"))

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// counts is how things stand now. Only reading every task can tell.
+// counts is how things stand now.
 type counts struct {
 	At       time.Time
 	Queues   []pgqueue.QueueStat

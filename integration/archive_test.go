@@ -1,0 +1,166 @@
+package integration_test
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/interleave"
+)
+
+const historyRowsRead = `select pg_stat_get_xact_tuples_returned(indrelid) + sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint
+	from pg_index where indrelid = 'pgqueue.task_history'::regclass group by indrelid`
+
+func (e *env) archiveAll(t testing.TB) {
+	t.Helper()
+	for more := true; more; {
+		more = value[bool](t, e.pool, "select pgqueue._archive_step($1::text, 'infinity', 5000)", e.ns)
+	}
+	if n := value[int](t, e.pool, "select count(*) from pgqueue.task_live where namespace = $1::text and finished_at is not null", e.ns); n != 0 {
+		t.Fatalf("%d finished tasks were not archived", n)
+	}
+}
+
+func (e *env) finishOneOfEach(t testing.TB) map[gen.TaskStatus]uuid.UUID {
+	t.Helper()
+	ids := map[gen.TaskStatus]uuid.UUID{}
+	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {
+		ids[status] = e.create(t, e.active(string(status)))
+		e.settle(t, ids[status], status)
+	}
+	return ids
+}
+
+func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	e.finishOneOfEach(t)
+	exec(t, e.pool, "update pgqueue.task set progress = '1', metadata = '{}', result = '2' where namespace = $1::text", e.ns)
+	const tasks = "select jsonb_agg(to_jsonb(v) - 'lease_expires_at' order by id)::text from pgqueue.task_view v"
+	before := value[string](t, e.pool, tasks)
+	e.archiveAll(t)
+	exec(t, e.pool, "delete from pgqueue.lease")
+	if after := value[string](t, e.pool, tasks); after != before {
+		t.Errorf("archived tasks are\n%s, want\n%s", after, before)
+	}
+	breaches(t, e.db.Conn(t), "a move copies every column that outlives it", `
+		select format('%s lacks %s', p.proname, a.attname)
+		from pg_proc p, pg_attribute a
+		where p.pronamespace = 'pgqueue'::regnamespace and p.proname in ('_archive', '_reopen')
+			and a.attrelid = 'pgqueue.task'::regclass and a.attnum > 0 and a.attname not in ('claimable', 'counted', 'kept_for', 'lane', 'suspended_in')
+			and p.prosrc !~ ('t\.' || a.attname || '\M')`)
+}
+
+func TestM4_ChangeDuringArchiving(t *testing.T) {
+	t.Parallel()
+	const id = "'01900000-0000-7000-8000-000000000001'"
+	steps := []interleave.Step{{Name: "read", SQL: "select status from pgqueue.task"}}
+	var orders []interleave.Order
+	for status, call := range map[string]string{
+		"READY": "retry(%s)", "DISCARDED": "discard(%s)", "SUCCESSFUL": "complete_many(array[%s::uuid], '{1}')", "FAILED": "fail(%s, 1, 'late')",
+	} {
+		steps = append(steps, interleave.Step{Name: status, SQL: "select pgqueue." + fmt.Sprintf(call, id)})
+		orders = append(orders, interleave.Order{
+			Name:  status,
+			After: func(t testing.TB, s *interleave.State) { t.Helper(); checkInvariants(t, s.Conn) },
+			Steps: []interleave.At{
+				{Step: "archive"}, {Step: status, Blocks: true}, {Step: "commit", Unblocks: []string{status}}, {Step: "read", Rows: []string{status}},
+			},
+		})
+	}
+	interleave.Run(t, interleave.Spec{
+		Setup: []string{`insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, attempt, max_attempts, lease_number,
+			run_after, created_at, finished_at, payload) values ('default', ` + id + `, 't', 'default', 'LOST', false, 0, 1, 1, 1, now(), now(), now(), '1')`},
+		Sessions: []interleave.Session{
+			{Name: "maintenance", Isolation: interleave.ReadCommitted, Setup: []string{"begin"}, Steps: []interleave.Step{
+				{Name: "archive", SQL: "select pgqueue.archive_step()"}, {Name: "commit", SQL: "commit"},
+			}},
+			{Name: "caller", Isolation: interleave.ReadCommitted, Steps: steps},
+		},
+		Orders: orders,
+	})
+}
+
+func TestM5_CountsAreExact(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	// Kept tasks by status, outcomes by status, then creations and outcomes in the activity.
+	want := func(when, counts string) {
+		t.Helper()
+		for _, state := range []string{"before", "after"} {
+			got := value[string](t, e.pool, "select concat(sum(successful), sum(failed), sum(lost), sum(discarded), ' ') from pgqueue.queue_stats($1::text)", e.ns) +
+				value[string](t, e.pool, "select concat(successful_total, failed_total, lost_total, discarded_total, ' ') from pgqueue.counters") +
+				value[string](t, e.pool, `select concat(created, successful, unsuccessful) from pgqueue.queue_activity(namespace => $1::text)
+					where num_nonnulls(queue, task_name, at) = 0`, e.ns)
+			if got != counts {
+				t.Errorf("%s, %s archiving: %q, want %q", when, state, got, counts)
+			}
+			e.archiveAll(t)
+		}
+	}
+	ids := e.finishOneOfEach(t)
+	want("finished", "1111 1111 413")
+	e.discard(t, e.pool, ids[gen.TaskStatusLost])
+	want("discarded after its end", "1102 1111 413")
+	exec(t, e.pool, "select pgqueue.retry($1::uuid, $2::text)", ids[gen.TaskStatusFailed].String(), e.ns)
+	want("retried", "1002 1111 413")
+
+	late := e.session(t, readCommitted)
+	task := e.claim(t, e.pool, e.lease(t, time.Hour), ids[gen.TaskStatusFailed])
+	exec(t, late, "begin")
+	e.complete(t, late, task)
+	want("uncommitted", "1002 1111 413")
+	exec(t, late, "commit")
+	want("committed late", "2002 2111 423")
+
+	e.keepNothing(t, "")
+	e.settle(t, e.create(t, e.active("deleted")), gen.TaskStatusSuccessful)
+	want("deleted on completion", "2002 3111 533")
+	e.pruneStep(t, e.pool)
+	want("pruned", "0002 3111 533")
+	exec(t, e.pool, "delete from pgqueue.task where id = $1::uuid", ids[gen.TaskStatusDiscarded].String())
+	if n := value[int](t, e.pool, "select pgqueue.recount_tasks($1::text)", e.ns); n != 1 {
+		t.Errorf("the recount corrected %d tasks, want 1", n)
+	}
+	want("recounted", "0001 3111 533")
+}
+
+func TestM5_StatisticsOutliveTasks(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	for first := 1; first < 100; first += 50 { // run times of 1 to 100 seconds, archived in two batches
+		exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, started_at, finished_at, payload)
+			select $1::text, pgqueue._new_id(at), 't', 'q', 'SUCCESSFUL', false, 0, 1, at, at, at, at + n * interval '1 second', '1'
+			from generate_series($2::integer, $2::integer + 49) n, (select pgqueue._now() - interval '1 hour' as at) a`, e.ns, first)
+		e.archiveAll(t)
+	}
+	check := func(since time.Time, steps ...time.Duration) {
+		t.Helper()
+		for _, step := range steps {
+			rows, err := gen.QueueActivity(t.Context(), e.pool, gen.QueueActivityParams{Since: &since, Step: &step, Namespace: &e.ns})
+			if err != nil {
+				t.Fatal(err)
+			}
+			total := rows[len(rows)-1]
+			if total.Created != 100 || total.Successful != 100 || math.Abs(total.RanP50.Seconds()/50-1) > 0.05 || math.Abs(total.RanP99.Seconds()/99-1) > 0.05 {
+				t.Errorf("since %s by %s: %s", since, step, show(total))
+			}
+		}
+	}
+	check(noon.Add(-time.Hour-time.Second), 10*time.Second, time.Minute, time.Hour, 24*time.Hour)
+	clock.forward(t, 29*24*time.Hour)
+	if n := e.pruneStep(t, e.pool); n != 100 {
+		t.Fatalf("pruned %d tasks, want 100", n)
+	}
+	check(noon.Add(-24*time.Hour), time.Minute, time.Hour, 24*time.Hour)
+	clock.forward(t, 2*24*time.Hour)
+	e.archiveAll(t)
+	if n := value[int](t, e.pool, "select count(*) from pgqueue.statistic"); n != 0 {
+		t.Errorf("%d rows of statistics are left after 31 days", n)
+	}
+}
