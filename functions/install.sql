@@ -346,6 +346,7 @@
 {{ template "history/_no_lease.sql" . }}
 {{ template "history/_archive.sql" . }}
 {{ template "history/_reopen.sql" . }}
+{{ template "history/_never_finished.sql" . }}
 {{ template "history/_mark_finished.sql" . }}
 
 -- maintenance

@@ -118,7 +118,7 @@ func TestM5_CountsAreExact(t *testing.T) {
 	want("committed late", "2002 2111 423")
 
 	e.keepNothing(t, "")
-	e.settle(t, e.create(t, e.active("deleted")), gen.TaskStatusSuccessful)
+	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("deleted"))))
 	want("deleted on completion", "2002 3111 533")
 	e.pruneStep(t, e.pool)
 	want("pruned", "0002 3111 533")

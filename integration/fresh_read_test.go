@@ -110,7 +110,7 @@ func TestFreshReadGivesUp(t *testing.T) {
 		other := h.db.Conn(t)
 		altered := make(chan error, 1)
 		go func() {
-			_, err := other.Exec(t.Context(), "alter table pgqueue.task add column extra integer")
+			_, err := other.Exec(t.Context(), "alter table pgqueue.task_live add check (priority < 1000)")
 			altered <- err
 		}()
 		pgtest.WaitBlocked(t, h.db.Conn(t), other.PgConn().PID())

@@ -196,7 +196,7 @@ func TestG2_KilledAtEachStatement(t *testing.T) {
 			perform set_config('test.statements', (v_left - 1)::text, false);
 			return null;
 		end $$`)
-	for _, table := range []string{"task", "unique_lock", "group_member", "attempt", "lease"} {
+	for _, table := range []string{"task_live", "unique_lock", "group_member", "attempt", "lease"} {
 		for _, moment := range []string{"before", "after"} {
 			exec(t, e.pool, fmt.Sprintf("create trigger kill_%s %[1]s insert or update or delete on pgqueue.%s execute function public.kill()", moment, table))
 		}

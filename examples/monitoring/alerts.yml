@@ -38,8 +38,8 @@ groups:
           description: "Namespace {{ $labels.namespace }}. Its workers are too few or too slow, or do not serve the queue."
       - alert: PgqueueTasksFail
         expr: |
-          sum_over_time(pgqueue_failed_last_minute[15m]) > 5
-            and sum_over_time(pgqueue_failed_last_minute[15m]) > 0.1 * sum_over_time(pgqueue_settled_last_minute[15m])
+          (sum by (namespace, queue) (increase(pgqueue_tasks_failed_total[15m]) + increase(pgqueue_tasks_lost_total[15m])) > 5)
+            > sum by (namespace, queue) (increase(pgqueue_tasks_successful_total[15m]) + increase(pgqueue_tasks_discarded_total[15m])) / 9
         labels:
           severity: warning
         annotations:

@@ -59,18 +59,30 @@ tests:
   - name: failing
     interval: 1m
     input_series:
-      - series: pgqueue_settled_last_minute{namespace="default", queue="good"}
-        values: 100+0x30
-      - series: pgqueue_failed_last_minute{namespace="default", queue="good"}
-        values: 5+0x30
-      - series: pgqueue_settled_last_minute{namespace="default", queue="bad"}
-        values: 100+0x30
-      - series: pgqueue_failed_last_minute{namespace="default", queue="bad"}
-        values: 20+0x30
-      - series: pgqueue_settled_last_minute{namespace="default", queue="small"}
-        values: 0x10 1 0x20
-      - series: pgqueue_failed_last_minute{namespace="default", queue="small"}
-        values: 0x10 1 0x20
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="good", task_name="t"}
+        values: 0+95x30
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="good", task_name="t"}
+        values: 0+5x30
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="good", task_name="t"}
+        values: 0x30
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="good", task_name="t"}
+        values: 0x30
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="bad", task_name="t"}
+        values: 0+80x30
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="bad", task_name="t"}
+        values: 0+7x30
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="bad", task_name="t"}
+        values: 0+7x30
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="bad", task_name="t"}
+        values: 0x30
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="small", task_name="t"}
+        values: 0x30
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="small", task_name="t"}
+        values: 0x10 1x20
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="small", task_name="t"}
+        values: 0x30
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="small", task_name="t"}
+        values: 0x30
     alert_rule_test:
       - eval_time: 20m
         alertname: PgqueueTasksFail

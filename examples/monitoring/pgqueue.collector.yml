@@ -20,7 +20,16 @@ metrics:
   - {metric_name: pgqueue_expired_leases, type: gauge, help: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed', key_labels: [namespace, queue], values: [expired_leases], query_ref: metrics}
   - {metric_name: pgqueue_diagnose_findings, type: gauge, help: 'What pgqueue.diagnose found, by check and severity', key_labels: [check_name, severity], values: [findings], query_ref: diagnose}
   - {metric_name: pgqueue_stuck_handlers, type: gauge, help: 'Tasks still running after their timeout or cancellation', values: [handlers], query_ref: stuck}
+  - {metric_name: pgqueue_tasks_successful_total, type: counter, help: 'Tasks that finished as SUCCESSFUL', key_labels: [namespace, queue, task_name], values: [successful_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_failed_total, type: counter, help: 'Tasks that finished as FAILED', key_labels: [namespace, queue, task_name], values: [failed_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_lost_total, type: counter, help: 'Tasks that finished as LOST', key_labels: [namespace, queue, task_name], values: [lost_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_discarded_total, type: counter, help: 'Pending tasks that were discarded or cancelled', key_labels: [namespace, queue, task_name], values: [discarded_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_timed_total, type: counter, help: 'Finished tasks that had started', key_labels: [namespace, queue, task_name], values: [timed_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_waited_seconds_total, type: counter, help: 'Time from being due to the start of the last attempt', key_labels: [namespace, queue, task_name], values: [waited_seconds_total], query_ref: counters}
+  - {metric_name: pgqueue_tasks_ran_seconds_total, type: counter, help: 'Run time of the last attempts', key_labels: [namespace, queue, task_name], values: [ran_seconds_total], query_ref: counters}
 queries:
+  - query_name: counters
+    query: select * from pgqueue.counters
   - query_name: metrics
     query: select * from pgqueue.metrics
   - query_name: diagnose

@@ -22,6 +22,22 @@ pgqueue:
     - workers: {usage: GAUGE, description: 'Worker sessions of the namespace'}
     - expired_leases: {usage: GAUGE, description: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed'}
 
+pgqueue_tasks:
+  query: select * from pgqueue.counters
+  master: true
+  cache_seconds: 55
+  metrics:
+    - namespace: {usage: LABEL}
+    - queue: {usage: LABEL}
+    - task_name: {usage: LABEL}
+    - successful_total: {usage: COUNTER, description: 'Tasks that finished as SUCCESSFUL'}
+    - failed_total: {usage: COUNTER, description: 'Tasks that finished as FAILED'}
+    - lost_total: {usage: COUNTER, description: 'Tasks that finished as LOST'}
+    - discarded_total: {usage: COUNTER, description: 'Pending tasks that were discarded or cancelled'}
+    - timed_total: {usage: COUNTER, description: 'Finished tasks that had started'}
+    - waited_seconds_total: {usage: COUNTER, description: 'Time from being due to the start of the last attempt'}
+    - ran_seconds_total: {usage: COUNTER, description: 'Run time of the last attempts'}
+
 pgqueue_diagnose:
   query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
   master: true

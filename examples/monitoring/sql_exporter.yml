@@ -27,6 +27,12 @@ jobs:
           - expired_leases
         query: select * from pgqueue.metrics
         allow_zero_rows: true
+      - name: pgqueue_tasks
+        help: Monotonic counters of finished tasks
+        labels: [namespace, queue, task_name]
+        values: [successful_total, failed_total, lost_total, discarded_total, timed_total, waited_seconds_total, ran_seconds_total]
+        query: select * from pgqueue.counters
+        allow_zero_rows: true
       - name: pgqueue_diagnose
         help: What pgqueue.diagnose found, by check and severity
         labels: [check_name, severity]

@@ -10,12 +10,15 @@ set jit = off
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by);
+	v_chore pgqueue.chore;
 	v_max_bytes constant bigint := p_max * bigint '8192';
 	v_search record;
 	v_places tid[];
 	v_more boolean;
 begin
+	if not pgqueue._never_finished(p_namespace) then
+		v_chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by);
+	end if;
 	if v_chore.name is null then
 		return false;
 	end if;

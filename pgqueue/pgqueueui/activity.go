@@ -19,14 +19,17 @@ const (
 )
 
 // selection is what a page is about: everything, a queue or a task type.
-type selection struct{ Queue, Type string }
+type selection struct {
+	Queue, Type string
+	Period      period
+}
 
-// activity is what happened to a selection in the last hour.
+// activity is what happened to a selection in its period.
 type activity struct {
-	// Total is of all tasks, Queues and Types are of each. They have no time, Minutes have.
+	// Total is of all tasks, Queues and Types are of each. They have no time, Steps have.
 	Total         pgqueue.Activity
 	Queues, Types []pgqueue.Activity
-	Minutes       []pgqueue.Activity
+	Steps         []pgqueue.Activity
 	// rates are tasks a minute, by queue; those of all queues under the empty name.
 	rates map[string]rates
 }
@@ -42,31 +45,45 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 		options.TaskName = &of.Type
 	}
 	at := time.Now()
-	rows, err := client.Activity(ctx, options)
+	read := func(p period) (*activity, error) {
+		since := p.start(at)
+		options.Since, options.Step = &since, &p.step
+		rows, err := client.Activity(ctx, options)
+		if err != nil {
+			return nil, err
+		}
+		return arrange(at, p, rows), nil
+	}
+	hour, err := read(periods[0])
+	if err != nil || of.Period == periods[0] {
+		return hour, err
+	}
+	all, err := read(of.Period)
 	if err != nil {
 		return nil, err
 	}
-	return arrange(at, rows), nil
+	all.rates = hour.rates // always those of the last minutes
+	return all, nil
 }
 
-// arrange lays what happened on the whole minutes before an instant.
-func arrange(at time.Time, rows []pgqueue.Activity) *activity {
-	first := at.Truncate(time.Minute).Add(-charted * time.Minute)
-	a := &activity{Minutes: make([]pgqueue.Activity, charted), rates: map[string]rates{}}
-	for i := range a.Minutes {
-		minute := first.Add(time.Duration(i) * time.Minute)
-		a.Minutes[i].At = &minute
+// arrange lays what happened on the steps of the period before an instant.
+func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
+	first := p.start(at)
+	a := &activity{Steps: make([]pgqueue.Activity, p.steps()), rates: map[string]rates{}}
+	for i := range a.Steps {
+		start := first.Add(time.Duration(i) * p.step)
+		a.Steps[i].At = &start
 	}
 	for _, row := range rows {
 		switch {
 		case row.At != nil:
-			i := int(row.At.Sub(first) / time.Minute)
-			if row.At.Before(first) || i >= charted {
+			i := int(row.At.Sub(first) / p.step)
+			if row.At.Before(first) || i >= len(a.Steps) {
 				continue
 			}
 			queue := text(row.Queue)
 			if queue == "" {
-				a.Minutes[i] = row
+				a.Steps[i] = row
 			}
 			if i >= charted-rated {
 				r := a.rates[queue]

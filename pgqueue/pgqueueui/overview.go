@@ -63,12 +63,12 @@ type overviewData struct {
 	All   int // queues that there are
 }
 
-// queueRow is a queue: its tasks now, its tasks a minute, and its last hour.
+// queueRow is a queue: its tasks now, its tasks a minute, and its activity in the chosen period.
 type queueRow struct {
 	pgqueue.QueueStat
 	rates
 
-	Hour    pgqueue.Activity
+	Recent  pgqueue.Activity
 	Waiting pgqueue.WaitingCount
 	Waits   time.Duration // the oldest due task
 	Workers []string
@@ -76,8 +76,11 @@ type queueRow struct {
 
 func (s *Handler) overview(r *http.Request) (view, error) {
 	query := r.URL.Query()
-	d := overviewData{countedData: s.counted(r), selection: selection{query.Get("queue"), query.Get("type")}}
-	var err error
+	chosenPeriod, err := parsePeriod(query.Get("period"))
+	if err != nil {
+		return view{}, err
+	}
+	d := overviewData{countedData: s.counted(r), selection: selection{query.Get("queue"), query.Get("type"), chosenPeriod}}
 	if d.Activity, err = s.activities.of(d.selection).read(r.Context()); err != nil {
 		d.Err = s.options.Explain(err)
 	}
@@ -99,7 +102,7 @@ func (d *overviewData) arrange() {
 		row := queueRow{QueueStat: stat, rates: d.Activity.rates[stat.Queue]}
 		i := slices.IndexFunc(d.Activity.Queues, func(a pgqueue.Activity) bool { return *a.Queue == stat.Queue })
 		if i >= 0 {
-			row.Hour = d.Activity.Queues[i]
+			row.Recent = d.Activity.Queues[i]
 		}
 		if d.Type != "" && i < 0 || d.Queue != "" && d.Queue != stat.Queue {
 			continue
@@ -116,9 +119,9 @@ func (d *overviewData) arrange() {
 		d.Rows = append(d.Rows, row)
 		d.Shown.add(row)
 	}
-	d.Shown.Hour, d.Shown.rates = d.Activity.Total, d.Activity.rates[""]
+	d.Shown.Recent, d.Shown.rates = d.Activity.Total, d.Activity.rates[""]
 	d.All = len(d.Rows)
-	d.Rows = busiest(d.Rows, func(r queueRow) int64 { return r.Ready + r.Waiting.Retrying + r.Running + r.Hour.Created })
+	d.Rows = busiest(d.Rows, func(r queueRow) int64 { return r.Ready + r.Waiting.Retrying + r.Running + r.Recent.Created })
 }
 
 func (q *queueRow) add(other queueRow) {

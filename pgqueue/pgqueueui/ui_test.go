@@ -43,15 +43,15 @@ func TestArrange(t *testing.T) {
 		m := at.Truncate(time.Minute).Add(time.Duration(-ago) * time.Minute)
 		return &m
 	}
-	got := arrange(at, []pgqueue.Activity{
+	got := arrange(at, periods[0], []pgqueue.Activity{
 		{At: minute(1), Created: 2, Successful: 4}, {At: minute(59), Successful: 1}, {At: minute(60), Created: 100}, {At: minute(0), Created: 100},
 		{Queue: &queue, At: minute(1), Created: 10, Successful: 20, Unsuccessful: 5}, {Queue: &queue, At: minute(6), Created: 1000},
 		{Queue: &queue, Created: 7}, {TaskName: &name, Created: 8}, {Created: 9},
 	})
-	if first, last := got.Minutes[0], got.Minutes[charted-1]; len(got.Minutes) != charted || first.Successful != 1 || last.Created != 2 || !last.At.Equal(*minute(1)) {
-		t.Errorf("the minutes are %+v", got.Minutes)
+	if first, last := got.Steps[0], got.Steps[charted-1]; len(got.Steps) != charted || first.Successful != 1 || last.Created != 2 || !last.At.Equal(*minute(1)) {
+		t.Errorf("the minutes are %+v", got.Steps)
 	}
-	if idle := got.Minutes[30]; idle.Created != 0 || !idle.At.Equal(*minute(29)) {
+	if idle := got.Steps[30]; idle.Created != 0 || !idle.At.Equal(*minute(29)) {
 		t.Errorf("a minute without tasks is %+v", idle)
 	}
 	if r := got.rates["busy"]; r != (rates{2, 5}) || got.rates[""] != (rates{0.4, 0.8}) {

@@ -92,17 +92,18 @@ function alone(chart, series) {
 function options(plot, columns, names) {
   const style = getComputedStyle(document.documentElement);
   const colour = (name) => style.getPropertyValue(name).trim();
+  const ticks = Number(document.querySelector("#minutes").dataset.ticks);
   const format = formats[plot.dataset.unit];
   const line = { stroke: colour("--muted"), font: "11px system-ui, sans-serif", grid: { stroke: colour("--line"), width: 1 }, ticks: { show: false } };
   return {
     width: plot.clientWidth, height: 190,
     scales: { x: { time: false }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, plot.dataset.unit === "tasks" ? 4 : 0.01)] } },
     axes: [
-      { ...line, grid: { show: false }, splits: (u) => [...(u.minutes ?? []).keys()].filter((i) => u.minutes[i].endsWith("0")), values: (u, at) => at.map((i) => u.minutes[i]), size: 24 },
+      { ...line, grid: { show: false }, splits: (u) => [...(u.minutes ?? []).keys()].filter((i) => i % ticks === 0), values: (u, at) => at.map((i) => u.minutes[i]), size: 24 },
       { ...line, values: (_, at) => at.map(format), size: 56, gap: 6 },
     ],
     series: [
-      { label: "Minute", value: (u, i) => (i === null ? "–" : u.minutes[i]) },
+      { label: "From", value: (u, i) => (i === null ? "–" : u.minutes[i]) },
       ...columns.map((c, i) => {
         const look = looks[c - 1];
         const stroke = colour(look.colour);

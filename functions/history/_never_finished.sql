@@ -1,0 +1,14 @@
+-- Whether a namespace certainly has nothing to archive or count. Maintenance visits every namespace, and locks nothing in such a one.
+create or replace function pgqueue._never_finished(p_namespace text)
+returns boolean
+language plpgsql
+stable
+as $$
+begin
+	return not exists (select from pgqueue.task_count c where c.namespace = p_namespace)
+		and not exists (select from pgqueue.count_log l where l.namespace = p_namespace)
+		and (
+			select count(*) < 1000 and count(t.finished_at) = 0
+			from (select o.finished_at from pgqueue.task_live o where o.namespace = p_namespace limit 1000) t);
+end
+$$;

@@ -1,0 +1,79 @@
+package pgqueueui
+
+import (
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
+)
+
+// period is a time range that the overview can show.
+type period struct {
+	Code, Label string
+	// Last and Per complete "in the last ..." and "tasks per ...".
+	Last, Per string
+	// Layout formats the start of a step, and Ticks is the number of steps between axis labels.
+	Layout string
+	Ticks  int
+
+	length, step time.Duration
+}
+
+const day = 24 * time.Hour
+
+var periods = []period{
+	{"1h", "1 hour", "hour", "minute", "15:04", 10, time.Hour, time.Minute},
+	{"24h", "24 hours", "24 hours", "hour", "15:04", 6, day, time.Hour},
+	{"7d", "7 days", "7 days", "3 hours", "Mon 15:04", 16, 7 * day, 3 * time.Hour},
+	{"30d", "30 days", "30 days", "UTC day", "Jan 2", 7, 30 * day, day},
+}
+
+func parsePeriod(text string) (period, error) {
+	if text == "" {
+		return periods[0], nil
+	}
+	if length, err := parse.Duration(text); err == nil {
+		for _, p := range periods {
+			if p.length == length {
+				return p, nil
+			}
+		}
+	}
+	return period{}, failure{http.StatusBadRequest, "There is no period " + strconv.Quote(text) + ". Choose 1h, 24h, 7d or 30d."}
+}
+
+// start is the beginning of the first whole step.
+func (p period) start(now time.Time) time.Time { return now.Truncate(p.step).Add(p.step - p.length) }
+
+// steps counts the charted steps. The current one is incomplete, and is left out only if it is a minute.
+func (p period) steps() int {
+	if p.step == time.Minute {
+		return charted
+	}
+	return int(p.length / p.step)
+}
+
+// Format labels the step that starts at a time.
+func (p period) Format(at time.Time) string {
+	if p.step == day {
+		return at.UTC().Format(p.Layout)
+	}
+	return at.In(time.Now().Location()).Format(p.Layout)
+}
+
+// Periods lists the periods to choose from.
+func (selection) Periods() []period { return periods }
+
+// Link is the address of the selection over another period.
+func (s selection) Link(p period) string {
+	query := url.Values{"period": {p.Code}}
+	if s.Queue != "" {
+		query.Set("queue", s.Queue)
+	}
+	if s.Type != "" {
+		query.Set("type", s.Type)
+	}
+	return "./?" + query.Encode()
+}
