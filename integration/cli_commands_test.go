@@ -43,7 +43,7 @@ func cliCommands(t *testing.T, bin string) {
 	}
 
 	stats := lines(s.run(t, "", "stats"))
-	if fmt.Sprint(stats[0]) != "[QUEUE READY SCHEDULED RUNNING SUCCESSFUL FAILED LOST DISCARDED OLDEST]" ||
+	if fmt.Sprint(stats[0]) != "[QUEUE READY SCHEDULED RUNNING SUCCESSFUL FAILED LOST DISCARDED OLDEST RETRYING BLOCKED]" ||
 		!strings.HasPrefix(fmt.Sprint(stats[1]), "[default 1 0 0 0 0 0 1 ") {
 		t.Errorf("stats prints %q", stats)
 	}

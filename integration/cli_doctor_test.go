@@ -12,12 +12,12 @@ func cliDoctor(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		s.created(t, "t", "--delay", "1h")
 		out := s.run(t, "", "doctor", "--thorough")
-		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n25 checks fine.\n"} {
+		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n26 checks fine.\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("doctor does not print %q:\n%s", want, out)
 			}
 		}
-		if out := s.run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n16 checks fine.\n") {
+		if out := s.run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n17 checks fine.\n") {
 			t.Errorf("doctor for one namespace prints:\n%s", out)
 		}
 	})
@@ -58,7 +58,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
-		"\n19 checks fine, 9 warnings, 5 critical.\n",
+		"\n20 checks fine, 9 warnings, 5 critical.\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("doctor does not print %q:\n%s", want, out)
@@ -79,7 +79,7 @@ func cliDoctor(t *testing.T, bin string) {
 		}
 		counts[found.Severity]++
 	}
-	if counts["OK"] != 19 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
+	if counts["OK"] != 20 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
 	onURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")

@@ -76,6 +76,7 @@ func TestRunNow_Combined(t *testing.T) {
 			if got := e.runNow(t, 0, 1, ids[1])[ids[1]]; got.WaitsFor == nil || !got.RunAfter.Equal(due) {
 				t.Errorf("a due task lost its position: %+v", got)
 			}
+			slices.SortFunc(ids[1:], func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) }) // IDs of one millisecond are in random order
 			e.runNow(t, time.Hour, 2, ids[1:]...)
 			if e.task(t, ids[2]).WaitsFor != nil {
 				t.Error("a task that is not due queues for the key")

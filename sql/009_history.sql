@@ -205,11 +205,11 @@ from (
 		where o.namespace >= '' -- allows an index scan, for a table that is mostly free space
 		group by o.namespace, o.queue, o.status
 		union all
-		select a.namespace, a.queue, a.status, a.tasks, 0, 0, 0, null from pgqueue._archived a
+		select a.namespace, a.queue, a.status, a.tasks, 0, 0, 0, null as due from pgqueue._archived a
 		union all
-		select e.namespace, e.queue, e.status, 0, 1, 0, 0, null from pgqueue._logged e where e.finished_at > statement_timestamp() - interval '1 minute'
+		select e.namespace, e.queue, e.status, 0, 1, 0, 0, null as due from pgqueue._logged e where e.finished_at > statement_timestamp() - interval '1 minute'
 		union all
-		select n.namespace, s.queue, v.status, 0, v.recent, 0, 0, null
+		select n.namespace, s.queue, v.status, 0, v.recent, 0, 0, null as due
 		from (select c.namespace from pgqueue.task_count c group by c.namespace) n
 		cross join lateral (
 			select o.queue, sum(o.successful + o.discarded)::bigint as other, sum(o.failed)::bigint as failed

@@ -206,7 +206,7 @@ func TestUnknownSchemaIsRejected(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for change, want := range map[string]string{
-		"alter table pgqueue.task drop grouped":                                       "different: task, task_history, task_live ",
+		"alter table pgqueue.task drop grouped":                                       "different: task ",
 		"alter type pgqueue.task_status add value 'MINE'":                             "different: task_status ",
 		"drop table pgqueue.chore":                                                    "different: chore ",
 		"drop type pgqueue._request; update pgqueue.schema_migration set version = 3": "different: _batch, ",
