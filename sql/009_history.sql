@@ -145,6 +145,18 @@ create table pgqueue.statistic (
 comment on table pgqueue.statistic is
 'Counts and latency histograms per period of the given seconds. Minutes, hours and days are kept for 30 days, seconds for two minutes. failed includes LOST. A histogram element is 1000 * count + bucket, see _bucket.';
 
+-- On Citus, a distributed view can read only distributed tables.
+do $$
+begin
+	if exists (select from pg_extension e where e.extname = 'citus') then
+		execute $sql$
+			select create_distributed_table(t, 'namespace', colocate_with => 'pgqueue.task')
+			from unnest('{pgqueue.count_log,pgqueue.task_count,pgqueue.statistic}'::regclass[]) t
+			where exists (select from pg_dist_partition d where d.logicalrelid = 'pgqueue.task'::regclass and d.partmethod = 'h')$sql$;
+	end if;
+end
+$$;
+
 create view pgqueue._logged as
 select l.namespace, e.queue collate "C" as queue, e.name collate "C" as name, e.status, e.kept, e.created_at, e.finished_at, e.run_after, e.started_at
 from pgqueue.count_log l
