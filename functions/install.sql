@@ -30,6 +30,7 @@
 {{ template "common/_sha256.sql" . }}
 {{ template "common/_milliseconds.sql" . }}
 {{ template "common/_length_error.sql" . }}
+{{ template "common/_lease_lost.sql" . }}
 {{ template "common/_name_error.sql" . }}
 {{ template "common/_names_error.sql" . }}
 {{ template "common/_size_error.sql" . }}
@@ -233,9 +234,9 @@
 {{ template "fairness/_release_rotations.sql" . }}
 {{ template "fairness/_promote.sql" . }}
 {{ template "fairness/_lane_heads.sql" . }}
-{{ template "fairness/_claim_lap.sql" . }}
-{{ template "fairness/_claim_turns.sql" . }}
-{{ template "fairness/_claim_fairly.sql" . }}
+{{ template "claim/_claim_lap.sql" . }}
+{{ template "claim/_claim_turns.sql" . }}
+{{ template "claim/_claim_fairly.sql" . }}
 {{ template "fairness/set_fairness_weight.sql" . }}
 {{ template "fairness/list_fairness_weights.sql" . }}
 {{ template "fairness/list_fairness_keys.sql" . }}
@@ -406,7 +407,6 @@
 {{ template "diagnose/_diagnose_stuck.sql" . }}
 
 -- step
-{{ template "step/_lease_lost.sql" . }}
 {{ template "step/_check_step_limits.sql" . }}
 {{ template "step/_check_steps_later.sql" . }}
 {{ template "step/_add_step.sql" . }}

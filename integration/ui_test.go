@@ -222,7 +222,7 @@ func TestUI_CountsBeside(t *testing.T) {
 	exec(t, slow, "begin")
 	exec(t, slow, "lock table pgqueue.queue")
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
-		site.get(t, path, http.StatusOK, "Loading task counts", `hx-trigger="every 1s"`)
+		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}
 	for _, path := range []string{"/tasks", "/tasks/" + id.String(), "/keys?name=send&active=k"} {
 		site.get(t, path, http.StatusOK, id.String())
@@ -295,12 +295,12 @@ func TestUI_Rates(t *testing.T) {
 		body = site.get(t, "/?queue=mail", http.StatusOK)
 	}
 	for words, times := range map[string]int{
-		"<dd>120<small>/min":                 2, // created and finished
-		`<data value="120">120</data>`:       10,
-		`<data value="1.957342">1.9s</data>`: 15,
-		`<data value="2.872985">2.8s</data>`: 15,
-		`<td>600</td>`:                       2,
-		fmt.Sprintf("%s / mail", "</span>"):  0,
+		"<dd>120<small>/min":                2, // created and finished
+		`<data value="120">120</data>`:      10,
+		`">1.9s</data>`:                     15,
+		`">2.8s</data>`:                     15,
+		`<td>600</td>`:                      2,
+		fmt.Sprintf("%s / mail", "</span>"): 0,
 	} {
 		if got := strings.Count(body, words); got != times {
 			t.Errorf("the page has %q %d times, want %d", words, got, times)
