@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -165,7 +166,7 @@ func inCommands(f pgqueue.Finding) string {
 		program += "--namespace " + *f.Namespace + " "
 	}
 	simpleNamespace := f.Namespace == nil || regexp.MustCompile("^"+simple+"$").MatchString(*f.Namespace)
-	return codeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
+	return parse.CodeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
 		sql = sqlString.ReplaceAllStringFunc(sql, revealInSQL)
 		for _, c := range commands {
 			if simpleNamespace && c.sql.FindString(sql) == sql {
@@ -181,8 +182,6 @@ func inCommands(f pgqueue.Finding) string {
 }
 
 var (
-	// codeSpan matches a command between backticks. Its quoted names can contain backticks too.
-	codeSpan  = regexp.MustCompile("`(?:'[^']*'|\"[^\"]*\"|[^`'\"])*`")
 	sqlString = regexp.MustCompile(`E?(?:'[^']*')+`)
 	// dashedArgument captures a command, an argument that would be taken for a flag, and the flags.
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
@@ -226,7 +225,7 @@ func (a *app) readingWidth() int {
 }
 
 // A command between backticks stays in one piece, to be copied.
-var wrapped = regexp.MustCompile(codeSpan.String() + `\S*|\S+`)
+var wrapped = regexp.MustCompile(parse.CodeSpan.String() + `\S*|\S+`)
 
 // wrap breaks a text that begins in a column into lines that begin there too.
 func wrap(text string, width, column int) string {

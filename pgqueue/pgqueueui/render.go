@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/schedule"
@@ -83,8 +84,15 @@ func parseTemplates() map[string]*template.Template {
 	return parsed
 }
 
-// code splits a text at its backticks: every second part is something to run or to look up.
-func code(text string) []string { return strings.Split(text, "`") }
+// code splits a remedy around its code spans: every second part is something to run or to look up.
+func code(text string) (parts []string) {
+	end := 0
+	for _, at := range parse.CodeSpan.FindAllStringIndex(text, -1) {
+		parts = append(parts, text[end:at[0]], text[at[0]+1:at[1]-1])
+		end = at[1]
+	}
+	return append(parts, text[end:])
+}
 
 // tasksOf is a count that leads to its tasks.
 type tasksOf struct {

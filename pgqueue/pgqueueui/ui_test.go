@@ -2,12 +2,25 @@ package pgqueueui
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
+
+func TestCodeKeepsBackticksInNames(t *testing.T) {
+	for _, want := range [][]string{
+		{"Check the worker's log."},
+		{"", "select pgqueue.resume_queue('a`b')", ""},
+		{"It's paused: ", "select f('it''s `x`', E'\\\\')", ", then ", "grant r to \"o'`\"", "."},
+	} {
+		if got := code(strings.Join(want, "`")); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
 
 func TestFormats(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", -1000: "-1,000", -100: "-100", 1234567: "1,234,567"} {
