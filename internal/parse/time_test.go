@@ -89,7 +89,7 @@ func TestTimeOrAge(t *testing.T) {
 		}
 	}
 	for text, cause := range map[string]string{
-		"": "must be an age", "0s": "positive", "-2h": "positive", "09:00:00": "time of day or an age", "1 month": "vary in length", "30": "no unit",
+		"": "must be an age", "0s": "positive", "0ms": "now or no limit", "-2h": "positive", "09:00:00": "time of day or an age", "1 month": "vary in length", "30": "no unit",
 	} {
 		_, err := TimeOrAge(text, havana)
 		wantCause(t, text, err, cause)
