@@ -47,10 +47,13 @@ func (e *env) populate(t *testing.T, word, marker string) string {
 	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace
 	for _, statement := range []string{
 		`select pgqueue.declare_scope('WORD', 7, NS)`,
+		`select pgqueue.set_fairness_weight('tenant:MARKER', 37, NS)`,
 		`select pgqueue.declare_schedule('WORD', '{"task_name": "MARKER"}', '@daily', owner => 'MARKER', NS)`,
 		`select pgqueue.enqueue('WORD', '"MARKER"', queue => 'WORD', active_key => 'WORD' || repeat('+', i), window_key => 'WORD' || repeat('+', i),
-			window_length => '1 hour', resource_keys => '{WORD}', metadata => '{"m": "MARKER"}', max_attempts => 1 + i % 2, NS) from generate_series(0, 8) i`,
-		`select pgqueue.fail(id, lease_number, 'MARKER is down', retry_after => '1 hour', NS)
+			window_length => '1 hour', resource_keys => '{WORD}', metadata => '{"m": "MARKER"}', max_attempts => 1 + i % 2,
+			fairness_key => 'tenant:MARKER', NS) from generate_series(0, 8) i`,
+		`select pgqueue.save_step(id, lease_number, 'WORD', '"MARKER result"', NS), pgqueue.send_signal('WORD paid', '"MARKER signal"', id, NS),
+			pgqueue.fail(id, lease_number, 'MARKER is down', retry_after => '1 hour', NS)
 			from pgqueue.claim(pgqueue.open_lease('MARKER', '1 hour', NS), '{WORD}', 9, NS) limit 6`,
 		`select pgqueue.enqueue_many('[{"task_name": "MARKER", "queue": "WORD"}, {"task_name": "MARKER", "after": [1]}]', NS)`,
 		`select pgqueue.pause_queue('WORD', NS)`,
@@ -72,7 +75,7 @@ func TestUI_OneNamespace(t *testing.T) {
 	secrets := value[[]string](t, e.pool, "select array_agg(id::text) from pgqueue.task where namespace = $1 and id::text <> $2", other.ns, foreign)
 	secrets = append(secrets, "classified")
 	snapshot := func() (rows []string) {
-		for _, table := range []string{"task", "scope", "queue", "schedule"} {
+		for _, table := range []string{"task", "scope", "queue", "schedule", "fairness_weight", "step", "signal"} {
 			rows = append(rows, value[string](t, e.pool, "select string_agg(r::text, '' order by r::text) from pgqueue."+table+" r where namespace = $1", other.ns))
 		}
 		return rows
@@ -96,7 +99,8 @@ func TestUI_OneNamespace(t *testing.T) {
 			t.Errorf("%s sees database findings: %t, want %t", name, got, want)
 		}
 		site.loaded(t, "/errors", "visible is down")
-		site.loaded(t, "/tasks/"+own, "visible is down")
+		site.loaded(t, "/tasks/"+own, "visible is down", "visible result", "visible signal")
+		site.loaded(t, "/fairness", "tenant:visible", ">37<")
 	}
 	for _, route := range uiRoutes(t) {
 		for name, site := range sites {
