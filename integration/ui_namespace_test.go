@@ -89,7 +89,7 @@ func TestUI_OneNamespace(t *testing.T) {
 	}{"reader": {gen.RoleKindReader, []string{e.ns}}, "admin": {gen.RoleKindAdmin, []string{e.ns}}, "global_reader": {gen.RoleKindReader, nil}} {
 		role := e.role(t, name)
 		e.grant(t, grant.kind, role, grant.namespaces...)
-		restricted := &env{db: e.db, ns: e.ns, pool: e.db.Pool(t, atLevel(readCommitted), loginAs(role))}
+		restricted := &env{db: e.db, ns: e.ns, pool: e.db.DirectPool(t, atLevel(readCommitted), loginAs(role))}
 		sites[name] = restricted.ui(t, pgqueueui.Options{AllowWrite: true})
 	}
 	exec(t, e.pool, "alter table pgqueue.attempt set (autovacuum_enabled = off)")
