@@ -192,7 +192,7 @@ var All = append([]Mutation{
 		Name: "stale keys released although their task waits",
 		Edits: []Edit{
 			{"release_stale", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
-			{"release_stale", "any (l.task_id || l.beside) and t.status in ('READY', 'RUNNING'))", "any (l.task_id || l.beside) and t.status = 'RUNNING')"},
+			{"release_stale", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
 		},
 		Tests: "TestCase21_Case22_|TestA11_",
 	},
