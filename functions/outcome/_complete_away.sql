@@ -32,7 +32,8 @@ begin
 		cross join lateral (
 			select t.ctid as place
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.status = 'RUNNING' and t.grouped is not true
+			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
+				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted) -- after _reopen
 				and pgqueue._size_error('result', u.result) is null
 				-- The setting of its type comes first, then that of its queue. See _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
@@ -51,7 +52,7 @@ begin
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.place
 		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted, -- see _deleted
-			pgqueue._uncounted(t.queue, t.name, 'SUCCESSFUL', 0, t.counted, t.created_at, v_now, t.run_after, t.started_at) as tally,
+			pgqueue._uncounted(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now, t.run_after, t.started_at) as tally,
 			pgqueue._gives_back(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped) as ended
 	)
 	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null), array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),

@@ -41,9 +41,13 @@ begin
 		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
-		-- The worker was given up, but has finished after all.
-		update pgqueue.task_live t set status = 'RUNNING', counted = false where t.namespace = v_namespace and t.id = complete.task_id;
-		return pgqueue.complete(complete.task_id, complete.lease_number, complete.result, v_namespace);
+		-- The worker was given up, but has finished after all. With a retention of 0, the update finds no row.
+		v_away := pgqueue._complete_away(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
+		update pgqueue.task_live t
+		set status = 'SUCCESSFUL', counted = false, finished_at = v_now, result = complete.result
+		where t.namespace = v_namespace and t.id = complete.task_id
+		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped) into v_ended;
 	end if;
 	if v_ended is not null then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
