@@ -24,7 +24,10 @@ end
 $$;
 
 create trigger note_settled after update on pgqueue.task
-for each row when (new.status not in ('READY', 'RUNNING') or old.status not in ('READY', 'RUNNING'))
+for each row when ((new.status not in ('READY', 'RUNNING') or old.status not in ('READY', 'RUNNING'))
+	-- Marking an outcome as counted does not change it.
+	and (old.counted is not distinct from new.counted
+		or (old.status, old.lease_number, old.finished_at, old.result) is distinct from (new.status, new.lease_number, new.finished_at, new.result)))
 execute function chaos.note_settled();
 
 -- Written all the time, to see when the server itself does not answer.
