@@ -30,8 +30,7 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, mos
 	end := time.Now().Add(most)
 	if d.ask != nil && !d.at.After(claimed) && most > idleAfter {
 		if woken = wake.wait(ctx, idleAfter); !woken && ctx.Err() == nil {
-			left := d.ask(ctx, time.Since(claimed)+latencyMargin)
-			d.at = time.Now().Add(left)
+			d.at = d.dueAt(ctx, claimed)
 		}
 	}
 	if d.at.After(claimed) && d.at.Before(end) {
@@ -41,6 +40,20 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, mos
 		d.forget()
 	}
 	return woken
+}
+
+// dueAt asks when the next task is due. The server counts back from its own clock, so a query that is slower than the margin can miss a task that
+// became due just after the claim. It is then repeated with a wider margin.
+func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
+	for margin := latencyMargin; ; {
+		asked := time.Now()
+		left := d.ask(ctx, asked.Sub(claimed)+margin)
+		took := time.Since(asked)
+		if took <= margin || left <= took || ctx.Err() != nil {
+			return time.Now().Add(left)
+		}
+		margin = 2 * took
+	}
 }
 
 // nextDue asks when the worker's next task is due. Without an answer it falls back to the next poll.
