@@ -3,7 +3,7 @@ package pgqueue
 import "time"
 
 const (
-	// aheadTime is how long the tasks of one claim may take, from its beginning to the end of the last, before the next claim is smaller again. It bounds
+	// aheadTime is how long the tasks of one claim may take, from its return to the end of the last, before the next claim is smaller again. It bounds
 	// how long a task waits in one worker while another is idle.
 	aheadTime = 20 * time.Millisecond
 	// mostAhead is how many tasks are claimed ahead at most. More would save little.
@@ -15,20 +15,22 @@ const (
 // ahead says how many tasks to claim beyond the free slots. A claim costs less for each task when it has many, and tasks that do next to nothing are over before
 // the next claim is back.
 type ahead struct {
-	last  int
-	begun time.Time // when the last claim began
+	last     int
+	begun    time.Time // when the last claim began
+	returned time.Time // when it returned
 }
 
 // tasks is for the next claim, which begins now. more: the last one got all that it asked for.
 func (a *ahead) tasks(more bool) int {
-	took := time.Since(a.begun)
+	// A slow claim gains most from a larger batch, so it has a wider limit than the handlers, which bounds memory when payloads are large.
+	claiming, took := a.returned.Sub(a.begun), time.Since(a.returned)
 	a.begun = time.Now()
 	switch {
 	case !more || took >= stuckTime:
 		a.last = 0
-	case took > aheadTime:
+	case took > aheadTime || claiming > stuckTime:
 		a.last /= 2
-	case took < aheadTime/2:
+	case took < aheadTime/2 && claiming < stuckTime/2:
 		a.last = min(max(2*a.last, 50), mostAhead)
 	}
 	return a.last

@@ -25,6 +25,7 @@ func (w *Worker) fetch(ctx context.Context) {
 		w.look.reset()
 		begun := time.Now()
 		runs, err := w.claim(ctx, most, prefetch, p.waitFor())
+		a.returned = time.Now()
 		more = len(runs) >= most-prefetch
 		backlog = len(runs) == most && !slices.ContainsFunc(runs, (*run).startsWhenClaimed)
 		if len(runs) > 0 || err != nil {

@@ -1,0 +1,22 @@
+package pgqueue
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPrefetchFollowsHandlerTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ms = time.Millisecond
+		for _, c := range []struct {
+			claim, handlers time.Duration
+			want            int
+		}{{ms, ms, 200}, {30 * ms, ms, 200}, {70 * ms, ms, 100}, {200 * ms, ms, 50}, {ms, 15 * ms, 100}, {ms, 30 * ms, 50}, {ms, 100 * ms, 0}} {
+			a := ahead{last: 100, begun: time.Now().Add(-c.claim - c.handlers), returned: time.Now().Add(-c.handlers)}
+			if got := a.tasks(true); got != c.want {
+				t.Errorf("after a claim of %s and handlers of %s, it prefetches %d tasks, want %d", c.claim, c.handlers, got, c.want)
+			}
+		}
+	})
+}
