@@ -243,6 +243,7 @@
 {{ template "claim/_claim_queue.sql" . }}
 {{ template "claim/_claim_onward.sql" . }}
 {{ template "claim/_claim_strictly.sql" . }}
+{{ template "claim/_position_setting.sql" . }}
 {{ template "claim/_claim_from.sql" . }}
 {{ template "claim/_every_queue.sql" . }}
 {{ template "claim/_announce.sql" . }}

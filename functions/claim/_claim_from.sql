@@ -6,7 +6,7 @@ language plpgsql
 volatile
 as $$
 declare
-	v_setting constant text := 'pgqueue.position_' || to_hex(hashtextextended(p_queue, hashtextextended(p_namespace, 0)));
+	v_setting constant text := pgqueue._position_setting(p_namespace, p_queue);
 	v_walked bigint;
 	v_claimed pgqueue._claimed;
 begin

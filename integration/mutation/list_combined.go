@@ -64,7 +64,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "timer that ignores low priorities",
-		Edits: []Edit{{"next_due", "generate_series(-100, 100)", "generate_series(1, 100)"}},
+		Edits: []Edit{{"next_due", "l.priority > -100", "l.priority > 0"}},
 		Tests: "TestL19_NextDue",
 	},
 	{
