@@ -17,6 +17,10 @@ const (
 	behindBacklog = "one task behind another key's backlog"
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
+	// tasksPerKey applies to the variant with the most keys. It makes runs several archiving intervals long: in shorter ones, faster variants
+	// leave more of that work undone.
+	tasksPerKey = 4
+
 	weightedStarts  = 10_000
 	weightedWorkers = 8
 )
@@ -24,7 +28,7 @@ const (
 // W18: what fairness keys cost, and how fair they are.
 func workload18() workload {
 	return workload{"W18", "fair scheduling", func(e *env) []group {
-		cost := group{Name: fmt.Sprintf("throughput over %d tasks", e.waiting), rounds: e.slowRounds, Variants: []variant{
+		cost := group{Name: fmt.Sprintf("throughput over %d tasks", tasksPerKey*e.waiting), rounds: e.slowRounds, Variants: []variant{
 			e.drainKeys(mine, 0, 0),
 			e.drainKeys(mine+", 10 keys", 10, 0),
 			e.drainKeys(mine+", 1000 keys", 1000, 0),
@@ -52,10 +56,9 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 	})
 }
 
-// drainKeys measures a worker on one task for each of the most keys. A run as short as W5 would end before archiving
-// starts in some variants, but not in others.
+// drainKeys measures a worker on a backlog that is spread evenly over the keys.
 func (e *env) drainKeys(name string, keys, future int) variant {
-	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: e.waiting, mark: 1000, backlog: e.waiting + 5*warmTasks}
+	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 		i, err := e.instance(ctx, cell.system, cell.label)
 		if err != nil {
