@@ -78,7 +78,9 @@ begin
 end
 $$;
 
-create table pgqueue.task_history partition of pgqueue.task default with (autovacuum_vacuum_scale_factor = 0.1);
+-- Every task leaves a dead row in these tables. A throttled vacuum falls behind, and occupies the autovacuum worker that task_live needs.
+alter table pgqueue.unique_lock set (autovacuum_vacuum_cost_delay = 0);
+create table pgqueue.task_history partition of pgqueue.task default with (autovacuum_vacuum_scale_factor = 0.1, autovacuum_vacuum_cost_delay = 0);
 alter table pgqueue.task_history add constraint task_history_pkey primary key (namespace, id);
 create index task_history_age_idx on pgqueue.task_history (namespace, queue, name, status, finished_at) where kept_for is null;
 create index task_history_kept_idx on pgqueue.task_history (namespace, kept_for) where kept_for is not null;
