@@ -53,7 +53,7 @@ func TestM1_WorkerPrunes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
-	e := &env{db: h.db, pool: h.db.Pool(t), ns: "default"}
+	e := &env{db: h.db, pool: h.db.Pool(t, atLevel(readCommitted)), ns: "default"}
 	e.old(t, 12000, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	e.old(t, 3, gen.TaskStatusFailed, 8*24*time.Hour)
 	w := h.quick()

@@ -194,7 +194,7 @@ func TestWorkerCutConnections(t *testing.T) {
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	start(t, worker)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
-	admin := h.db.Conn(t)
+	admin := h.conn(t)
 	for n := range 3 {
 		if _, err := admin.Exec(t.Context(), `select pg_terminate_backend(pid) from pg_stat_activity
 			where datname = current_database() and pid <> pg_backend_pid()`); err != nil {

@@ -46,6 +46,12 @@ func newHouse(t *testing.T, options ...pgtest.Option) *house {
 	return h
 }
 
+// conn is a session for a test's own statements. It is READ COMMITTED whatever the database's default, because workers update the same rows concurrently.
+func (h *house) conn(t *testing.T) *pgx.Conn {
+	t.Helper()
+	return h.db.Conn(t, atLevel(readCommitted))
+}
+
 // testLog writes to the test's log. Not through t.Log: handlers that are left behind may log after the test.
 func testLog(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -149,7 +155,7 @@ func receive[T any](t *testing.T, c <-chan T, what string) (v T) {
 
 func (h *house) exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
-	if _, err := h.db.Conn(t).Exec(t.Context(), sql, args...); err != nil {
+	if _, err := h.conn(t).Exec(t.Context(), sql, args...); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -157,7 +163,7 @@ func (h *house) exec(t *testing.T, sql string, args ...any) {
 // awaitRow polls until a query returns a row.
 func (h *house) awaitRow(t *testing.T, sql string, into ...any) {
 	t.Helper()
-	conn := h.db.Conn(t)
+	conn := h.conn(t)
 	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
 		err := conn.QueryRow(t.Context(), sql).Scan(into...)
 		if err == nil {

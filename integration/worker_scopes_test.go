@@ -29,7 +29,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tx, err := h.db.Conn(t).Begin(t.Context())
+	tx, err := h.conn(t).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 // reapAll takes away what runs, as if the workers had been silent, in a transaction that the caller ends. It returns how many tasks that were.
 func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	t.Helper()
-	tx, err := h.db.Conn(t).Begin(t.Context())
+	tx, err := h.conn(t).Begin(t.Context())
 	if err == nil {
 		// The lock keeps out claims, which would keep the lease from being reaped.
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
@@ -254,7 +254,7 @@ func TestS13_Guard(t *testing.T) {
 			t.Parallel()
 			h := newHouse(t)
 			h.exec(t, "create table public.effect (fence bigint)")
-			pool := h.db.Pool(t)
+			pool := h.db.Pool(t, atLevel(readCommitted))
 			w := h.quick()
 			started, goOn, guarded, ended := make(chan struct{}), make(chan struct{}), make(chan error), make(chan struct{})
 			pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
@@ -352,7 +352,7 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 		return ctx.Err()
 	})
 	id := h.enqueue(t, 1)
-	conn := h.db.Conn(t)
+	conn := h.conn(t)
 	start(t, w)
 	receive(t, running, "the start of the task")
 	cut := func(cut bool) {

@@ -188,7 +188,7 @@ func TestL25_UnhealthyWithoutHeartbeat(t *testing.T) {
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	start(t, w)
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Healthy })
-	conn := h.db.Conn(t)
+	conn := h.conn(t)
 	exec(t, conn, "begin")
 	exec(t, conn, "lock table pgqueue.lease in share mode")
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Running && !h.LeaseValid && !h.Healthy })

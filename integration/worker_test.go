@@ -282,7 +282,7 @@ func TestWorkerListensAgain(t *testing.T) {
 // awaitWaiting waits until the worker has said that it waits for notifications, and listens.
 func (h *house) awaitWaiting(t *testing.T) {
 	t.Helper()
-	conn := h.db.Conn(t)
+	conn := h.conn(t)
 	deadline := time.Now().Add(patience)
 	for waiting := false; !waiting; time.Sleep(5 * time.Millisecond) {
 		waiting = value[bool](t, conn, "select exists (select 1 from pgqueue.queue where waiting_until > now())") && value[bool](t, conn, `
@@ -313,7 +313,7 @@ func TestWorkerAtSerializableDefault(t *testing.T) {
 	}
 	workers.Wait()
 	var left, attempts int
-	err := h.db.Conn(t).QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
+	err := h.conn(t).QueryRow(t.Context(), `select count(*) filter (where status <> 'SUCCESSFUL'), max(attempt) from pgqueue.task`).Scan(&left, &attempts)
 	if err != nil || left != 0 || attempts != 1 {
 		t.Errorf("%d tasks left, at most %d attempts, %v", left, attempts, err)
 	}

@@ -151,7 +151,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 	busy := h.enqueue(t, 1)
 	start(t, w)
 	receive(t, running, "the start of the task")
-	conn := h.db.Conn(t)
+	conn := h.conn(t)
 	tx, err := conn.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestWorkerReapsOthers(t *testing.T) {
 func (h *house) mustHaveNoLease(t *testing.T) {
 	t.Helper()
 	var leases int
-	if err := h.db.Conn(t).QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
+	if err := h.conn(t).QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
 		t.Errorf("%d leases are left, %v", leases, err)
 	}
 }
