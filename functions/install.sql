@@ -52,7 +52,9 @@
 -- role
 {{ template "role/_refuse_maintenance.sql" . }}
 {{ template "role/_authorized_caller.sql" . }}
-{{ template "role/_role_functions.sql" . }}
+{{ template "role/_grant_covers.sql" . }}
+{{ template "role/_grants.sql" . }}
+{{ template "role/_grants_in.sql" . }}
 {{ template "role/_authorized.sql" . }}
 {{ template "role/_revoke_public.sql" . }}
 {{ template "role/_apply_grants.sql" . }}
@@ -65,7 +67,8 @@
 {{ template "role/renew_grants.sql" . }}
 
 -- wait
-{{ template "wait/_waits_before.sql" . }}
+{{ template "wait/_first_waiters.sql" . }}
+{{ template "wait/_wake_first.sql" . }}
 {{ template "fairness/_lane.sql" . }}
 {{ template "wait/_step_wait.sql" . }}
 {{ template "wait/_let_wait.sql" . }}
@@ -92,10 +95,8 @@
 
 -- scope
 {{ template "scope/_class.sql" . }}
-{{ template "scope/_limits.sql" . }}
-{{ template "scope/_starts.sql" . }}
-{{ template "scope/_places.sql" . }}
-{{ template "scope/_room.sql" . }}
+{{ template "scope/_idle_asking.sql" . }}
+{{ template "scope/_rooms.sql" . }}
 {{ template "scope/_add_resource_keys.sql" . }}
 {{ template "scope/_take_resource_keys.sql" . }}
 {{ template "scope/_full_keys.sql" . }}
@@ -123,8 +124,10 @@
 {{ template "key/_keeps_rules.sql" . }}
 {{ template "key/_in_order.sql" . }}
 {{ template "key/_holder.sql" . }}
+{{ template "key/_holders.sql" . }}
 {{ template "key/_take_over.sql" . }}
 {{ template "key/_take_window.sql" . }}
+{{ template "key/_restamp.sql" . }}
 {{ template "key/_reclaim_key.sql" . }}
 {{ template "key/unique_key.sql" . }}
 {{ template "key/fingerprint.sql" . }}
@@ -214,6 +217,8 @@
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
+{{ template "batch/_creators.sql" . }}
+{{ template "batch/_batch_reserved.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
 {{ template "batch/_created_receipts.sql" . }}
 {{ template "batch/_batch_plain.sql" . }}
@@ -222,6 +227,7 @@
 {{ template "batch/_array_length.sql" . }}
 {{ template "batch/_batch_create.sql" . }}
 {{ template "batch/_batch_look.sql" . }}
+{{ template "batch/_resolve_all.sql" . }}
 {{ template "batch/_batch_sequence.sql" . }}
 {{ template "batch/_create_tasks.sql" . }}
 {{ template "batch/enqueue_arrays.sql" . }}
@@ -380,6 +386,7 @@
 
 -- diagnose
 {{ template "diagnose/_span.sql" . }}
+{{ template "diagnose/schema_version.sql" . }}
 {{ template "diagnose/_checks.sql" . }}
 {{ template "diagnose/_diagnose_bloat.sql" . }}
 {{ template "diagnose/_diagnose_dead_rows.sql" . }}
@@ -393,6 +400,7 @@
 {{ template "diagnose/report_stuck.sql" . }}
 {{ template "diagnose/_diagnose_maintenance.sql" . }}
 {{ template "diagnose/_diagnose_privileges.sql" . }}
+{{ template "diagnose/_diagnose_nodes.sql" . }}
 {{ template "diagnose/_diagnose_queues.sql" . }}
 {{ template "diagnose/_diagnose_scopes.sql" . }}
 {{ template "diagnose/_diagnose_schedules.sql" . }}
@@ -402,7 +410,6 @@
 {{ template "diagnose/diagnose.sql" . }}
 {{ template "diagnose/_overlooked.sql" . }}
 {{ template "diagnose/check_invariants.sql" . }}
-{{ template "diagnose/schema_version.sql" . }}
 {{ template "diagnose/_wait_cycles.sql" . }}
 {{ template "diagnose/_stuck_tasks.sql" . }}
 {{ template "diagnose/_diagnose_stuck.sql" . }}
@@ -429,6 +436,10 @@
 
 -- citus
 {{ template "citus/_spread.sql" . }}
+{{ template "citus/_distributed.sql" . }}
+{{ template "citus/_pin_shard.sql" . }}
+{{ template "citus/_adapt_functions.sql" . }}
+{{ template "citus/namespace_node.sql" . }}
 {{ template "citus/distribute.sql" . }}
 
 -- PUBLIC has no right on anything: a new function would else be open to everybody. grant_* hand out what a role needs, and an upgrade

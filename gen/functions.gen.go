@@ -559,6 +559,22 @@ func memberResultTargets(r *MemberResult) []any {
 	}
 }
 
+// NodeAddress is a row of pgqueue.node_address.
+//
+// A Citus node, as it is registered in the cluster.
+type NodeAddress struct {
+	Host string
+	Port int
+}
+
+const nodeAddressColumns = "r.host, r.port"
+
+func nodeAddressTargets(r *NodeAddress) []any {
+	return []any{
+		&r.Host, &r.Port,
+	}
+}
+
 // OpenWindow is a row of pgqueue.open_window.
 //
 // An open window key; see list_windows.
@@ -1926,9 +1942,10 @@ type DistributeParams struct {
 
 // Distribute calls pgqueue.distribute.
 //
-// Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it once on the coordinator after
-// installation, as the schema owner, who must be a superuser or able to write on all nodes. It is idempotent, is not needed
-// after upgrades and does nothing without Citus. Returns a description of what it did. See docs/citus.md.
+// Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it on the coordinator after
+// installation and after adding a node, as the schema owner, who must be a superuser or able to write on all nodes. It is
+// idempotent, is not needed after upgrades and does nothing without Citus. Returns a description of what it did. See
+// docs/citus.md.
 //
 // shard_count: 1 to 64000, default 32. It cannot be changed later. Errors: 22023 bad shard_count.
 func Distribute(ctx context.Context, db DB, p DistributeParams) (string, error) {
@@ -3082,6 +3099,24 @@ func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) 
 	optional(&a, "max_tasks", "integer", p.MaxTasks)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, maintainedColumns, "pgqueue.maintain", &a, maintainedTargets)
+}
+
+// NamespaceNodeParams are the arguments of pgqueue.namespace_node. What is nil is left out and takes the function's default.
+type NamespaceNodeParams struct {
+	Namespace *string
+}
+
+// NamespaceNode calls pgqueue.namespace_node.
+//
+// Returns the Citus node that stores a namespace. Calls for the namespace are cheapest there, and correct on any node. Ask the
+// coordinator again every few seconds to follow shard moves. Returns no row if the tables are not distributed or the node
+// cannot run queries: keep using the current connection then.
+//
+// namespace: default 'default'. It need not have tasks yet. Errors: 22023 bad namespace.
+func NamespaceNode(ctx context.Context, db DB, p NamespaceNodeParams) ([]NodeAddress, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, nodeAddressColumns, "pgqueue.namespace_node", &a, nodeAddressTargets)
 }
 
 // NextDueParams are the arguments of pgqueue.next_due. What is nil is left out and takes the function's default.

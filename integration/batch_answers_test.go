@@ -15,13 +15,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. On both paths:
-// one item with a window brings the exact one.
+// B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. On all paths:
+// a window makes the batch reserve its keys, and a new window for a held key makes it run item by item.
 func TestB1_InputOrder(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	for _, path := range []string{"set-based", "exact"} {
+	for _, path := range []string{"set-based", "reserved", "exact"} {
 		t.Run(path, func(t *testing.T) {
 			e := e.scope()
 			held := e.create(t, e.active("held"))
@@ -36,12 +36,17 @@ func TestB1_InputOrder(t *testing.T) {
 			other.Payload, other.Priority, other.Queue, other.Delay = json.RawMessage(`"other"`), ptr(9), ptr("q"), ptr(time.Hour)
 			all := append(e.actives("b", "held", "a", "settled"), plain, other, plain, derived, derived)
 			all = append(all, e.actives("a", "settled", "held")...)
-			if path == "exact" {
+			if path != "set-based" {
 				all = append(all, batchItem{request: e.window("w", time.Hour)}, batchItem{request: e.window("w", time.Hour)})
+			}
+			if path == "exact" {
+				both := e.window("v", time.Hour)
+				both.ActiveKey = ptr("held")
+				all = append(all, batchItem{request: both})
 			}
 			got := e.enqueueMany(t, e.pool, all)
 			// The ids of a set-based batch begin alike.
-			if setBased := bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]); setBased != (path == "set-based") {
+			if setBased := bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]); setBased != (path != "exact") {
 				t.Errorf("the first task is %s: the batch went another way", got[0].TaskID)
 			}
 			for _, i := range []int{0, 2, 3, 4, 6, 7} {
@@ -52,7 +57,7 @@ func TestB1_InputOrder(t *testing.T) {
 			}
 			wantReused(t, got[1], held, gen.DuplicateMatchActive)
 			wantReused(t, got[11], held, gen.DuplicateMatchActive)
-			if path == "exact" {
+			if path != "set-based" {
 				wantReused(t, got[13], wantCreated(t, got[12]), gen.DuplicateMatchWindow)
 			}
 			// A5: the answers are the stored rows, of earlier items too.
@@ -72,7 +77,7 @@ func TestB1_InputOrder(t *testing.T) {
 					t.Errorf("the receipt is %s, the task %s", show(r), show(stored))
 				}
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

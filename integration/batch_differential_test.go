@@ -20,10 +20,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The kinds of items: fit for the fast paths; competing under LATEST; fit for the set-based path; almost so, or of declared types; everything, mistakes included.
+// The kinds of items: fit for the fast paths; competing under LATEST; competing for windows; fit for the set-based path; almost so, or of declared types; everything, mistakes included.
 const (
 	plainItems    = "plain"
 	latestItems   = "latest"
+	windowItems   = "windows"
 	simpleItems   = "simple"
 	declaredItems = "declared"
 	allItems      = "all"
@@ -68,6 +69,15 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		item.Unique, item.Delay, item.MaxAttempts = false, nil, number("attempts", 3, 3)
 		return item
 	case simpleItems:
+		return item
+	case windowItems: // mostly equal requests, so that windows replay instead of conflicting
+		item = batchItem{request: request{TaskName: "send", Namespace: ns, ActiveKey: item.ActiveKey, MaxAttempts: number("attempts", 4, 3)}}
+		if item.WindowKey = text("window", 1, "a", "b", "c", "d", ""); *item.WindowKey == "" {
+			item.WindowKey = nil
+			return item
+		}
+		item.WindowLength = length("length", 1, time.Hour, time.Millisecond)
+		item.ActiveKey = rapid.SampledFrom([]*string{item.WindowKey, item.WindowKey, nil, item.ActiveKey}).Draw(t, "with")
 		return item
 	case latestItems:
 		item.TaskName = rapid.SampledFrom([]string{"send", "latest"}).Draw(t, "type")
@@ -252,10 +262,10 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 func compareWithGate(t *testing.T, path enqueuePath) {
 	t.Helper()
 	var twins [2]*env
+	var clocks [2]clock
 	for i := range twins {
-		e, clock := newClockEnv(t)
-		clock.stop(t, noon)
-		twins[i] = e
+		twins[i], clocks[i] = newClockEnv(t)
+		clocks[i].stop(t, noon)
 	}
 	ctx := t.Context()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -265,7 +275,7 @@ func compareWithGate(t *testing.T, path enqueuePath) {
 		}
 		batch, single := sides[0], sides[1]
 		ns := &batch.ns // the same in both
-		kind := rapid.SampledFrom([]string{plainItems, allItems, latestItems, declaredItems, simpleItems, plainItems, allItems}).Draw(rt, "kind")
+		kind := rapid.SampledFrom([]string{plainItems, windowItems, allItems, latestItems, windowItems, declaredItems, simpleItems, plainItems, allItems}).Draw(rt, "kind")
 		draw := rapid.Custom(func(t *rapid.T) batchItem { return drawItem(t, ns, kind) })
 		early := rapid.SliceOfN(draw, 0, 4).Draw(rt, "before")
 		state := rapid.SampledFrom([]gen.TaskStatus{gen.TaskStatusReady, gen.TaskStatusRunning, gen.TaskStatusDiscarded})
@@ -274,8 +284,9 @@ func compareWithGate(t *testing.T, path enqueuePath) {
 		items := rapid.SliceOfN(draw, 1, 8).Draw(rt, "items")
 		onConflict := !path.atomic || rapid.Bool().Draw(rt, "continue")
 
-		for _, side := range sides {
+		for i, side := range sides {
 			side.before(rt, early, states, grouped)
+			clocks[i].forward(t, time.Millisecond) // the shortest windows expire
 		}
 		emptyHanded, err := batch.stored(ctx)
 		if err != nil {

@@ -40,7 +40,7 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 					wantReused(t, got.receipts[1], id, gen.DuplicateMatchActive)
 				}
 				wantReused(t, got.receipts[3], id, gen.DuplicateMatchActive)
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}
@@ -99,7 +99,7 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, atOnce, "commit")
 				exec(t, first, "commit")
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}
@@ -135,7 +135,7 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 			wantReused(t, got[4], wantCreated(t, got[2]), gen.DuplicateMatchActive)
 			wantCreated(t, got[5])
 			exec(t, conn, "commit")
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

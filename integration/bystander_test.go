@@ -47,7 +47,7 @@ var bystanderCalls = map[string][]string{
 	"declare_schedule": {`'{type}', '{"task_name": "{type}"}', '@daily'`}, "declare_schedules": {`'{type}', '[{"name": "{type} new", "task": {"task_name": "{type}"}, "cron": "@daily"}]'`},
 	"end_schedule": {`'{type}'`}, "pause_schedule": {`'{type}'`}, "resume_schedule": {`'{type}'`}, "run_schedule_now": {`'{type}'`}, "run_schedules": {``}, "list_schedules": {``},
 	"open_group": {`'{"task_name": "{type}"}'`}, "seal_group": {`'{group}'`}, "group_results": {`'{group}'`},
-	"schedule_warning": {`'{type} active'`}, "schema_version": {``},
+	"schedule_warning": {`'{type} active'`}, "schema_version": {``}, "namespace_node": {``},
 
 	"open_lease": {`'{type}'`}, "renew_lease": {`'{lease}'`}, "close_lease": {`'{idle lease}'`, `'{lease}'`},
 	"claim": {

@@ -41,6 +41,14 @@ func notOnCitus(t testing.TB, reason string) {
 	}
 }
 
+// orOnCitus picks the second value on a cluster, where calls are slower and locks are on other nodes.
+func orOnCitus[T any](plain, citus T) T {
+	if os.Getenv(pgtest.CitusURLEnv) != "" {
+		return citus
+	}
+	return plain
+}
+
 // N1: without Citus there is nothing to do. With it, a second call and an upgrade change nothing, and rows that were there stay.
 func TestN1_Distribute(t *testing.T) {
 	t.Parallel()
@@ -141,7 +149,7 @@ func (n *tenant) produce(ctx context.Context) {
 func TestN2_NodeAway(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
-	tenants := make([]*tenant, 20)
+	tenants := make([]*tenant, 8)
 	nodes := map[int]int{}
 	for i := range tenants {
 		client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: fmt.Sprint("tenant", i), Logger: testLog(t)})

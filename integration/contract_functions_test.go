@@ -151,7 +151,7 @@ var bodyRules = map[string]string{
 	"deleted tasks are passed to _deleted": functionsSQL + `
 		select f.signature from function f
 		where f.prosrc ~ 'delete from pgqueue\.task(_live|_history)? ' and f.prosrc !~ 'pgqueue\._deleted\('
-			and f.name not in ('delete_namespace', '_archive', '_reopen')`,
+			and f.name not in ('delete_namespace', '_archive', '_reopen', '_pin_shard')`,
 	"only _now reads a clock": functionsSQL + `
 		select f.signature from function f
 		where f.name <> '_now' and f.prosrc ~* '\m(now\(\)|(clock|statement|transaction)_timestamp\(|current_(timestamp|time|date)|localtime)'`,

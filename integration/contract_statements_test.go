@@ -32,7 +32,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	}
 	tables := value[string](t, db, `
 		select string_agg(c.relname, '|') from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v') and c.relname <> 'role_grant'`)
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`)
 	table := regexp.MustCompile(`\b(?:from|join|into|update|using)\s+pgqueue\.(?:` + tables + `)\b`)
 	apart := map[string]bool{"_now": true, "_notify": true} // functions that must stand apart
 	for i, f := range functions {

@@ -105,13 +105,16 @@ func TestHammerFindsFaults(t *testing.T) {
 		"no order among batches": {batches, `do $$ begin
 			execute replace(pg_get_functiondef('pgqueue._take_keys'::regproc), E'order by i.lock_key, i.id\n\t\ton', E'order by i.id\n\t\ton'); end $$;`, "deadlocks [1-9]"},
 		"a place too many": {limits, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._room'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
-		"no rate": {limits, `create or replace function pgqueue._starts(p_namespace text, p_key text, p_per interval, p_now timestamptz, out tasks integer, out since timestamptz)
-			language sql stable as $$ select 0, null::timestamptz $$`, "tasks with key rate started within"},
+			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
+		"no rate": {limits, `do $$ begin
+			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
 		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null) returns setof text
 			language sql as $$ select null::text where false $$`, "have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if strings.Contains(fault.sql, "create trigger") {
+				notOnCitus(t, "it sets a trigger on a table of the queue")
+			}
 			t.Parallel()
 			out, err := beat(t, fault.options, strings.SplitAfter(fault.sql, "$$;")...)
 			if !errors.Is(err, hammer.ErrNotOK) || !regexp.MustCompile(fault.want).MatchString(out) || !strings.HasSuffix(out, ": FAILED\n") {

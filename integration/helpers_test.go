@@ -274,6 +274,17 @@ func wait[T any](t testing.TB, done <-chan T) T {
 // has for its users.
 func checkInvariants(t testing.TB, db gen.DB) {
 	t.Helper()
+	checkInvariantsIn(t, db, nil)
+}
+
+// checkScope limits check_invariants, whose cost grows with the number of namespaces, to that of a test case.
+func (e *env) checkScope(t testing.TB) {
+	t.Helper()
+	checkInvariantsIn(t, e.pool, &e.ns)
+}
+
+func checkInvariantsIn(t testing.TB, db gen.DB, namespace *string) {
+	t.Helper()
 	rows, err := db.Query(context.WithoutCancel(t.Context()), `
 		select format('two pending tasks of one key: %s, %s', namespace, array_agg(id)) as broken
 		from pgqueue.task t where lock_key is not null and status in ('READY', 'RUNNING') and not exists (
@@ -306,7 +317,7 @@ func checkInvariants(t testing.TB, db gen.DB) {
 	if len(broken) > 0 {
 		t.Errorf("broken invariants:\n  %s", strings.Join(broken, "\n  "))
 	}
-	violations, err := gen.CheckInvariants(context.WithoutCancel(t.Context()), db, gen.CheckInvariantsParams{})
+	violations, err := gen.CheckInvariants(context.WithoutCancel(t.Context()), db, gen.CheckInvariantsParams{Namespace: namespace})
 	if err != nil || len(violations) > 0 {
 		t.Errorf("check_invariants: %s, %v", show(violations), err)
 	}

@@ -23,7 +23,7 @@ import (
 var rolesMatrix = map[string]string{
 	"enqueue": "P--A", "enqueue_unique": "P--A", "try_enqueue": "P--A", "try_enqueue_unique": "P--A", "enqueue_many": "P--A", "enqueue_arrays": "P--A",
 	"pending_holder": "P-RA", "unique_key": "P-RA", "fingerprint": "P-RA", "next_tick": "P-RA", "cron_warning": "P-RA", "declare_schedule": "P--A", "declare_schedules": "P--A", "end_schedule": "P--A", "schedule_warning": "P-RA", "schema_version": "PWRA",
-	"get_result": "PWRA", "list_settled": "PWRA", "open_group": "P--A", "seal_group": "P--A", "group_results": "PWRA",
+	"namespace_node": "PWRA", "get_result": "PWRA", "list_settled": "PWRA", "open_group": "P--A", "seal_group": "P--A", "group_results": "PWRA",
 
 	"open_lease": "-W-A", "renew_lease": "-W-A", "close_lease": "-W-A", "claim": "-W-A", "list_unhandled": "-W-A", "next_due": "-W-A", "complete": "-W-A", "complete_many": "-W-A",
 	"fail": "-W-A", "fail_many": "-W-A", "snooze": "-W-A", "snooze_many": "-W-A", "set_progress": "-W-A", "guard": "-W-A", "close_scope": "-W-A", "wake_step": "-W-A", "run_schedules": "-W-A",

@@ -110,5 +110,3 @@ create type pgqueue.signal_receipt as (
 );
 comment on type pgqueue.signal_receipt is 'The result of send_signal, with the task and its status if it was found.
 Never null: disposition.';
-
-{{ .functions }}

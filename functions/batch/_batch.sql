@@ -2,7 +2,7 @@
 --
 -- The fast way (_batch_create) takes all keys in one statement and creates all tasks in another. It is for READ COMMITTED, without lock_timeout,
 -- window keys and on_duplicate LATEST.
--- The exact way (_batch_sequence) sends one request after the other through the gate. It is for everything else.
+-- The exact way (_batch_sequence) reserves the keys, and sends the requests whose order matters through the gate. It is for everything else.
 --
 -- A batch that may wait takes all its keys before it creates a task, in an order that all batches keep (_take_keys). So two batches never wait for
 -- each other in a circle. If a key changes after that and would have to be taken out of order, the batch gives back what it has taken and begins
@@ -21,15 +21,7 @@ declare
 	v_context text;
 begin
 	if not v_look.resolved then
-		-- For most requests the defaults of their type are all there is to add. Only the others need _resolve, which is slower.
-		p_requests := array(
-			select case when (q.typed).resolved and pgqueue._in_order(p_namespace, q.typed) then q.typed else pgqueue._resolve(p_namespace, q.request) end
-			from (
-				select r as request, pgqueue._typed(r, y) as typed
-				from unnest(p_requests) r
-				left join lateral pgqueue._declared(p_namespace, r.task_name) y on true
-				offset 0
-			) q);
+		p_requests := pgqueue._resolve_all(p_namespace, p_requests);
 		v_look := pgqueue._batch_look(p_namespace, p_requests, v_id);
 	end if;
 	if v_set and not v_look.exact then

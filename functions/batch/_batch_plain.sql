@@ -24,7 +24,8 @@ declare
 	v_keys uuid[];
 	v_look boolean;
 	v_held boolean[];
-	v_taken uuid[];
+	v_missing integer;
+	v_taken uuid;
 	v_answers pgqueue.receipt[];
 begin
 	if v_plain then
@@ -42,10 +43,7 @@ begin
 	v_look := exists (select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_keys[1]);
 	loop
 		if v_look then
-			select array_agg(coalesce(h.status in ('READY', 'RUNNING'), false)), array_agg(h.receipt) filter (where h.status in ('READY', 'RUNNING'))
-			into v_held, v_answers
-			from unnest(v_keys) with ordinality i (key, ordinal)
-			left join lateral pgqueue._holder(p_namespace, i.key, i.ordinal::integer) h on true;
+			select array_agg(h.pending), array_agg(h.receipt) filter (where h.pending) into v_held, v_answers from pgqueue._holders(p_namespace, v_keys) h;
 		end if;
 		begin
 			if not p_wait then
@@ -58,9 +56,20 @@ begin
 				where i.key is not null and i.held is not true
 				order by i.key; -- as in _take_keys
 			else
-				-- Citus runs the insert above as COPY, which reports every error as XX000. _take_keys uses ON CONFLICT, which is slower but keeps the SQLSTATE.
-				v_taken := pgqueue._take_keys(p_namespace, v_ids, v_keys, array(select not h from unnest(v_held) h));
-				if cardinality(v_taken) < (select count(i.key) from unnest(v_keys, v_held) i (key, held) where i.held is not true) then
+				-- Citus runs the insert above as COPY, which reports every error as XX000. ON CONFLICT is slower but keeps the SQLSTATE.
+				select count(i.key)::integer into v_missing from unnest(v_keys, v_held) i (key, held) where i.held is not true;
+				for v_taken in -- a CTE would cost Citus another temporary file
+					insert into pgqueue.unique_lock (namespace, key, task_id)
+					select p_namespace, i.key, i.id
+					from unnest(v_keys, v_ids, v_held) i (key, id, held)
+					where i.key is not null and i.held is not true
+					order by i.key
+					on conflict do nothing
+					returning key
+				loop
+					v_missing := v_missing - num_nonnulls(v_taken);
+				end loop;
+				if v_missing > 0 then
 					raise unique_violation;
 				end if;
 			end if;

@@ -18,11 +18,11 @@ begin
 	v_tables := pgqueue._spread(v_count);
 	return case
 		when v_tables is null then 'There is nothing to do: this database has no Citus, so all namespaces are on this server.'
-		when v_tables = 0 then 'There is nothing to do: the tables are distributed.'
+		when v_tables = 0 then 'There is nothing to do for the tables, which are distributed. Functions and privileges are now current on all nodes.'
 		else format('%s tables are distributed now.', v_tables)
 	end;
 end
 $$;
 comment on function pgqueue.distribute is
-'Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it once on the coordinator after installation, as the schema owner, who must be a superuser or able to write on all nodes. It is idempotent, is not needed after upgrades and does nothing without Citus. Returns a description of what it did. See docs/citus.md.
+'Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it on the coordinator after installation and after adding a node, as the schema owner, who must be a superuser or able to write on all nodes. It is idempotent, is not needed after upgrades and does nothing without Citus. Returns a description of what it did. See docs/citus.md.
 shard_count: 1 to 64000, default 32. It cannot be changed later. Errors: 22023 bad shard_count.';

@@ -31,6 +31,6 @@ values
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
 	('statistics', 'DATABASE', 'The sessions of all roles are visible.'),
-	('server', 'DATABASE', format('Schema version %s on PostgreSQL %s, not a standby.', (select m.version from pgqueue.schema_migration m),
+	('server', 'DATABASE', format('Schema version %s on PostgreSQL %s, not a standby.', pgqueue.schema_version(),
 		split_part(current_setting('server_version'), ' ', 1)))
 $$;

@@ -30,10 +30,9 @@ with privilege as (
 	where p.grantee <> p.owner and (p.grantee = 0 or not case
 		when p.object ~ '^schema' then p.privilege_type = 'USAGE'
 		when p.object ~ '^function' then p.name = 'pending_holder' or exists (
-			select from pgqueue.role_grant g join pgqueue._role_functions() f on f.kind = g.kind
-			where g.role_name = r.rolname and f.name = p.name)
+			select from pgqueue._grants() g where g.role_name = r.rolname and pgqueue._grant_covers(g.kind, p.name))
 		when p.object ~ '^view' then p.privilege_type = 'SELECT' and exists (
-			select from pgqueue.role_grant g
+			select from pgqueue._grants() g
 			where g.role_name = r.rolname and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
 		else false
 	end)

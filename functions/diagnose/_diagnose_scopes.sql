@@ -55,19 +55,18 @@ begin
 				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, 1000000) else l.rate end, 'per => ' || quote_literal(l.per), 'namespace => ' || quote_literal(p_namespace)))
 		end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
-	cross join lateral pgqueue._limits(p_namespace, b.key) l
-	cross join lateral pgqueue._room(p_namespace, b.key, '{}', p_now) r
+	cross join lateral pgqueue._rooms(p_namespace, array[row(b.key, '{}')::pgqueue._asking], p_now) l
 	cross join lateral (
 		select case
 			when l.closed_until > p_now then 'closed'
-			when cardinality(r.holders) >= l.capacity then 'full'
-			when r.free <= 0 then 'rate'
+			when cardinality(l.holders) >= l.capacity then 'full'
+			when l.free <= 0 then 'rate'
 			else 'room'
 		end as kind
 	) c
 	left join lateral (
 		select format(', and task %s has run for %s on worker %s', t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
-		from jsonb_array_elements(pgqueue._running(p_namespace, r.holders)) t
+		from jsonb_array_elements(pgqueue._running(p_namespace, l.holders)) t
 		limit 1
 	) h on true
 	where c.kind <> 'room' or not v_woken;

@@ -14,7 +14,7 @@ begin
 	for key in
 		select r.key
 		from pgqueue._waiting_keys(p_namespace, null, p_keys) k (key)
-		cross join lateral pgqueue._room(p_namespace, k.key, '{}', p_now) r
+		cross join lateral pgqueue._rooms(p_namespace, array[row(k.key, '{}')::pgqueue._asking], p_now) r
 		where r.free > 0 and r.per is null and r.first_id is null
 	loop
 		return query

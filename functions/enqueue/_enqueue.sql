@@ -16,6 +16,7 @@ declare
 	v_plain boolean;
 	v_key uuid;
 	v_now timestamptz;
+	v_begun timestamptz;
 	v_id uuid;
 	v_metadata jsonb;
 	v record;
@@ -42,9 +43,15 @@ begin
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				values (p_namespace, v_key, v_id)
 				on conflict do nothing;
+				-- Until now another task may have had the key, and the new one must be dated after it.
+				v_begun := v_now;
+				v_now := pgqueue._now();
+				if found and v_now - v_begun >= interval '1 millisecond' then
+					v_id := pgqueue._new_id(v_now);
+					perform pgqueue._restamp(p_namespace, v_key, null, null, v_id, v_now);
+				end if;
 			end if;
-			-- When this had to wait, another task may have had the key meanwhile, and the new one must be dated after that. The gate sees to it.
-			if v_key is null or found and pgqueue._now() - v_now < interval '1 millisecond' then
+			if v_key is null or found then
 				insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key,
 					payload, metadata, resource_keys)
 				values (p_namespace, v_id, p_task_name, coalesce(p_queue, 'default'), 'READY', true, coalesce(p_priority, 0), coalesce(p_max_attempts, 10),

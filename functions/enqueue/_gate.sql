@@ -37,7 +37,7 @@ declare
 	v_policy jsonb;
 	v_policy_hash bytea;
 	v_mine boolean;
-	v_again boolean;
+	v_begun timestamptz;
 	v_now timestamptz;
 	v_id uuid;
 	v_follows uuid;
@@ -144,8 +144,12 @@ begin
 				from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_holder;
 				continue when not found; -- it was settled and pruned
 				v_receipt.policy_drift := v_policy_hash <> pgqueue._policy_hash(r.max_attempts, pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease));
+				v_begun := pgqueue._now();
 				v_mine := pgqueue._take_window(p_namespace, v_window, r, v_holder, v_policy_hash, v_seen.accepted_at);
 				continue when not v_mine;
+				if pgqueue._now() - v_begun >= interval '1 millisecond' then
+					perform pgqueue._restamp(p_namespace, null, v_window, r.window_length, v_holder, pgqueue._now());
+				end if;
 				if r.on_duplicate is distinct from 'LATEST' then
 					return v_receipt;
 				end if;
@@ -167,8 +171,8 @@ begin
 		end if;
 
 		-- No pending task answers. Take the keys, also from a task that is settled or gone: its key row may still be there.
-		v_now := pgqueue._now();
-		v_id := pgqueue._new_id(v_now);
+		v_begun := pgqueue._now();
+		v_id := pgqueue._new_id(v_begun);
 		if v_window is not null then
 			v_mine := pgqueue._take_window(p_namespace, v_window, r, v_id,
 				pgqueue._policy_hash(r.max_attempts, pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease)), v_seen.accepted_at);
@@ -182,10 +186,12 @@ begin
 			on conflict do nothing;
 			continue when not found;
 		end if;
-		-- Taking the keys may have meant waiting, while another task under them was created and ended. The new task must be dated after that one, so
-		-- go round once more. This transaction has the keys by now and does not wait again.
-		exit when v_again or pgqueue._now() - v_now < interval '1 millisecond';
-		v_again := true;
+		-- Until now another task may have had the keys, and the new one must be dated after it.
+		v_now := pgqueue._now();
+		exit when v_now - v_begun < interval '1 millisecond';
+		v_id := pgqueue._new_id(v_now);
+		perform pgqueue._restamp(p_namespace, v_lock, v_window, r.window_length, v_id, v_now);
+		exit;
 	end loop;
 
 	if not v_plain then

@@ -1,13 +1,14 @@
 -- Fills in what a request's type declares, makes its keys and checks every rule. The request comes back marked as resolved, and its refusal says
 -- what is wrong, if anything. A resolved request is returned as it is, so a selector runs only once.
 -- A derived active key is not stored in active_key: "unique" is set instead, and _active_key computes it.
-create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request)
+-- p_type_read: the caller has read the type into p_type, which is null if it is not declared.
+create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type default null, p_type_read boolean default false)
 returns pgqueue._request
 language plpgsql
 stable
 as $$
 declare
-	v_type pgqueue.task_type;
+	v_type alias for p_type;
 	r pgqueue._request;
 	v_whole boolean;
 	v_active record;
@@ -16,8 +17,9 @@ declare
 begin
 	if p_request.resolved then
 		return p_request;
+	elsif not p_type_read then
+		select y.* into v_type from pgqueue.task_type y where y.namespace = p_namespace and y.name = p_request.task_name;
 	end if;
-	select y.* into v_type from pgqueue.task_type y where y.namespace = p_namespace and y.name = p_request.task_name;
 	r := pgqueue._typed(p_request, v_type);
 	if r.on_duplicate = 'BY_PAYLOAD' then
 		r.on_duplicate := v_type.on_duplicate;

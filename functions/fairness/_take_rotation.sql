@@ -18,6 +18,9 @@ begin
 	if p_task_names is not null then
 		select coalesce(sum(hashtext(n)), 1) into v_hash from unnest(p_task_names) n;
 	end if;
+	if current_setting('citus.version', true) is not null then -- an advisory lock covers one node, so each node has its own cursors
+		v_hash := v_hash + (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint;
+	end if;
 	select o.* into r
 	from pgqueue.rotation o
 	where o.namespace = p_namespace and o.queue = p_queue and o.priority = p_priority and o.task_names_hash = v_hash and o.slot = v_slot

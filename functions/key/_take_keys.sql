@@ -28,12 +28,11 @@ begin
 	from taken t;
 	if not v_all then
 		for v_stale in
-			select distinct on (i.lock_key) i.lock_key, i.id, h.task_id as holder_id
-			from unnest(p_ids, p_lock_keys, p_wanted, p_latest) i (id, lock_key, wanted, latest)
-			cross join lateral pgqueue._holder(p_namespace, i.lock_key) h
-			where i.wanted is not false and (i.latest or h.status in ('READY', 'RUNNING') is not true)
+			select distinct on (h.key) h.key as lock_key, p_ids[h.ordinal] as id, h.task_id as holder_id
+			from pgqueue._holders(p_namespace, p_lock_keys) h
+			where p_wanted[h.ordinal] is not false and h.task_id is not null and (p_latest[h.ordinal] or not h.pending)
 				and h.task_id not in (select t from unnest(v_taken) t)
-			order by i.lock_key, i.id
+			order by h.key, 2
 		loop
 			if pgqueue._take_over(p_namespace, v_stale.lock_key, v_stale.holder_id, v_stale.id) then
 				v_taken := v_taken || v_stale.id;

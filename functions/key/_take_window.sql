@@ -22,9 +22,6 @@ begin
 			accepted_at = v_now, expires_at = pgqueue._later(v_now, p_request.window_length)
 		where w.namespace = p_namespace and w.key = p_key and w.accepted_at = p_expired;
 	end if;
-	-- If the write had to wait for another transaction, the request was accepted later than v_now says. Write the row once more with the new time;
-	-- it is this transaction's own by now, so that waits for nobody.
-	return found and (pgqueue._now() - v_now < interval '1 millisecond'
-		or pgqueue._take_window(p_namespace, p_key, p_request, p_task_id, p_policy_hash, v_now));
+	return found;
 end
 $$;

@@ -28,8 +28,7 @@ begin
 	v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
 	if v_keys <> '{}' then
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at) into v_free, v_places, v_opens_at
-		from unnest(v_keys) k
-		cross join lateral pgqueue._room(p_namespace, k, '{}', v_now) r;
+		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), v_now) r;
 		woken := woken || array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places) q);
 	end if;
 	v_chore.position := v_keys[1000];

@@ -11,20 +11,21 @@ declare
 	v_roles integer := 0;
 begin
 	perform pgqueue._revoke_public();
-	if exists (select from pgqueue.role_grant g where g.namespace <> '') then
+	if exists (select from pgqueue._grants() g where g.namespace <> '') then
 		grant usage on type pgqueue._namespaced_grants to public;
 	end if;
 	for v_role in
 		select r.rolname
 		from pg_roles r
-		where r.rolname = coalesce(p_role_name, r.rolname) and exists (select from pgqueue.role_grant g where g.role_name = r.rolname)
+		where r.rolname = coalesce(p_role_name, r.rolname) and exists (select from pgqueue._grants() g where g.role_name = r.rolname)
+		order by r.rolname -- so that equal databases have equal dumps
 	loop
 		execute format('grant usage on schema pgqueue to %I', v_role);
 		for v_name in
 			select p.proname
 			from pg_proc p
-			where p.pronamespace = 'pgqueue'::regnamespace and p.proname in (
-				select f.name from pgqueue.role_grant g join pgqueue._role_functions() f on f.kind = g.kind where g.role_name = v_role)
+			where p.pronamespace = 'pgqueue'::regnamespace and exists (
+				select from pgqueue._grants() g where g.role_name = v_role and pgqueue._grant_covers(g.kind, p.proname))
 		loop
 			execute format('grant execute on routine pgqueue.%I to %I', v_name, v_role);
 		end loop;
@@ -32,7 +33,7 @@ begin
 			select c.relname
 			from pg_class c
 			where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'v' and c.relname not in ('_logged', '_archived') and exists (
-				select from pgqueue.role_grant g where g.role_name = v_role and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
+				select from pgqueue._grants() g where g.role_name = v_role and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
 		loop
 			execute format('grant select on pgqueue.%I to %I', v_name, v_role);
 		end loop;

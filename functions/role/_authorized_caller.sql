@@ -11,10 +11,10 @@ declare
 begin
 	perform pgqueue._refuse_maintenance(p_function);
 	if pg_has_role(v_caller, current_user, 'usage') or exists (
-		select from pgqueue.role_grant g
+		select from pgqueue._grants_in(p_namespace) g
 		join pg_roles r on r.rolname = g.role_name
-		where g.namespace in ('', p_namespace) and pg_has_role(v_caller, r.oid, 'usage')
-			and g.kind in (select f.kind from pgqueue._role_functions() f where f.name = p_function)) then
+		where pg_has_role(v_caller, r.oid, 'usage')
+			and pgqueue._grant_covers(g.kind, p_function)) then
 		return p_namespace;
 	end if;
 	raise exception using errcode = '42501',

@@ -26,7 +26,7 @@ begin
 		cross join lateral aclexplode(coalesce(t.typacl, acldefault('T', t.typowner))) a
 		left join pg_class c on c.oid = t.typrelid
 		where t.typnamespace = 'pgqueue'::regnamespace and t.typtype in ('c', 'd', 'e') and a.grantee = 0
-			and (t.typname <> '_namespaced_grants' or not exists (select from pgqueue.role_grant g where g.namespace <> ''))
+			and (t.typname <> '_namespaced_grants' or not exists (select from pgqueue._grants() g where g.namespace <> ''))
 			and not (v_extension and coalesce(c.relkind, 'c') <> 'c')
 	loop
 		execute format('revoke all on type %s from public', v_type);

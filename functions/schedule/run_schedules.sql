@@ -13,7 +13,7 @@ declare
 	v_namespace text := pgqueue._authorized('run_schedules', run_schedules.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_max integer := coalesce(run_schedules.max_ticks, 50);
-	v_due pgqueue.schedule[];
+	v_due pgqueue.schedule[] := array[]::pgqueue.schedule[];
 	v_schedule pgqueue.schedule;
 	v_queues text[] := array[]::text[];
 	v_next timestamptz;
@@ -22,13 +22,17 @@ begin
 		raise exception using errcode = '22023', message = format('max_ticks is %s, it must be from 1 to 1000', v_max);
 	end if;
 	-- Who has the rows enqueues their ticks. Others pass over them, and see their new times when these are committed.
-	select array(
-		select s
+	-- Not whole rows: on a Citus node, those have their shard's type.
+	for v_schedule in
+		select s.*
 		from pgqueue.schedule s
 		where s.namespace = v_namespace and s.due_at <= v_now
 		order by s.due_at
 		limit v_max
-		for update skip locked) into v_due;
+		for update skip locked
+	loop
+		v_due := v_due || v_schedule;
+	end loop;
 	foreach v_schedule in array v_due loop
 		v_queues := v_queues || pgqueue._run_schedule(v_schedule, v_now);
 	end loop;

@@ -23,8 +23,7 @@ begin
 	-- In a statement of its own, so that it sees what those who had these rows before have decided.
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting), bool_or(r.per is not null)
 	into v_rooms, v_crowded, v_rated
-	from unnest(v_keys.taken) a
-	cross join lateral pgqueue._room(p_namespace, a.key, a.tasks, p_now) r;
+	from pgqueue._rooms(p_namespace, v_keys.taken, p_now) r;
 	-- Most often there is room for all, and no need to look at one task after the other.
 	if v_crowded or cardinality(v_keys.taken) < cardinality(v_asking) then
 		v_full := pgqueue._full_keys(p_namespace, p_tasks, v_rooms);
@@ -35,7 +34,7 @@ begin
 		v_asked := v_rooms;
 		v_rooms := array(
 			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i where not v_waiting ? i::text),
-				r.first_priority, r.first_due, r.first_id, r.waiting)::pgqueue._room
+				r.first_priority, r.first_due, r.first_id, r.waiting, r.capacity, r.rate, r.closed_until)::pgqueue._room
 			from unnest(v_asked) r);
 	end if;
 	update pgqueue.resource_key s

@@ -1,5 +1,6 @@
 -- For each task, in order, the resource key that blocks it, or null if it may start. A task that starts takes a slot of all its keys. A key that is missing
 -- from p_rooms is full. A task leaves one slot to the key's first task (see _put_first) and one to each waiting task, if these rank before it.
+-- All tasks are from one queue.
 create or replace function pgqueue._full_keys(p_namespace text, p_tasks pgqueue.claimed_task[], p_rooms pgqueue._room[])
 returns text[]
 language plpgsql
@@ -18,7 +19,10 @@ declare
 	v_blocker text;
 	v_taken integer[];
 	v_places integer;
+	v_waiters record;
+	v_read boolean := false;
 	n integer;
+	w integer;
 begin
 	select jsonb_object_agg(r.key, r.ordinality), array_agg(r.free), array_agg(r.waiting), array_agg(r.first_id), array_agg(r.first_priority), array_agg(r.first_due)
 	into v_positions, v_free, v_waiting, v_first_id, v_first_priority, v_first_due
@@ -30,9 +34,19 @@ begin
 			n := (v_positions -> v_key)::integer;
 			v_places := v_free[n]
 				- case when v_first_id[n] is not null and (-v_first_priority[n], v_first_due[n], v_first_id[n]) < (-v_task.priority, v_task.run_after, v_task.id) then 1 else 0 end;
+			if v_waiting[n] and v_places > 0 then
+				if not v_read then
+					v_waiters := pgqueue._first_waiters(p_namespace, v_task.queue, p_rooms);
+					v_read := true;
+				end if;
+				w := width_bucket(n - 1, v_waiters.rooms) + v_places; -- the waiting task that would get the last slot
+				if v_waiters.rooms[w] = n and (-v_waiters.priorities[w], v_waiters.dues[w], v_waiters.ids[w]) < (-v_task.priority, v_task.run_after, v_task.id) then
+					v_places := 0;
+				end if;
+			end if;
 			if n is null then
 				v_blocker := coalesce(v_blocker, v_key);
-			elsif v_places < 1 or v_waiting[n] and pgqueue._waits_before(p_namespace, v_key, v_task, v_places) then
+			elsif v_places < 1 then
 				v_blocker := v_key;
 			elsif n <> all (v_taken) then
 				v_taken := v_taken || n;

@@ -22,9 +22,8 @@ begin
 	from (
 		select s.key, s.fence from pgqueue.resource_key s where s.namespace = p_namespace and s.key > coalesce(v_chore.position, '') order by s.key limit p_limit
 	) w;
-	select array_agg(k), array_agg(extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000) into v_unused, v_fences
-	from unnest(v_unused) k
-	cross join lateral pgqueue._limits(p_namespace, k) l;
+	select array_agg(l.key), array_agg(extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000) into v_unused, v_fences
+	from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) l;
 	v_unused := array(
 		select u.key
 		from unnest(v_unused, v_fences) k (key, fence)

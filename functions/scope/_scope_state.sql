@@ -4,11 +4,10 @@ returns setof pgqueue.scope_state
 language sql
 stable
 as $$
-select p_key, l.capacity, l.rate, l.per,
+select p_key, r.capacity, r.rate, r.per,
 	case when p_key not like '%:*' then cardinality(r.holders) end,
 	pgqueue._count_waiting(p_namespace, p_key),
 	case when r.free <= 0 then r.opens_at end,
 	pgqueue._running(p_namespace, r.holders)
-from pgqueue._limits(p_namespace, p_key) l
-cross join lateral pgqueue._room(p_namespace, p_key, '{}', p_now) r
+from pgqueue._rooms(p_namespace, array[row(p_key, '{}')::pgqueue._asking], p_now) r
 $$;

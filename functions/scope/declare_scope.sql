@@ -14,7 +14,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
-		-- The row * (see _limits) can be removed, but not declared.
+		-- The row * (see _rooms) can be removed, but not declared.
 		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0 then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,
 		case

@@ -56,7 +56,7 @@ begin
 				and o.finished_at >= p_since and o.finished_at < v_covered
 			order by o.finished_at
 		) t
-		where a.namespace = p_namespace and p_since < v_covered
+		where a.namespace = p_namespace and (select p_since < v_covered) -- a constant false would make Citus read all shards
 		union all
 		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, t.started_at
 		from pgqueue.task_history t

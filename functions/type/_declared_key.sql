@@ -20,13 +20,16 @@ begin
 		end if;
 		return;
 	end if;
-	begin
+	-- A lax path of member names cannot fail. It needs no subtransaction, which costs two round trips on Citus.
+	if v_selector ->> 'selector' ~ E'^[$]([.]"[^"\\\\]*")*$' then
 		v_found := jsonb_path_query_array(p_payload, p_selector);
-	exception when data_exception then
-		-- A selector may fail on a payload of another shape (a strict path, arithmetic on text); only declared selectors
-		-- pay for this subtransaction, and it writes nothing.
-		v_failed := sqlerrm;
-	end;
+	else
+		begin
+			v_found := jsonb_path_query_array(p_payload, p_selector);
+		exception when data_exception then
+			v_failed := sqlerrm;
+		end;
+	end if;
 	if jsonb_array_length(v_found) > 1 then
 		v_failed := format('it selects %s values, and must select one', jsonb_array_length(v_found));
 	end if;

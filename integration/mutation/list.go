@@ -70,8 +70,8 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_gate", "exit when v_again or pgqueue._now() - v_now < interval '1 millisecond';", "exit;"},
-			{"_enqueue", "or found and pgqueue._now() - v_now < interval '1 millisecond' then", "or found then"},
+			{"_gate", "exit when v_now - v_begun < interval '1 millisecond';", "exit;"},
+			{"_enqueue", "if found and v_now - v_begun", "if false and v_now - v_begun"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},
@@ -243,7 +243,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "grant for one namespace that holds in all",
-		Edits: []Edit{{"_authorized_caller", "g.namespace in ('', p_namespace)", "true"}},
+		Edits: []Edit{{"_grants_in", "g.namespace in ('', p_namespace)", "true"}},
 		Tests: "TestR1_OneNamespace",
 	},
 	{
@@ -253,7 +253,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "producer that may look",
-		Edits: []Edit{{"_role_functions", "group_results,pending_holder", "group_results,get_task,pending_holder"}},
+		Edits: []Edit{{"_grant_covers", "group_results,pending_holder", "group_results,get_task,pending_holder"}},
 		Tests: "TestR1_FunctionsByRole",
 	},
 	{
@@ -268,7 +268,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_places", "where t.status = 'RUNNING' and", "where"}},
+		Edits: []Edit{{"_rooms", "where t.status = 'RUNNING' and", "where"}},
 		Tests: "TestS3_",
 	},
 	{
@@ -278,7 +278,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "limits of the class forgotten",
-		Edits: []Edit{{"_limits", "coalesce(s.capacity, c.capacity,", "coalesce(s.capacity,"}},
+		Edits: []Edit{{"_rooms", "coalesce(s.capacity, c.capacity,", "coalesce(s.capacity,"}},
 		Tests: "TestS11_",
 	},
 	{
@@ -293,12 +293,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiting tasks woken in no order",
-		Edits: []Edit{{"_wake", "order by t.priority desc, t.run_after, t.id\n\t\t\t\tlimit v_key.places", "order by t.id desc\n\t\t\t\tlimit v_key.places"}},
+		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\tlimit l.places", "order by t.id desc\n\t\tlimit l.places"}},
 		Tests: "TestS8_",
 	},
 	{
 		Name:  "outcome that waits for who has locked a waiting task",
-		Edits: []Edit{{"_wake", "for no key update skip locked", "for no key update"}},
+		Edits: []Edit{{"_wake_first", "for no key update skip locked", "for no key update"}},
 		Tests: "TestS5_",
 	},
 	{
@@ -367,7 +367,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "newcomer that pushes in",
-		Edits: []Edit{{"_waits_before", "return exists (", "return false and exists ("}},
+		Edits: []Edit{{"_first_waiters", "where r.waiting", "where false"}},
 		Tests: "TestS8_",
 	},
 	{

@@ -44,7 +44,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "starts dated by an earlier period",
-		Edits: []Edit{{"_starts", "least(s.started_at, s.last_at)", "s.started_at"}},
+		Edits: []Edit{{"_rooms", "least(o.started_at, o.last_at)", "o.started_at"}},
 		Tests: "TestS14_Shortened",
 	},
 	{
@@ -71,5 +71,15 @@ var combined = []Mutation{
 		Name:  "lease number without the timeline",
 		Edits: []Edit{{"_next_lease_number", " + p_timeline % 8", ""}},
 		Tests: "TestL20_",
+	},
+	{
+		Name:  "batch that creates tasks out of order",
+		Edits: []Edit{{"_creators", " and o.first_with_key", ""}},
+		Tests: "TestB1_ReplayBeforeNewHolder",
+	},
+	{
+		Name:  "batch whose window keeps its old task",
+		Edits: []Edit{{"_take_windows", "do update set task_id = excluded.task_id", "do nothing"}},
+		Tests: "TestB1_ExpiredWindow",
 	},
 }

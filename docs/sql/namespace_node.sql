@@ -1,0 +1,1 @@
+select * from pgqueue.namespace_node('default');

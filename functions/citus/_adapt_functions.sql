@@ -1,0 +1,47 @@
+-- Rewrites the installed functions for distributed tables, and copies them to all nodes. It is idempotent.
+create or replace function pgqueue._adapt_functions()
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_copied oid[];
+	v_first regclass;
+	v_routine record;
+	v_text text;
+begin
+	-- Citus does not copy a function that is older than the extension, or that uses the row type of a table that was still local.
+	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
+	-- A move locks shards in the order of their IDs, so pinning the first one cannot deadlock with it. After an upgrade from schema 4 that is task_live's.
+	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
+	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
+	for v_routine in
+		select p.oid, p.proname, p.prosrc, p.proretset, p.provolatile, l.lanname, pg_get_functiondef(p.oid) as definition
+		from pg_proc p
+		join pg_language l on l.oid = p.prolang
+		where p.pronamespace = 'pgqueue'::regnamespace and p.prokind in ('f', 'p') and p.proname <> '_adapt_functions'
+		order by p.oid
+	loop
+		-- Citus plans each statement for its shard.
+		v_text := replace(v_routine.definition, 'plan_cache_mode TO ''force_generic_plan''', 'plan_cache_mode TO ''auto''');
+		if v_routine.lanname = 'sql' and v_routine.prosrc ~ '\m(from|join) pgqueue\.\w+ ' then
+			-- Citus inlines no SQL function, and rejects its tables within a query. In PL/pgSQL the same query runs by itself.
+			v_text := replace(replace(v_text, 'LANGUAGE sql', 'LANGUAGE plpgsql'), v_routine.prosrc,
+				format(E'\n#variable_conflict use_column\nbegin\n\treturn %s;\nend\n',
+					case when v_routine.proretset then 'query ' || v_routine.prosrc else '(' || v_routine.prosrc || ')' end));
+		elsif v_routine.proname = '_authorized' then
+			-- Citus does not copy privileges on types, and a new node opens every function to PUBLIC. So other nodes always check the caller.
+			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
+		elsif v_routine.proname = '_pin_shard' then
+			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
+		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then
+			v_text := regexp_replace(v_text, 'v_namespace text := (pgqueue\._authorized\([^;]*\));', 'v_namespace text := pgqueue._pin_shard(\1);');
+			v_text := replace(v_text, 'select n from pgqueue._namespaces(', 'select pgqueue._pin_shard(n) from pgqueue._namespaces(');
+		end if;
+		if v_text <> v_routine.definition or v_routine.oid <> all (v_copied) then
+			execute v_text;
+		end if;
+	end loop;
+	alter function pgqueue._limit_waits set citus.propagate_set_commands = local;
+end
+$$;

@@ -1,0 +1,15 @@
+-- Whether Citus has distributed the tasks. Statements that need Citus are dynamic, so that databases without it can check them.
+create or replace function pgqueue._distributed()
+returns boolean
+language plpgsql
+stable
+as $$
+declare
+	v_distributed boolean;
+begin
+	if exists (select from pg_extension e where e.extname = 'citus') then
+		execute 'select true from pg_dist_partition d where d.logicalrelid = ''pgqueue.task''::regclass and d.partmethod = ''h''' into v_distributed;
+	end if;
+	return v_distributed is true;
+end
+$$;

@@ -1,0 +1,15 @@
+-- Keeps Citus from moving a namespace until the transaction ends, and returns the namespace. Only functions adapted by _adapt_functions call it.
+--
+-- A move waits for transactions that have written to the shard, but not for those that have only locked rows. Those would lose their locks, and
+-- their ctids would name other rows on the new node. This delete counts as a write, although it reads no row.
+create or replace function pgqueue._pin_shard(p_namespace text)
+returns text
+language plpgsql
+volatile
+strict
+as $$
+begin
+	delete from pgqueue.task t where t.namespace = p_namespace and t.claimable is null and t.claimable is not null;
+	return p_namespace;
+end
+$$;

@@ -1,0 +1,10 @@
+-- The rows of role_grant, for queries that join them with the catalog. On Citus, a join with the table itself could run on another node.
+create or replace function pgqueue._grants()
+returns setof pgqueue.role_grant
+language plpgsql
+stable
+as $$
+begin
+	return query select g.* from pgqueue.role_grant g;
+end
+$$;

@@ -1,0 +1,20 @@
+-- The tasks of a queue that are next in line at each resource key, as many as it has free slots, sorted by key and rank. rooms: each one's position in p_rooms.
+create or replace function pgqueue._first_waiters(
+	p_namespace text, p_queue text, p_rooms pgqueue._room[], out rooms integer[], out priorities integer[], out dues timestamptz[], out ids uuid[])
+returns record
+language plpgsql
+stable
+as $$
+begin
+	select array_agg(r.ordinality::integer), array_agg(w.priority::integer), array_agg(w.run_after), array_agg(w.id) into rooms, priorities, dues, ids
+	from unnest(p_rooms) with ordinality r
+	cross join lateral (
+		select t.priority, t.run_after, t.id
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue and t.status = 'READY'
+		order by t.priority desc, t.run_after, t.id
+		limit r.free
+	) w
+	where r.waiting and r.free > 0;
+end
+$$;

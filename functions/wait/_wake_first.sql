@@ -1,0 +1,38 @@
+-- In each queue, makes the first p_places tasks that wait for each of p_reasons claimable. Returns the queues that had some.
+create or replace function pgqueue._wake_first(p_namespace text, p_reasons text[], p_places bigint[])
+returns text[]
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_first tid[];
+	v_queues text[];
+begin
+	with recursive line (reason, places, queue) as (
+		select k.reason, k.places, text '' collate "C" from unnest(p_reasons, p_places) k (reason, places)
+		union all
+		select l.reason, l.places, n.queue
+		from line l
+		cross join lateral (
+			select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = l.reason and t.queue > l.queue order by t.queue limit 1
+		) n
+	)
+	select array_agg(f.place), array_agg(distinct l.queue) into v_first, v_queues
+	from line l
+	cross join lateral (
+		select t.ctid as place
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.waits_for = l.reason and t.queue = l.queue and t.status = 'READY'
+		order by t.priority desc, t.run_after, t.id
+		limit l.places
+		for no key update skip locked
+	) f
+	where l.queue <> '';
+	update pgqueue.task_live t set claimable = pgqueue._claimable(t.status, null), waits_for = null where t.namespace = p_namespace and t.ctid = any (v_first);
+	return v_queues;
+end
+$$;
