@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/pgqueue/pgqueue/gen"
 )
 
@@ -20,7 +18,7 @@ type GroupOptions struct {
 // EnqueueGroup atomically enqueues member tasks and a final task that starts when they have all finished. The
 // final task's ID is the group ID.
 func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Request, options GroupOptions) (receipt Receipt, err error) {
-	err = c.transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+	err = c.routed(ctx, false, func(tx gen.DB) error {
 		receipt, err = c.EnqueueGroupTx(ctx, tx, last, members, options)
 		return err
 	})

@@ -38,25 +38,51 @@ func connect(ctx context.Context, clients *pgxpool.Pool) (*link, error) {
 	defer links.Unlock()
 	l := links.of[clients]
 	if l == nil {
-		route := routeOf(clients)
-		pool, err := route.newPool(ctx, ownConnections, 0)
-		if err != nil {
+		var err error
+		if l, err = newLink(ctx, clients, 1); err != nil {
 			return nil, err
 		}
-		// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new sessions.
-		claims, err := route.newPool(ctx, ownConnections, 1)
-		if err != nil {
-			pool.Close()
-			return nil, err
-		}
-		l = &link{clients: clients, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}
 		links.of[clients] = l
 	}
 	l.workers++
 	return l, nil
 }
 
-// disconnect closes the connections when the last worker has gone. It waits no longer for those that have died: they take 15 s to close.
+// newLink keeps at least warm connections open for claims.
+func newLink(ctx context.Context, clients *pgxpool.Pool, warm int32) (*link, error) {
+	route := routeOf(clients)
+	pool, err := route.newPool(ctx, ownConnections, 0)
+	if err != nil {
+		return nil, err
+	}
+	// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new sessions.
+	claims, err := route.newPool(ctx, ownConnections, warm)
+	if err != nil {
+		pool.Close()
+		return nil, err
+	}
+	return &link{clients: clients, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}, nil
+}
+
+// purpose selects one of a link's pools.
+type purpose int
+
+const (
+	forClients purpose = iota
+	forWorkers
+	forClaims
+)
+
+func (l *link) poolFor(p purpose) *pgxpool.Pool {
+	return [...]*pgxpool.Pool{forClients: l.clients, forWorkers: l.pool, forClaims: l.claims}[p]
+}
+
+// client returns a client for a worker's own calls, in the namespace of c.
+func (l *link) client(c *Client, p purpose) *Client {
+	return &Client{pool: l.poolFor(p), purpose: p, route: l.route, locator: c.locator, namespace: c.namespace, plain: c.plain, contact: c.contact}
+}
+
+// disconnect closes the connections when the last worker has gone.
 func (l *link) disconnect() {
 	links.Lock()
 	l.workers--
@@ -65,9 +91,13 @@ func (l *link) disconnect() {
 		delete(links.of, l.clients)
 	}
 	links.Unlock()
-	if !last {
-		return
+	if last {
+		l.close()
 	}
+}
+
+// close does not wait long for dead connections, which take 15 s to close.
+func (l *link) close() {
 	closed := newSignal()
 	go func() {
 		var closing sync.WaitGroup

@@ -28,25 +28,25 @@ type listener struct {
 	interrupt context.CancelFunc // ends a wait, because there are other workers now
 }
 
-// listen wakes the worker on notifications until ctx ends.
-func (w *Worker) listen(ctx context.Context) {
-	l := w.joinListener()
+// listen wakes the worker on notifications from a server until ctx ends. direct, if not nil, replaces its pool's connection settings.
+func (w *Worker) listen(ctx context.Context, server *link, direct *pgx.ConnConfig) {
+	l := w.joinListener(server, direct)
 	<-ctx.Done()
 	w.leaveListener(l)
 }
 
-func (w *Worker) joinListener() *listener {
+func (w *Worker) joinListener(server *link, direct *pgx.ConnConfig) *listener {
 	links.Lock()
 	defer links.Unlock()
-	l := w.link.listeners[w.config.ListenConfig]
+	l := server.listeners[w.config.ListenConfig]
 	if l == nil {
-		l = &listener{link: w.link, config: w.client.pool.Config(), interrupt: func() {}, notifications: &contact{
+		l = &listener{link: server, config: server.clients.Config(), interrupt: func() {}, notifications: &contact{
 			log: w.log, lost: "notification connection unavailable, falling back to polling", back: "notifications restored",
 		}}
-		if w.config.ListenConfig != nil {
-			l.config.ConnConfig = w.config.ListenConfig
+		if direct != nil {
+			l.config.ConnConfig = direct
 		}
-		w.link.listeners[w.config.ListenConfig] = l
+		server.listeners[w.config.ListenConfig] = l
 		var ctx context.Context
 		ctx, l.stop = context.WithCancel(context.Background())
 		l.ended.Go(func() { l.run(ctx) })
@@ -61,7 +61,7 @@ func (w *Worker) leaveListener(l *listener) {
 	l.change(func() { l.workers = slices.DeleteFunc(l.workers, func(other *Worker) bool { return other == w }) })
 	last := len(l.workers) == 0
 	if last {
-		delete(w.link.listeners, w.config.ListenConfig)
+		delete(l.link.listeners, w.config.ListenConfig)
 	}
 	links.Unlock()
 	if last {

@@ -199,12 +199,12 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		return err
 	}
 	defer w.link.disconnect()
-	w.own = &Client{pool: w.link.pool, route: w.link.route, namespace: w.client.namespace, plain: w.client.plain}
+	w.own = w.link.client(w.client, forWorkers)
 	if err := w.leases.open(ctx); err != nil {
 		return advise(err, w.client.role, "grant_worker")
 	}
 	w.own.contact = &contact{log: w.log, lost: "database unavailable, retrying", back: "database available again"}
-	w.claimer = &Client{pool: w.link.claims, route: w.own.route, namespace: w.own.namespace, plain: w.own.plain, contact: w.own.contact}
+	w.claimer = w.link.client(w.own, forClaims)
 	types := any("all")
 	if w.taskNames != nil {
 		types = w.taskNames
@@ -225,7 +225,10 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		helpers.Go(func() { w.repeat(fetching, c) })
 	}
 	if !w.config.NoListen {
-		helpers.Go(func() { w.listen(fetching) })
+		helpers.Go(func() { w.listen(fetching, w.link, w.config.ListenConfig) })
+		if w.client.locator != nil {
+			helpers.Go(func() { w.listenOnNode(fetching) })
+		}
 	}
 
 	w.fetch(fetching)

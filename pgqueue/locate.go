@@ -1,0 +1,134 @@
+package pgqueue
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// location is a reachable Citus node.
+type location struct {
+	*link
+
+	address gen.NodeAddress
+	plain   bool // as in Client
+}
+
+// locator tracks the node of one namespace. An outdated location is slower but correct, so calls never wait for a lookup.
+type locator struct {
+	router    *Router
+	namespace string
+	contact   *contact
+
+	at    atomic.Pointer[location]  // nil for the coordinator
+	due   atomic.Pointer[time.Time] // of the next lookup; nil while one is running
+	moved broadcast
+}
+
+// current returns the namespace's node, or nil for the coordinator, and starts a lookup if one is due. l may be nil.
+func (l *locator) current() *location {
+	if l == nil || l.router.alive.Err() != nil {
+		return nil
+	}
+	if due := l.due.Load(); due != nil && time.Now().After(*due) && l.due.CompareAndSwap(due, nil) {
+		if time.Since(*due) > l.router.config.RefreshInterval+probeLimit {
+			l.set(nil) // the client was idle, and the node may have left the cluster since
+		}
+		l.router.background(func() { l.refresh(l.router.alive) })
+	}
+	return l.at.Load()
+}
+
+// refresh looks the namespace up. A failure only costs speed, so it is logged.
+func (l *locator) refresh(ctx context.Context) {
+	begun := time.Now()
+	if err := l.lookUp(ctx); err == nil {
+		l.contact.succeed(begun)
+	} else if ctx.Err() == nil {
+		l.contact.fail(begun, err)
+	}
+	l.due.Store(new(time.Now().Add(l.router.config.RefreshInterval)))
+}
+
+// lookUp asks the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location stays.
+func (l *locator) lookUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	var addresses []gen.NodeAddress
+	coordinator := l.router.coordinator
+	err := coordinator.route.use(ctx, coordinator.pool, func(conn *pgxpool.Conn) (err error) {
+		addresses, err = gen.NamespaceNode(ctx, conn, gen.NamespaceNodeParams{Namespace: &l.namespace})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("ask the coordinator: %w", err)
+	}
+	var at *location
+	if len(addresses) > 0 {
+		at, err = l.reach(ctx, addresses[0])
+	}
+	l.set(at)
+	return err
+}
+
+// reach checks that a node accepts connections and writes.
+func (l *locator) reach(ctx context.Context, address gen.NodeAddress) (*location, error) {
+	node, err := l.router.node(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	plain, _, err := node.route.checkServer(ctx, node.pool)
+	if err != nil {
+		return nil, fmt.Errorf("node %s:%d: %w", address.Host, address.Port, err)
+	}
+	return &location{link: node, address: address, plain: plain}, nil
+}
+
+func (l *locator) set(at *location) {
+	if old := l.at.Swap(at); (old == nil) != (at == nil) || old != nil && old.link != at.link {
+		l.moved.send()
+	}
+}
+
+// onNode runs f on the namespace's node. If sent is false, f did not run and the caller should use the coordinator.
+func (c *Client) onNode(ctx context.Context, single bool, f func(gen.DB) error) (sent bool, err error) {
+	at := c.locator.current() //nolint:contextcheck // the lookup outlives this call
+	if at == nil {
+		return false, nil
+	}
+	begun := time.Now()
+	err = at.route.readCommitted(ctx, at.poolFor(c.purpose), single && at.plain, func(db gen.DB) error {
+		sent = true
+		return f(db)
+	})
+	if sent || ctx.Err() != nil {
+		return true, err
+	}
+	c.locator.contact.fail(begun, err)
+	c.locator.set(nil)
+	return false, nil
+}
+
+// listenOnNode wakes the worker on notifications from its namespace's current node, until ctx ends or the router is closed.
+func (w *Worker) listenOnNode(ctx context.Context) {
+	l := w.client.locator
+	ctx, stop := until(ctx, l.router.alive)
+	defer stop()
+	for ctx.Err() == nil {
+		here, cancel := until(ctx, l.moved.next())
+		if at := l.at.Load(); at != nil {
+			direct := w.config.ListenConfig
+			if direct != nil {
+				direct = redirect(direct, at.address)
+			}
+			w.listen(here, at.link, direct)
+		}
+		<-here.Done()
+		cancel()
+	}
+}
