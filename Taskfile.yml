@@ -35,7 +35,7 @@ tasks:
     cmd: bash .ci/pooler {{.CLI_ARGS}}
 
   test:citus:
-    desc: Run the integration tests on the Citus cluster whose coordinator PGQUEUE_TEST_CITUS_URL names (task test:citus -- -run N2)
+    desc: Run the tests on Citus clusters started from the binaries in PGQUEUE_TEST_CITUS_BIN (task test:citus -- -run N2)
     cmd: bash .ci/citus {{.CLI_ARGS}}
 
   test:upgrade:

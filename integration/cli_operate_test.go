@@ -82,7 +82,10 @@ func cliSweepRefusals(t *testing.T, bin string) {
 		e.settle(t, e.create(t, e.active(key)), pgqueue.Failed)
 	}
 	e.create(t, e.active("moved"))
-	const newest = "id = (select id from pgqueue.task where active_key = 'settled meanwhile')"
+	pick := func(condition string) string {
+		return value[string](t, e.pool, "select format('namespace = %L and id = %L', namespace, id) from pgqueue.task where "+condition+" order by id desc limit 1")
+	}
+	newest := pick("active_key = 'settled meanwhile'")
 
 	sweep, tx := s.heldUp(t, e, newest, "retry", "--all", "--yes")
 	exec(t, tx, "update pgqueue.task set status = 'SUCCESSFUL' where "+newest)
@@ -97,7 +100,7 @@ func cliSweepRefusals(t *testing.T, bin string) {
 		t.Errorf("exit code %d, output %q, %q, want 1 and %q", code, &sweep.stdout, &sweep.stderr, want)
 	}
 
-	const first = "id = (select id from pgqueue.task where status = 'READY' order by id desc limit 1)"
+	first := pick("status = 'READY'")
 	sweep, tx = s.heldUp(t, e, first, "discard", "--all", "--yes")
 	exec(t, e.pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and query like '%pgqueue.discard(%' and pid <> pg_backend_pid()")
 	if code := sweep.wait(t); code != 1 || sweep.stdout.String() != "3 NOT TRIED\n" {
@@ -118,7 +121,7 @@ func (s site) heldUp(t *testing.T, e *env, task string, args ...string) (*proces
 	exec(t, tx, "select from pgqueue.task where "+task+" for update")
 	p := s.start(t, "", args...)
 	eventually(t, func() bool {
-		return value[bool](t, e.pool, "select exists (select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock')")
+		return value[bool](t, e.pool, "select exists (select from "+orOnCitus("pg_stat_activity", "citus_stat_activity")+" where datname = current_database() and wait_event_type = 'Lock')")
 	}, func() string { return "the command does not wait: " + p.stdout.String() + p.stderr.String() })
 	return p, tx
 }

@@ -115,7 +115,7 @@ func reapsOften(t *testing.T, db *pgx.Conn) {
 			return value[bool](t, db, "select status = 'READY' from pgqueue.task where queue = 'probe'")
 		}, func() string { return "the reaper does not look again" })
 		before := last
-		last = value[time.Time](t, db, "select max(a.finished_at) from pgqueue.attempt a join pgqueue.task t on t.id = a.task_id where t.queue = 'probe'")
+		last = value[time.Time](t, db, "select max(a.finished_at) from pgqueue.attempt a join pgqueue.task t on t.namespace = a.namespace and t.id = a.task_id where t.queue = 'probe'")
 		return last.Sub(before) < 4*time.Second
 	}, func() string { return "the reaper looks too seldom" })
 	exec(t, db, "select pgqueue.discard(id) from pgqueue.task where queue = 'probe'")

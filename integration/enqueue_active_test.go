@@ -113,7 +113,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 			if n := e.tasks(t); n != 1 {
 				t.Errorf("%d tasks", n)
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

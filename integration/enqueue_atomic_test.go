@@ -152,5 +152,5 @@ func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r requ
 			wantReused(t, a.receipt, created[0], match)
 		}
 	}
-	checkInvariants(t, e.pool)
+	e.checkScope(t)
 }

@@ -101,7 +101,7 @@ func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 				}
 				next := e.create(t, e.active("k"))
 				wantReused(t, e.enqueue(t, e.active("k")), next, gen.DuplicateMatchActive)
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}
@@ -291,7 +291,7 @@ func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 				t.Errorf("the key points to %s, want %s", holder, next)
 			}
 			wantReused(t, e.enqueue(t, e.active("k")), next, gen.DuplicateMatchActive)
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

@@ -176,7 +176,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 					t.Errorf("%d rows are left, want %d", n, rows)
 				}
 				wantCreated(t, enqueue(t, limited, r))
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}
@@ -227,7 +227,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 		} else {
 			wantCreated(t, got.receipt)
 		}
-		checkInvariants(t, e.pool)
+		e.checkScope(t)
 	}
 }
 
@@ -272,7 +272,7 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	pool := e.db.Pool(t, atLevel(readCommitted), bounded(), pgtest.MaxConns(sessions))
 	refused := make([]int, sessions)
 	many(sessions, func(session int) {
-		for i := range 3000 {
+		for i := range orOnCitus(3000, 300) {
 			r := e.active(fmt.Sprint(session, " ", i))
 			r.Wait = ptr(false)
 			got, err := gen.TryEnqueueUnique(t.Context(), pool, gen.TryEnqueueUniqueParams(r))

@@ -178,7 +178,7 @@ func exampleStop(t *testing.T, s shop, l language) {
 	exec(t, s.pool, `select pgqueue.enqueue('write_invoice', jsonb_build_object('order_id', n), queue => 'billing', priority => 110 - n)
 		from generate_series(101, 103) n`)
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
-	if s.rows(t, "(select from pgqueue.task where status = 'RUNNING' and payload @> '{\"order_id\": 101}' for update skip locked) t") != 0 {
+	if s.rows(t, "(select from pgqueue.task where namespace = 'default' and status = 'RUNNING' and payload @> '{\"order_id\": 101}' for update skip locked) t") != 0 {
 		t.Error("the task is not under guard")
 	}
 	s.await(t, w, "look for tasks that wait for resource keys", "pgqueue.chore where name = 'wake'")
@@ -329,7 +329,8 @@ func (s shop) await(t *testing.T, p *process, what, from string, args ...any) {
 
 func (s shop) awaitBlocked(t *testing.T, by uint32, p *process) {
 	t.Helper()
-	s.await(t, p, "wait for the test's session", "pg_stat_activity where $1::int = any(pg_blocking_pids(pid))", int32(by))
+	s.await(t, p, "wait for the test's session", orOnCitus("pg_stat_activity where $1::int = any(pg_blocking_pids(pid))",
+		"citus_lock_waits where blocking_gpid % 10000000000 = $1::int"), int32(by))
 }
 
 // exampleImport: a file is imported in parts, and the last task adds up what they did. A file with a line that is no order changes nothing.

@@ -77,7 +77,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 				t.Errorf("the next task waits for %q", got)
 			}
 			e.wake(t)
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 			stop(t, e, running, gen.TaskStatusDiscarded)
 			next := e.claim(t, e.pool, e.lease(t, time.Hour), follower)
 			if string(running.Payload) != "2" || string(next.Payload) != "4" {
@@ -86,7 +86,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 			if status := e.task(t, first).Status; status == gen.TaskStatusReady {
 				t.Errorf("the first task is still %s", status)
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 			e.complete(t, e.pool, next)
 			if holder := e.keyHolder(t); holder != uuid.Nil {
 				t.Errorf("the key still points to %s", holder)
@@ -167,7 +167,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 			}
 			e.wake(t)
 			e.claim(t, e.pool, e.lease(t, time.Hour), follower)
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

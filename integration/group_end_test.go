@@ -49,7 +49,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 					t.Errorf("%s is %s, want it discarded because of %s", task.Name, show(task), want)
 				}
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

@@ -133,7 +133,7 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 	if n := s.e.tasks(t); n != tasks {
 		t.Errorf("%d tasks, want %d", n, tasks)
 	}
-	checkInvariants(t, s.e.pool)
+	s.e.checkScope(t)
 	if !s.writes() { // C2, C3, C4: nothing is taken or moved
 		if after := s.keys(t); after != keys {
 			t.Errorf("the keys went\nfrom %s\nto   %s", keys, after)

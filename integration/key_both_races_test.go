@@ -63,7 +63,7 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 				if n := e.tasks(t); n != 1 {
 					t.Errorf("%d tasks", n)
 				}
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}

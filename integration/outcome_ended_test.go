@@ -71,7 +71,7 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 				t.Errorf("the key that somebody had locked points to %s, want %s", holder, id)
 			}
 			e.create(t, e.active("k"))
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }
@@ -97,7 +97,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 					t.Fatalf("retried %s, want it beside %s", show(r), newest)
 				}
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 			e.discard(t, e.pool, old[0])
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id <> $2::uuid", e.ns, newest.String())
 			end(t, e, newest)
@@ -109,7 +109,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 				e.discard(t, e.pool, id)
 			}
 			e.create(t, e.active("k"))
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }
@@ -139,11 +139,11 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 				if released, err := gen.ReleaseStale(t.Context(), e.pool, gen.ReleaseStaleParams{Namespace: &e.ns}); err != nil || released != 0 {
 					t.Errorf("released %d, %v", released, err)
 				}
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 				if r := ask(e); r.TaskID == nil || *r.TaskID != old {
 					t.Errorf("%s at %s: the receipt is %s, want REUSED %s", name, level, show(r), old)
 				}
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			}
 		}
 	}

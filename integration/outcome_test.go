@@ -43,7 +43,7 @@ func TestL8_OutcomeBesideACancel(t *testing.T) {
 			if got := e.task(t, id).Status; got != want {
 				t.Errorf("the task is %s, want %s", got, want)
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

@@ -34,7 +34,7 @@ func TestS1_Capacity(t *testing.T) {
 		if state := e.explainScope(t, "k"); *state.Running != c.want || state.Waiting != int64(5-c.want) {
 			t.Errorf("capacity %d: %s", c.declared, show(state))
 		}
-		checkInvariants(t, e.pool)
+		e.checkScope(t)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestS1_ClaimBesideClaim(t *testing.T) {
 				if state := e.explainScope(t, "k"); *state.Running != 2 || state.Waiting != 1 {
 					t.Errorf("%s", show(state))
 				}
-				checkInvariants(t, e.pool)
+				e.checkScope(t)
 			})
 		}
 	}

@@ -60,7 +60,7 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 			// Where the task is READY, it may be due again, and would come first.
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, id.String())
 			e.starts(t, e.pool, e.lease(t, time.Hour), next)
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

@@ -68,6 +68,7 @@ func TestS9_Sixteen(t *testing.T) {
 
 // S9: claims in one transaction each that meet in opposite order give way instead of waiting for each other.
 func TestS9_NoDeadlock(t *testing.T) {
+	notOnCitus(t, "its deadlock detector can fire within the 50 ms that the claims wait")
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

@@ -182,7 +182,8 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 	}
 
 	s := e.newStepTask(t)
-	exec(t, producer, "begin; select 1")
+	exec(t, producer, "begin")
+	exec(t, producer, "select from pgqueue.task where namespace = $1", s.ns) // takes the snapshot, on Citus too
 	s.must(s.pool, "select pgqueue.await_signal(@, 'paid', '0', $1)")
 	wantError(t, s.sql(producer, "select pgqueue.send_signal('paid', null, null, 'send', 'k', $1)"), "40001")
 	s.sendPaid(s.pool, "TOO_LATE")

@@ -150,7 +150,7 @@ func TestE5_SignalRaces(t *testing.T) {
 				}
 				for again := true; again; {
 					err := pgx.BeginTxFunc(t.Context(), pool, pgx.TxOptions{IsoLevel: pgx.TxIsoLevel(levels[n%3])}, send)
-					if again = codeOf(err) == "40001" && n%3 > 0; err != nil && !again {
+					if again = isRace(err) && n%3 > 0; err != nil && !again {
 						t.Error(err)
 					}
 				}

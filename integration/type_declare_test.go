@@ -76,7 +76,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 					t.Errorf("%s without its key: %q", name, code)
 				}
 			}
-			checkInvariants(t, e.pool)
+			e.checkScope(t)
 		})
 	}
 }

@@ -190,8 +190,10 @@ func wantDataWorks(t testing.TB, conn *pgx.Conn) {
 		window_key => 'failed', window_length => '1 day', max_attempts => 1, resource_keys => '{failed}', metadata => '{"a": 1}')`, "(REUSED,f)")
 	wantAnswer(t, conn, "select window_length = '3 days' from pgqueue.task_type", "true")
 	wantAnswer(t, conn, "select count(*) from pgqueue.claim(pgqueue.open_lease('new'), queues => '{paused}')", "0")
-	wantAnswer(t, conn, "select r.renewed from pgqueue.lease l, pgqueue.renew_lease(l.id) r where l.worker = 'alive'", "true")
-	wantAnswer(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.task where name = 'running'", "OK")
+	lease := value[string](t, conn, "select quote_literal(id) from pgqueue.lease where worker = 'alive'")
+	wantAnswer(t, conn, "select renewed from pgqueue.renew_lease("+lease+")", "true")
+	running := value[string](t, conn, "select format('%L, %s', id, lease_number) from pgqueue.task where name = 'running'")
+	wantAnswer(t, conn, "select pgqueue.complete("+running+")", "OK")
 }
 
 // wantLegacyBehavior checks that nothing is pruned or throttled until the operator runs the statements that the upgrade printed.

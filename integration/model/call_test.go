@@ -77,7 +77,7 @@ func (c *call) sql() string {
 	maps.Copy(all, c.args)
 	switch {
 	case c.function == deleteByHand:
-		return "delete from pgqueue.task where id = " + literal(all["task_id"])
+		return "delete from pgqueue.task where namespace = " + literal(namespace) + " and id = " + literal(all["task_id"])
 	case c.function == "enqueue_many":
 		all["items"] = toJSON(c.items)
 	case c.function == "open_group":

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
@@ -24,10 +25,14 @@ const seams = `
 	create or replace function pgqueue._new_id(p_time timestamptz) returns uuid language sql volatile as $$
 		select (lpad(to_hex((extract(epoch from p_time) * 1000)::bigint), 12, '0') || '7' || left(md5(random()::text), 19))::uuid $$`
 
+// Citus rejects explain_task in a query over the view itself.
+const tasksFunction = `create function public.tasks() returns setof pgqueue.task_view language plpgsql stable as $$
+	begin return query select * from pgqueue.task_view where namespace = '` + namespace + `'; end $$`
+
 const prepareView = `prepare tasks as select to_json(r) from (
 	select id, name, queue, status, priority, attempt, max_attempts, run_after, finished_at, lease_number, active_key, payload,
 		metadata, resource_keys, result, policy -> 'timeout' as timeoutms, waits_for, %s
-	from pgqueue.task_view v) r`
+	from public.tasks() v) r`
 
 // explain_task is called only where it can add something that the model tracks.
 const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for like 'member %'
@@ -165,6 +170,7 @@ func setClock(now time.Time) string { return "reset all; set model.now = " + lit
 type database struct {
 	session
 	others []session
+	owner  session // for DDL
 	// current is false for a schema without explain_task and the arguments that were added with it.
 	current   bool
 	histories int
@@ -181,16 +187,20 @@ func newDatabase(t *testing.T, otherSessions int) *database {
 		must(err)
 		session{t.Context(), db.Conn(t)}.query(string(script))
 	}
-	connect := func() session {
-		return session{t.Context(), db.Conn(t,
-			pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan"), // planning would dominate on tables this small
-			pgtest.RuntimeParam("default_transaction_isolation", readCommitted))}
+	owner := session{t.Context(), db.Conn(t)}
+	owner.query(seams)
+	owner.query(tasksFunction)
+	option := pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan") // planning would dominate on tables this small
+	if os.Getenv(pgtest.CitusURLEnv) != "" {                               // the integration tests cover the coordinator
+		option = pgtest.OnNode(decode[gen.NodeAddress](owner.query("select to_json(n) from pgqueue.namespace_node() n"))[0])
 	}
-	d := &database{session: connect()}
+	connect := func() session {
+		return session{t.Context(), db.Conn(t, option, pgtest.RuntimeParam("default_transaction_isolation", readCommitted))}
+	}
+	d := &database{session: connect(), owner: owner}
 	for range otherSessions {
 		d.others = append(d.others, connect())
 	}
-	d.query(seams)
 	d.current = decode[bool](d.query("select to_json(to_regproc('pgqueue.explain_task') is not null)"))[0]
 	explained := "null"
 	if d.current {
@@ -216,7 +226,7 @@ func (d *database) reset(now time.Time) {
 	d.query("delete from pgqueue.lease") // open ones survive, and their ids would repeat
 	if d.histories++; d.histories%50 == 0 {
 		tables := d.query("select 'pgqueue.' || quote_ident(tablename) from pg_tables where schemaname = 'pgqueue'")
-		d.query("vacuum " + strings.Join(tables.rows, ", "))
+		d.owner.query("vacuum " + strings.Join(tables.rows, ", "))
 	}
 	d.decoded = map[string]*row{}
 }

@@ -9,7 +9,9 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -24,6 +26,13 @@ const blockedOnNode = `
 		where w.waiting_gpid % 10000000000 = a.pid
 	) b (pids)
 	where a.pid = $1`
+
+// OnNode connects to a Citus node instead of the coordinator.
+func OnNode(node gen.NodeAddress) ConnOption {
+	return func(c *pgxpool.Config) {
+		c.ConnConfig.Host, c.ConnConfig.Port, c.ConnConfig.TLSConfig, c.ConnConfig.Fallbacks = node.Host, uint16(node.Port), nil, nil
+	}
+}
 
 // citusNodes are the URLs of the workers of the cluster that a database of its coordinator knows.
 func citusNodes(ctx context.Context, coordinator string) ([]string, error) {

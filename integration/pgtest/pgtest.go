@@ -6,6 +6,7 @@
 //   - PGQUEUE_TEST_EXEC_MODE: pgx's default_query_exec_mode of all pools and connections made here;
 //   - PGQUEUE_TEST_CITUS_URL: a database of the coordinator of a Citus cluster, which knows its nodes. Each test gets a cluster of databases
 //     there, with the tables distributed;
+//   - PGQUEUE_TEST_CITUS_BIN: the same on a temporary cluster, started from this bin directory;
 //   - PGQUEUE_TEST_POOLER_URL: a transaction pooler before the server of PGQUEUE_TEST_DATABASE_URL, through which all pools go. It must
 //     set search_path to nothing and statement_timeout to 5min on its connections.
 package pgtest
@@ -20,6 +21,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/cluster"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
@@ -68,6 +70,16 @@ func Main(m *testing.M, options Options) {
 }
 
 func run(m *testing.M, options Options) (code int, err error) {
+	if cluster.Available() && os.Getenv(CitusURLEnv) == "" {
+		c, failed := cluster.Start(context.Background(), 2, pgqueuetest.Settings())
+		if failed != nil {
+			return 1, failed
+		}
+		defer func() { err = errors.Join(err, c.Stop(context.Background())) }()
+		if err := os.Setenv(CitusURLEnv, c.URL()); err != nil {
+			return 1, err
+		}
+	}
 	image, coordinator := os.Getenv(ImageEnv), os.Getenv(CitusURLEnv)
 	var nodes []string
 	switch {

@@ -1,0 +1,143 @@
+package integration_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// nodesOf returns the node that stores a namespace, and another worker node.
+func (e *env) nodesOf(t *testing.T, ns string) (owner, other gen.NodeAddress) {
+	t.Helper()
+	if err := e.pool.QueryRow(t.Context(), `select o.host, o.port, n.nodename, n.nodeport from pgqueue.namespace_node($1) o
+		join pg_dist_node n on n.groupid <> 0 and (n.nodename, n.nodeport) <> (o.host, o.port)`, ns).Scan(&owner.Host, &owner.Port, &other.Host, &other.Port); err != nil {
+		t.Fatal(err)
+	}
+	return owner, other
+}
+
+// moveStatement moves the shards of a namespace to another node.
+func (e *env) moveStatement(t *testing.T, ns string) string {
+	t.Helper()
+	from, to := e.nodesOf(t, ns)
+	return fmt.Sprintf("select citus_move_shard_placement(get_shard_id_for_distribution_column('pgqueue.task', '%s'), '%s', %d, '%s', %d, 'block_writes')",
+		ns, from.Host, from.Port, to.Host, to.Port)
+}
+
+// N3: the functions work on the namespace's node and on any other, for the same roles.
+func TestN3_EveryNode(t *testing.T) {
+	onlyOnCitus(t)
+	t.Parallel()
+	e := newEnv(t)
+	producer := e.role(t, "producer")
+	e.grant(t, gen.RoleKindProducer, producer)
+	p := e.party(t, "a", "first", producer)
+	owner, other := e.nodesOf(t, p.ns)
+	for _, node := range []gen.NodeAddress{owner, other} {
+		conn, limited := e.session(t, readCommitted, pgtest.OnNode(node)), e.session(t, readCommitted, pgtest.OnNode(node))
+		exec(t, limited, "set role "+quoted(producer))
+		for _, f := range callables(t, e.pool) {
+			if got, want := mayCall(t, limited, f, nil), strings.Contains(rolesMatrix[f.Name], "P"); got != want {
+				t.Errorf("on %v a producer may call %s: %t, want %t", node, f.Name, got, want)
+			}
+			if !grants(f.Name) {
+				standBy(t, conn, f, p.calls(f))
+			}
+		}
+	}
+}
+
+// N4: a transaction that has only locked rows keeps its shard in place, or it would lose those locks.
+func TestN4_MoveWaitsForRowLocks(t *testing.T) {
+	onlyOnCitus(t)
+	e := newEnv(t)
+	p := e.party(t, "a", "first", "")
+	holder, mover := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, holder, "begin")
+	exec(t, holder, p.fill("select pgqueue.guard('{run 1}', 1, namespace => '{ns}')"))
+	exec(t, mover, "set lock_timeout = '200ms'")
+	if _, err := mover.Exec(t.Context(), e.moveStatement(t, p.ns)); err == nil || !strings.Contains(err.Error(), "55P03") {
+		t.Errorf("the move ended with %v, want a lock timeout", err)
+	}
+}
+
+// N2: the number of commands that the coordinator sends does not depend on the number of tasks.
+func TestN2_RoundTrips(t *testing.T) {
+	onlyOnCitus(t)
+	t.Parallel()
+	e := newEnv(t)
+	commands := 0
+	conn := e.session(t, readCommitted, pgtest.Configure(func(c *pgxpool.Config) {
+		c.ConnConfig.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { commands++ }
+	}))
+	exec(t, conn, "select pgqueue.declare_task('typed', active_key_selector => '$.id', queue => 'typed')")
+	exec(t, conn, "set citus.log_remote_commands = on; set client_min_messages = notice")
+	const keys = "select pgqueue.enqueue_arrays(array_agg('t'::text), queues => array_agg('keys'::text), active_keys => array_agg(i::text)) from generate_series(1, 100) i"
+	const typed = "select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 'typed', 'payload', jsonb_build_object('id', i)))) from generate_series(1, 100) i"
+	batch := func(fields string) string {
+		return "select pgqueue.enqueue_many(jsonb_agg(jsonb_build_object('task_name', 't', " + fields + "))) from generate_series(1, 300) i"
+	}
+	const claim = " from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 300)"
+	const complete = "select pgqueue.complete_many(array_agg(id), array_agg(lease_number))" + claim
+	windows := batch("'window_key', (i % 200)::text, 'window_length', '1 hour', 'active_key', 'w' || i % 200")
+	expiring := batch("'window_key', 'e' || i, 'window_length', '1 millisecond', 'queue', 'other'")
+	for _, call := range []string{
+		keys, keys, typed, typed, windows, windows, complete, windows, expiring, expiring,
+		batch("'active_key', 'l' || i, 'on_duplicate', 'LATEST'"), complete,
+		batch("'fairness_key', i::text"), complete,
+		"select pgqueue.enqueue_arrays(array_fill('t'::text, '{300}'), group_id => g.task_id) from pgqueue.open_group(jsonb_build_object('task_name', 'last')) g", complete,
+		batch("'resource_keys', array[(i % 100)::text]"), complete,
+		"select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text))" + claim,
+		"select pgqueue.wake_step()",
+	} {
+		commands = 0
+		if exec(t, conn, call); commands == 0 || commands > 50 {
+			t.Errorf("%d commands for %s", commands, call)
+		}
+	}
+}
+
+// N3: a routed client and its worker use the namespace's node, and follow a move.
+func TestN3_RouterFollowsMove(t *testing.T) {
+	onlyOnCitus(t)
+	e := newEnv(t)
+	var used atomic.Pointer[gen.NodeAddress]
+	client, _ := e.routed(t, pgqueue.RouterConfig{RefreshInterval: 50 * time.Millisecond, ConfigureNode: func(c *pgxpool.Config) {
+		c.PrepareConn = func(context.Context, *pgx.Conn) (bool, error) {
+			used.Store(&gen.NodeAddress{Host: c.ConnConfig.Host, Port: int(c.ConnConfig.Port)})
+			return true, nil
+		}
+	}})
+	ran := make(chan int, 1)
+	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
+	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+		ran <- 1
+		return nil
+	})
+	start(t, w)
+	runOn := func(node gen.NodeAddress) {
+		t.Helper()
+		used.Store(&gen.NodeAddress{})
+		for deadline := time.Now().Add(patience); *used.Load() != node; wait(t, ran) {
+			if _, err := plainJob.Enqueue(t.Context(), client, job{1}); err != nil || time.Now().After(deadline) {
+				t.Fatalf("calls go to %v, want %v: %v", used.Load(), node, err)
+			}
+		}
+	}
+	before, after := e.nodesOf(t, "default")
+	runOn(before)
+	exec(t, e.pool, e.moveStatement(t, "default"))
+	runOn(after)
+	checkInvariants(t, e.pool)
+}
