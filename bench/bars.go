@@ -118,6 +118,8 @@ func bars(groups []group) []bar {
 		case "W14":
 			add(g, "p50 after the outcome, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 60)
 			add(g, "queries a second", median(pick(g.samples(mine), extra("queries_per_second"))), false, 20)
+		case "W20":
+			citusBars(g, add)
 		case "W18":
 			fairnessBars(g, add)
 		case "W16":

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -35,11 +36,13 @@ type env struct {
 	cpu       serverCPU
 	prefix    string
 	instances map[string]*instance
-	node      func() bool // graphile-worker can run; the first call may have to fetch it
+	clusters  map[int][]*devserver.Server // W20, by number of worker nodes
+	node      func() bool                 // graphile-worker can run; the first call may have to fetch it
 }
 
 func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	e := &env{scale: newScale(o), selection: o.selection, prefix: fmt.Sprintf("pgqueue_bench_%d_", os.Getpid()), instances: make(map[string]*instance)}
+	e.clusters = make(map[int][]*devserver.Server)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, e.close(context.WithoutCancel(ctx)))
@@ -47,7 +50,11 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	}()
 	address := o.databaseURL
 	if address == "" {
-		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: localSettings}); err != nil {
+		settings := maps.Clone(localSettings)
+		if o.naptime != 0 {
+			settings["autovacuum_naptime"] = fmt.Sprint(o.naptime.Seconds())
+		}
+		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: settings}); err != nil {
 			return nil, fmt.Errorf("start a server (or give one with --database-url): %w", err)
 		}
 		address = e.local.URL
@@ -111,6 +118,11 @@ func (e *env) close(ctx context.Context) error {
 	}
 	if e.local != nil {
 		errs = append(errs, e.local.Stop(ctx))
+	}
+	for _, servers := range e.clusters {
+		for _, s := range servers {
+			errs = append(errs, s.Stop(ctx))
+		}
 	}
 	return errors.Join(errs...)
 }

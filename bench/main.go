@@ -23,6 +23,7 @@ type options struct {
 	databaseURL string
 	steady      steadyScale
 	plot        string
+	naptime     time.Duration
 }
 
 func main() {
@@ -54,6 +55,8 @@ func parse(args []string) (options, error) {
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
 	f.DurationVar(&o.steady.length, "duration", 0, "how long W17 runs each system, such as 20m (default: skip W17)")
+	f.DurationVar(&o.steady.peerLength, "peer-duration", 0, "how long W17 runs the other queues (default: --duration)")
+	f.DurationVar(&o.naptime, "naptime", 0, "autovacuum_naptime of the temporary server (default 1m)")
 	f.IntVar(&o.steady.history, "history", 3_000_000, "finished tasks that W17 starts with")
 	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 to, as SVG")
 	if err := f.Parse(args); err != nil {
@@ -70,6 +73,12 @@ func parse(args []string) (options, error) {
 	}
 	if wanted := o.steady.length != 0 || o.plot != "" || strings.Contains(strings.ToUpper(o.only), "W17"); wanted && o.steady.length < time.Second {
 		return o, errors.New("the steady-state workload (W17) needs a --duration of at least 1s")
+	}
+	if o.steady.peerLength != 0 && o.steady.peerLength < time.Second {
+		return o, errors.New("--peer-duration must be at least 1s")
+	}
+	if o.naptime != 0 && (o.naptime < time.Second || o.databaseURL != "") {
+		return o, errors.New("--naptime must be at least 1s, and cannot be combined with --database-url")
 	}
 	return o, nil
 }

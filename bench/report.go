@@ -169,6 +169,9 @@ func (g group) remarks(v variant) string {
 		} {
 			say(figure[1], median(pick(v.Samples, extra(figure[0]))))
 		}
+	case "W20":
+		say("%.2f times one server's CPU", ratio(v.Samples, g.samples(oneServer), server))
+		say("coordinator %.1f%%", 100*median(pick(v.Samples, extra("coordinator_share"))))
 	case "W15":
 		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":

@@ -34,8 +34,9 @@ func workload17() workload {
 
 // steadyScale is the size of W17.
 type steadyScale struct {
-	length  time.Duration // per system; 0 skips the workload
-	history int
+	length     time.Duration // per system; 0 skips the workload
+	peerLength time.Duration // for the other queues, if not 0
+	history    int
 }
 
 // steadyState measures one system. Its history stays the same size only if tasks expire as fast as they finish, so a trial run finds that rate first.
@@ -59,6 +60,9 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 		fmt.Fprintf(os.Stderr, "W17 %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(began).Seconds(), retention)
 	} else if err := e.checkpoint(ctx); err != nil {
 		return s, err
+	}
+	if system.name != mine && e.steady.peerLength != 0 {
+		return e.sustain(ctx, system, i, e.steady.peerLength, retention)
 	}
 	return e.sustain(ctx, system, i, e.steady.length, retention)
 }
