@@ -54,7 +54,6 @@
 {{ template "role/_authorized_caller.sql" . }}
 {{ template "role/_grant_covers.sql" . }}
 {{ template "role/_grants.sql" . }}
-{{ template "role/_grants_in.sql" . }}
 {{ template "role/_authorized.sql" . }}
 {{ template "role/_revoke_public.sql" . }}
 {{ template "role/_apply_grants.sql" . }}

@@ -40,7 +40,9 @@ begin
 	if v_plain is not true then
 		return;
 	end if;
-	v_look := exists (select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_keys[1]);
+	if v_keys[1] is not null then
+		select true into v_look from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_keys[1];
+	end if;
 	loop
 		if v_look then
 			select array_agg(h.pending), array_agg(h.receipt) filter (where h.pending) into v_held, v_answers from pgqueue._holders(p_namespace, v_keys) h;

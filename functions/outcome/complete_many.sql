@@ -28,7 +28,8 @@ begin
 		raise exception using errcode = '22023', message = format('task_ids has %s elements, lease_numbers %s, results %s: they must agree',
 			cardinality(complete_many.task_ids), cardinality(complete_many.lease_numbers), cardinality(complete_many.results));
 	end if;
-	if exists (select from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0') then
+	perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
+	if found then
 		v_away := pgqueue._complete_away(v_namespace, complete_many.task_ids, complete_many.lease_numbers, complete_many.results);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
 		v_done := v_away.done;

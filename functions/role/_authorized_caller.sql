@@ -8,15 +8,17 @@ stable
 as $$
 declare
 	v_caller name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+	v_grant record;
 begin
 	perform pgqueue._refuse_maintenance(p_function);
-	if pg_has_role(v_caller, current_user, 'usage') or exists (
-		select from pgqueue._grants_in(p_namespace) g
-		join pg_roles r on r.rolname = g.role_name
-		where pg_has_role(v_caller, r.oid, 'usage')
-			and pgqueue._grant_covers(g.kind, p_function)) then
+	if pg_has_role(v_caller, current_user, 'usage') then
 		return p_namespace;
 	end if;
+	for v_grant in select g.role_name, g.kind from pgqueue.role_grant g where g.namespace in ('', p_namespace) loop
+		if pgqueue._grant_covers(v_grant.kind, p_function) and pg_has_role(v_caller, to_regrole(quote_ident(v_grant.role_name))::oid, 'usage') then
+			return p_namespace;
+		end if;
+	end loop;
 	raise exception using errcode = '42501',
 		message = format('role %s may not call pgqueue.%s in %s', to_jsonb(v_caller::text), p_function,
 			coalesce('namespace ' || to_jsonb(p_namespace)::text, 'all namespaces')),

@@ -243,7 +243,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "grant for one namespace that holds in all",
-		Edits: []Edit{{"_grants_in", "g.namespace in ('', p_namespace)", "true"}},
+		Edits: []Edit{{"_authorized_caller", "g.namespace in ('', p_namespace)", "true"}},
 		Tests: "TestR1_OneNamespace",
 	},
 	{
