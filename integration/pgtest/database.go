@@ -120,6 +120,9 @@ func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool
 		t.Fatalf("pgtest: %v", err)
 	}
 	config.ConnConfig.RuntimeParams["search_path"] = ""
+	if pooler != "" {
+		config.ConnConfig.DialFunc = withoutCancelRequests(config.ConnConfig.DialFunc)
+	}
 	for _, option := range options {
 		option(config)
 	}
@@ -127,22 +130,6 @@ func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool
 		dropDefaults(t, config.ConnConfig.RuntimeParams)
 	}
 	return config
-}
-
-// poolerSettings are what the pooler sets on each of its connections. It would refuse a session that brings them, or any other.
-var poolerSettings = map[string]string{
-	"search_path": "", "default_transaction_isolation": "read committed", "statement_timeout": StatementTimeout,
-}
-
-func dropDefaults(t testing.TB, params map[string]string) {
-	t.Helper()
-	for name, value := range params {
-		if own, known := poolerSettings[name]; known && own == value {
-			delete(params, name)
-		} else if name != "application_name" {
-			t.Fatalf("pgtest: a session through the pooler cannot have %s = %s", name, value)
-		}
-	}
 }
 
 // Pool opens a pool that is closed when the test ends. It goes through the pooler where there is one.

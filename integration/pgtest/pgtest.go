@@ -8,7 +8,7 @@
 //     there, with the tables distributed;
 //   - PGQUEUE_TEST_CITUS_BIN: the same on a temporary cluster, started from this bin directory;
 //   - PGQUEUE_TEST_POOLER_URL: a transaction pooler before the server of PGQUEUE_TEST_DATABASE_URL, through which all pools go. It must
-//     set search_path to nothing and statement_timeout to 5min on its connections.
+//     set search_path to nothing and statement_timeout to 5min on its connections, and the server needs client_connection_check_interval.
 package pgtest
 
 import (

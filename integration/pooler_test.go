@@ -1,0 +1,47 @@
+package integration_test
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// Case53: behind the pooler, an interrupted query ends on the server without a cancel request, which can crash PgBouncer 1.18.
+func TestPoolerGetsNoCancelRequests(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(pgtest.PoolerURLEnv) == "" {
+		t.Skip("needs a pooler: run .ci/pooler")
+	}
+	db := pgtest.New(t)
+	direct := db.Conn(t)
+	sleeping := func() (n int) {
+		if err := direct.QueryRow(t.Context(), "select count(*) from pg_catalog.pg_stat_activity where datname = $1 and wait_event = 'PgSleep'", db.Name).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	conn, err := db.Pool(t).Acquire(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Release()
+	if err := conn.Conn().PgConn().CancelRequest(t.Context()); err == nil {
+		t.Error("the pooler got a cancel request")
+	}
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := conn.Exec(ctx, "select pg_catalog.pg_sleep(240)")
+		ended <- err
+	}()
+	eventually(t, func() bool { return sleeping() == 1 }, func() string { return "the query does not start" })
+	interrupt()
+	if err := <-ended; err == nil {
+		t.Fatal("the interrupted query succeeded")
+	}
+	eventually(t, func() bool { return sleeping() == 0 }, func() string { return "the interrupted query still runs" })
+}
