@@ -69,6 +69,7 @@
 {{ template "wait/_first_waiters.sql" . }}
 {{ template "wait/_wake_first.sql" . }}
 {{ template "fairness/_lane.sql" . }}
+{{ template "fairness/_lanes_indexed.sql" . }}
 {{ template "wait/_step_wait.sql" . }}
 {{ template "wait/_let_wait.sql" . }}
 {{ template "wait/_wake.sql" . }}

@@ -64,6 +64,18 @@ func TestJ1_PriorityComesFirst(t *testing.T) {
 	q.wantTurns(t, q.pool, "-cdcd--abab", 2, 6, 9)
 }
 
+// J1, N2: the order does not depend on the query plan. On Citus, a function's planner settings do not reach other nodes.
+func TestJ1_WithoutIndexScans(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
+	q.load(t, "-", 4)
+	q.load(t, "ab", 2)
+	exec(t, q.pool, "analyze pgqueue.task_live")
+	q.handling(t, "a").wantTurns(t, q.pool, "a", 1)
+	q.wantTurns(t, q.pool, "ab-b---", 1, 1, 10)
+}
+
 func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 	t.Parallel()
 	q := newTenants(t)
@@ -242,6 +254,21 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	q.load(t, "-", 1)
 	q.load(t, "ab", 2)
 	q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
+
+	// Claims do not sort a backlog to find lanes, and the same session finds them once the index is back.
+	conn := q.session(t, readCommitted)
+	q.load(t, "-", 1000)
+	const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
+	exec(t, conn, "begin")
+	q.wantTurns(t, conn, "-", 1)
+	if n := value[int](t, conn, walked); n > 100 {
+		t.Errorf("the claim read %d index entries", n)
+	}
+	exec(t, conn, "commit")
+	exec(t, q.pool, "drop index pgqueue.task_claim_idx")
+	exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, lane, run_after, id) where claimable")
+	q.load(t, "c", 1)
+	q.wantTurns(t, conn, "c", 1)
 }
 
 func TestJ3_UnusedCursorsAreDeleted(t *testing.T) {

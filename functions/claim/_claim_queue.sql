@@ -15,7 +15,7 @@ declare
 	v_claimed pgqueue._claimed;
 begin
 	-- A priority with fairness keys appears in level as 1000 less, which ends the recursion and matches no task. Its first index entry shows it, because
-	-- lane u sorts last. Ordering by lane explicitly would sort the whole queue while an upgrade is still building that index.
+	-- lane u sorts last. While an upgrade is still building that index, ordering by lane would sort the whole queue.
 	with recursive level (priority) as (
 		select 101
 		where not exists (select from pgqueue.queue q where q.namespace = p_namespace and q.name = p_queue and q.paused_at is not null)
@@ -25,7 +25,7 @@ begin
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < l.priority
 					and t.priority > case when l.priority > p_priority then p_priority else -101 end
-				order by t.priority desc
+				order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end
 				limit 1
 			), case when l.priority > p_priority then p_priority - 1000 * num_nulls(p_after_id) end)
 		from level l
