@@ -55,6 +55,7 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 	for call, code := range map[string]string{
 		"declare_task('t', fairness_key => '')": "22023", "declare_task('t', fairness_key => '{$.}')": "22023",
 		"declare_task('t', fairness_key => '{$.a}b')": "22023", "declare_task('t', fairness_key => chr(9))": "PQ006",
+		"declare_task('t', fairness_key => '$.tenant')": "22023", "declare_task('t', fairness_key => 'tenant:$.id')": "22023",
 		`declare_schedule('s', '{"task_name": "t", "fairness_key": ""}', '@daily')`: "22023",
 		"enqueue_arrays('{t}', fairness_keys => '{a,b}')":                           "22023",
 	} {

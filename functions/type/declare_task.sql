@@ -53,7 +53,8 @@ begin
 		end if;
 		perform pgqueue._selector('resource_keys', substring(v_template from '\{(.+)\}$'));
 	end loop;
-	if declare_task.fairness_key !~ '^[^{}]+$|^[^{}]*\{.+\}$' then
+	-- A path without its braces would put all tenants under one key.
+	if declare_task.fairness_key !~ '^[^{}]+$|^[^{}]*\{.+\}$' or declare_task.fairness_key ~ '^[^{]*[$][.]' then
 		raise exception using errcode = '22023', message = format('fairness_key is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}',
 			to_jsonb(declare_task.fairness_key));
 	end if;
