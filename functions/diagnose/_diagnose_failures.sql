@@ -1,5 +1,5 @@
--- Task types of a namespace of which a tenth and more failed in the last hour, and at least five. No index leads to the tasks that were tried last. So it
--- looks at the newest tasks, and, because these may all be waiting still, at those around the newest one that has failed.
+-- Task types with at least five failures and a 10% failure rate in a sample of the last hour. No index finds the latest attempts, so the sample is the
+-- newest tasks and, because those may all be waiting, the tasks around the newest failure.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -18,14 +18,14 @@ with recent as not materialized (
 	union
 	(select * from recent r where r.id > (select f.id from failure f) order by r.id limit 1000)
 ), tried as materialized (
-	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as for_good
+	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as for_good, greatest(l.started_at, l.finished_at) as at
 	from looked_at l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
 		-- After a failure a READY task waits for its next attempt.
 		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried, n.name, n.for_good, e.error),
+	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried + d.deleted, n.name, n.for_good, e.error),
 	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
 		case n.for_good when 0 then '{READY}' else '{FAILED,LOST}' end, n.name, p_namespace)
 	|| case n.for_good
@@ -34,10 +34,27 @@ select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 			pgqueue._each_found('retry', '{FAILED,LOST}', n.name, p_namespace))
 	end
 from (
-	select t.name, count(*) as tried, count(*) filter (where t.failed) as failed, count(*) filter (where t.for_good) as for_good
+	select t.name, count(*) as tried, count(*) filter (where t.failed) as failed, count(*) filter (where t.for_good) as for_good,
+		date_bin('1 minute', min(t.at), 'epoch') as since
 	from tried t
 	group by t.name
 ) n
+cross join lateral (
+	-- A short retention leaves only failures to sample. Add the successes that were deleted in the sample's period, and earlier ones up to its size.
+	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.tried), 0)::bigint as deleted
+	from (
+		select s.at, s.successful as tasks
+		from pgqueue.statistic s
+		where s.namespace = p_namespace and s.seconds = 60 and s.at >= p_now - interval '1 hour' and s.name = n.name
+		union all
+		select l.finished_at, 1
+		from pgqueue._logged l
+		where l.namespace = p_namespace and l.name = n.name and l.status = 'SUCCESSFUL' and l.finished_at >= p_now - interval '1 hour'
+		union all
+		select p_now, -a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.name = n.name and a.status = 'SUCCESSFUL'
+	) c
+	where n.failed >= 5
+) d
 left join lateral (
 	select regexp_replace(min(a.error), '^(.{200}).+', '\1...') as error
 	from (select t.id from tried t where t.name = n.name and t.failed limit 100) f
@@ -48,6 +65,6 @@ left join lateral (
 	order by count(*) desc
 	limit 1
 ) e on true
-where n.failed >= 5 and 10 * n.failed >= n.tried
+where n.failed >= 5 and 10 * n.failed >= n.tried + d.deleted
 order by n.failed desc
 $$;

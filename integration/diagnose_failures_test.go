@@ -1,0 +1,49 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// The failure rate includes successes that were deleted, and those of the past do not hide an outage.
+func TestDiagnose_FailuresBesideDeletedSuccesses(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	q.keepNothing(t, "")
+	run := func(n int, outcome string) {
+		t.Helper()
+		q.load(t, "-", n, `"max_attempts": 1`)
+		exec(t, q.pool, "select pgqueue."+outcome+", namespace => $1) from pgqueue.claim($2, max_tasks => $3, namespace => $1)", q.ns, q.worker.String(), n)
+	}
+	const succeed, fail = "complete_many(array_agg(id), array_agg(lease_number)", "fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text)"
+	want := func(words string) {
+		t.Helper()
+		for range 2 { // from count_log, then from the statistics
+			var got string
+			for _, f := range problems(t, q.pool, gen.DiagnoseParams{Namespace: &q.ns}) {
+				if f.CheckName == "failures" {
+					got = f.Description
+				}
+			}
+			if (got == "") != (words == "") || !strings.Contains(got, words) {
+				t.Errorf("diagnose says %q, want %q", got, words)
+			}
+			exec(t, q.pool, "select pgqueue.maintain(namespace => $1)", q.ns)
+		}
+	}
+	run(45, succeed)
+	q.clock.forward(t, 2*time.Minute)
+	run(5, fail)
+	want("5 of the last 50 tasks")
+	run(1, succeed)
+	want("")
+
+	q.clock.forward(t, 2*time.Hour)
+	run(4000, succeed)
+	q.clock.forward(t, 2*time.Minute)
+	run(250, fail)
+	want("250 of the last 2000 tasks")
+}
