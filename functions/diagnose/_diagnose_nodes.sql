@@ -22,7 +22,7 @@ begin
 				format('Every role (PUBLIC) has EXECUTE on %s functions on Citus node %s. Calls without a grant are still rejected.', v_result, v_node),
 				'`select pgqueue.distribute()` on the coordinator, after adding a node.')::pgqueue.finding
 			else row('server', 'CRITICAL', null, format('Citus node %s does not answer: %s.', v_node, v_result),
-				'Restart or fail over the node. Its namespaces are unavailable until then.')::pgqueue.finding
+				'Restart or fail over the node. Until then its namespaces are unavailable, and the others can be checked only one at a time.')::pgqueue.finding
 		end;
 	end loop;
 end

@@ -22,6 +22,11 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	elsif v_database then
 		v_namespace := pgqueue._authorized('diagnose', null, null); -- these checks need a grant for all namespaces
+		v_found := array(select f from pgqueue._diagnose_nodes() f);
+	end if;
+	if v_only is null and exists (select from unnest(v_found) f where f.severity = 'CRITICAL') then
+		return query select f.* from unnest(v_found) f; -- listing the namespaces needs every node
+		return;
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop
 		v_found := v_found
@@ -50,7 +55,6 @@ begin
 			|| array(select f from pgqueue._diagnose_bloat() f)
 			|| array(select f from pgqueue._diagnose_settings() f)
 			|| array(select f from pgqueue._diagnose_privileges() f)
-			|| array(select f from pgqueue._diagnose_nodes() f)
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
 	return query

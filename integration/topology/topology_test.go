@@ -74,6 +74,7 @@ func TestN3_NewNode(t *testing.T) {
 	c, admin := install(t)
 	exec(t, admin, "create role tenant login; create role stranger login; grant usage on schema pgqueue to stranger")
 	exec(t, admin, "select pgqueue.grant_producer('tenant', namespace => 'a')")
+	exec(t, admin, "select pgqueue.grant_reader('app')")
 	must(t, c.AddNode(t.Context()))
 	tenant, stranger := connect(t, c.Servers[3].TCPURL, "tenant"), connect(t, c.Servers[3].TCPURL, "stranger")
 	denied := func(pool *pgxpool.Pool, call string) {
@@ -103,6 +104,12 @@ func TestN3_NewNode(t *testing.T) {
 			t.Errorf("%d findings about open nodes, want %d", got, warnings)
 		}
 		exec(t, admin, "select pgqueue.distribute()")
+	}
+	if !value[bool](t, connect(t, c.Servers[3].TCPURL, "app"), "select has_table_privilege('pgqueue.task_view', 'select')") {
+		t.Error("a reader has no privilege on the new node's views")
+	}
+	if said := value[string](t, admin, "select pgqueue.distribute(64)"); !strings.Contains(said, "shard_count") {
+		t.Errorf("distribute does not say that it ignores shard_count: %s", said)
 	}
 	exec(t, admin, "select pgqueue.revoke_grants('tenant')")
 	denied(tenant, "enqueue('t', namespace => 'a')")
@@ -151,8 +158,11 @@ func TestN4_NodeCrash(t *testing.T) {
 		_, others := load.split(t, admin, node)
 		must(t, node.Halt(t.Context(), devserver.Immediate))
 		load.progress(t, others)
-		if found := value[string](t, admin, "select string_agg(d::text, '') from pgqueue.diagnose(namespace => $1, check_database => true) d", others[0].Namespace()); !strings.Contains(found, "does not answer") {
-			t.Errorf("diagnose does not report the node: %s", found)
+		for _, namespace := range []any{others[0].Namespace(), nil} {
+			found := value[string](t, admin, "select string_agg(d::text, '') from pgqueue.diagnose(namespace => $1, check_database => true) d", namespace)
+			if !strings.Contains(found, "does not answer") {
+				t.Errorf("diagnose of namespace %v does not report the node: %s", namespace, found)
+			}
 		}
 		must(t, node.Start(t.Context()))
 	}
