@@ -118,7 +118,7 @@ func reapsOften(t *testing.T, db *pgx.Conn) {
 		last = value[time.Time](t, db, "select max(a.finished_at) from pgqueue.attempt a join pgqueue.task t on t.namespace = a.namespace and t.id = a.task_id where t.queue = 'probe'")
 		return last.Sub(before) < 4*time.Second
 	}, func() string { return "the reaper looks too seldom" })
-	exec(t, db, "select pgqueue.discard(id) from pgqueue.task where queue = 'probe'")
+	exec(t, db, "select pgqueue.discard(id) from unnest($1::text::uuid[]) id", value[string](t, db, "select array_agg(id)::text from pgqueue.task where queue = 'probe'"))
 }
 
 // awaitEnd waits until a process is gone, or dead and not yet collected by its new parent.

@@ -30,7 +30,7 @@ func TestG13_BoundedCascade(t *testing.T) {
 				t.Errorf("the outcome discarded %d tasks", n)
 			}
 			checkInvariants(t, e.pool)
-			exec(t, e.pool, "call pgqueue.maintain_all(batch => 1, namespace => '"+e.ns+"')")
+			exec(t, e.pool, "call pgqueue.maintain_all(batch => 200, namespace => '"+e.ns+"')") // one step of the cascade per round
 			if n := e.countStatus(t, gen.TaskStatusDiscarded); n != dependents {
 				t.Errorf("%d tasks are discarded after maintenance", n)
 			}

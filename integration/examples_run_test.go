@@ -266,7 +266,7 @@ func exampleLostLease(t *testing.T, s shop, l language) {
 		t.Error("what was broken off is not undone")
 	}
 	exec(t, s.pool, "update pgqueue.lease set closed_at = null")
-	exec(t, s.pool, "select pgqueue.close_lease(id) from pgqueue.lease")
+	exec(t, s.pool, "select pgqueue.close_lease(id) from unnest($1::text::uuid[]) id", value[string](t, s.pool, "select array_agg(id)::text from pgqueue.lease"))
 	s.succeeds(t, l.consume, "--drain")
 	if s.rows(t, "public.shop_invoice where order_id = 201") != 1 {
 		t.Error("no other worker has done the task")
