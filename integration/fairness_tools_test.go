@@ -54,4 +54,13 @@ func TestFairness_Commands(t *testing.T) {
 	s.fails(t, 2, "", "from 1 to 100", "weights", "k", "--set", "0")
 	s.fails(t, 2, "", "one fairness key", "weights", "--forget")
 	s.fails(t, 2, "", "backlog or wait", "fairness", "--sort", "age")
+	s.fails(t, 2, "", "it must be a whole number", "weights", "k", "--set", "1.5")
+	s.fails(t, 2, "", "it must be a whole number", "fairness", "--limit", "many")
+	if out := s.onTerminal(t, "", "fairness", "--queue", "nope"); !strings.Contains(out, `no pending task in queue "nope" has`) {
+		t.Errorf("a queue without keys prints %q", out)
+	}
+	s.run(t, "", "enqueue", "import", "--fairness-key", "tenant:1", "--queue", "q")
+	if out := s.run(t, "", "fairness"); !strings.Contains(out, "\ntenant:1  q             5  ") {
+		t.Errorf("the queue must be left-aligned and the weight right-aligned:\n%s", out)
+	}
 }

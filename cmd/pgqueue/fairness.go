@@ -11,7 +11,7 @@ import (
 
 func newFairnessCommand(a *app) *cobra.Command {
 	var queue, order string
-	var limit int
+	limit := 20
 	cmd := &cobra.Command{
 		Use:   "fairness",
 		Short: "Show the backlog and wait of each fairness key",
@@ -39,7 +39,7 @@ other than a worker. The command reads all pending tasks.`,
 	}
 	cmd.Flags().StringVar(&queue, "queue", "", "only the queue with this `name`")
 	cmd.Flags().StringVar(&order, "sort", "backlog", "`order` of the keys: backlog or wait")
-	cmd.Flags().IntVar(&limit, "limit", 20, "maximum `number` of keys to list, up to 1000")
+	cmd.Flags().Var((*integer)(&limit), "limit", "maximum `number` of keys to list, up to 1000")
 	return cmd
 }
 
@@ -78,10 +78,12 @@ func (a *app) listFairness(ctx context.Context, c *pgqueue.Client, filter pgqueu
 	}
 	switch {
 	case a.json:
+	case len(stats) == 0 && filter.Queue != nil:
+		a.note(fmt.Sprintf("no pending task in queue %q has a fairness key", *filter.Queue))
 	case len(stats) == 0:
 		a.note("no pending task has a fairness key")
 	default:
-		table(a.out, []string{"KEY", "QUEUE", "WEIGHT", "READY", "BLOCKED", "SCHEDULED", "RUNNING", "LONGEST WAIT"}, rows)
+		writeColumns(a.out, []string{"KEY", "QUEUE", "WEIGHT", "READY", "BLOCKED", "SCHEDULED", "RUNNING", "LONGEST WAIT"}, rows, 0, 2)
 		if len(stats) == *filter.MaxKeys {
 			a.note("showing the first " + plural(int64(len(stats)), "key") + "; raise --limit for more")
 		}

@@ -20,16 +20,17 @@ const (
 
 // table writes numbers under a head, with their names in the first column.
 func table(w io.Writer, head []string, rows [][]string) {
-	writeColumns(w, head, rows, 0, runewidth.FillLeft)
+	writeColumns(w, head, rows, 0, 1)
 }
 
 // listing writes texts under a head, the longest in the last column.
 func listing(w io.Writer, head []string, rows [][]string) {
-	writeColumns(w, head, rows, len(head)-1, runewidth.FillRight)
+	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
 // writeColumns writes all there is for a program. On a terminal a cell of the long column that does not fit gets lines of its own.
-func writeColumns(w io.Writer, head []string, rows [][]string, long int, fill func(string, int) string) {
+// The first left columns are left-aligned, and the others right-aligned.
+func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	terminal := terminalWidth(w)
 	rows = append([][]string{head}, rows...)
 	widths := make([]int, len(head))
@@ -54,10 +55,10 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long int, fill fu
 			}
 			switch {
 			case widths[i] == 0:
-			case i == 0:
+			case i < left:
 				line = append(line, runewidth.FillRight(shorten(cell, widths[i]), widths[i]))
 			default:
-				line = append(line, fill(shorten(cell, widths[i]), widths[i]))
+				line = append(line, runewidth.FillLeft(shorten(cell, widths[i]), widths[i]))
 			}
 		}
 		text := strings.TrimRight(strings.Join(line, gap), " ")

@@ -48,7 +48,7 @@ that prefix that has none of its own. A change applies to waiting tasks too.`,
 			})
 		},
 	}
-	cmd.Flags().IntVar(&weight, "set", 0, "the new `weight` of KEY, 1 to 100")
+	cmd.Flags().Var((*integer)(&weight), "set", "the new `weight` of KEY, 1 to 100")
 	cmd.Flags().BoolVar(&forget, "forget", false, "remove the weight of KEY")
 	return cmd
 }

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"strconv"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
+)
+
+// integer is a flag that [parse.Int] reads.
+type integer int
+
+func (i *integer) String() string { return strconv.Itoa(int(*i)) }
+func (i *integer) Type() string   { return "int" }
+
+func (i *integer) Set(text string) error {
+	n, err := parse.Int(text)
+	*i = integer(n)
+	return err
+}
