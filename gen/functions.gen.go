@@ -1032,13 +1032,15 @@ type TaskExplanation struct {
 	WaitsFor []string
 	// The LATEST follower for which the task was discarded. Retrying the task runs an outdated payload.
 	SupersededBy *uuid.UUID
+	// The task's fairness key; null if it has none.
+	FairnessKey *string
 }
 
-const taskExplanationColumns = "r.task_id, r.waits_for, r.superseded_by"
+const taskExplanationColumns = "r.task_id, r.waits_for, r.superseded_by, r.fairness_key"
 
 func taskExplanationTargets(r *TaskExplanation) []any {
 	return []any{
-		(*[16]byte)(&r.TaskID), &r.WaitsFor, nullUUID{&r.SupersededBy},
+		(*[16]byte)(&r.TaskID), &r.WaitsFor, nullUUID{&r.SupersededBy}, &r.FairnessKey,
 	}
 }
 
@@ -2332,8 +2334,9 @@ type ExplainTaskParams struct {
 
 // ExplainTask calls pgqueue.explain_task.
 //
-// Returns everything that a task waits for, and the follower that superseded it, if any. A suspended task has the reason sleep
-// NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default 'default'.
+// Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has
+// the reason sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default
+// 'default'.
 func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplanation, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2435,6 +2438,7 @@ type FindTasksParams struct {
 	MetadataContains json.RawMessage
 	ResourceKey      *string
 	TimeLimit        *time.Duration
+	FairnessKey      *string
 }
 
 // FindTasks calls pgqueue.find_tasks.
@@ -2444,8 +2448,8 @@ type FindTasksParams struct {
 // tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 //
 // statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does.
-// task_name, queue, active_key: exact matches; default any. explain_key finds a key's holder faster. resource_key: a key that
-// the task has, or a class such as tenant:*.
+// task_name, queue, active_key: exact matches; default any. explain_key finds a key's holder faster. resource_key,
+// fairness_key: a key that the task has, or a class such as tenant:*.
 //
 // error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error's
 // cause, from list_causes. error: the whole last error as masked by list_errors.
@@ -2474,6 +2478,7 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optionalSlice(&a, "metadata_contains", "jsonb", p.MetadataContains)
 	optional(&a, "resource_key", "text", p.ResourceKey)
 	optional(&a, "time_limit", "interval", p.TimeLimit)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 

@@ -32,9 +32,11 @@ type TaskExplanation struct {
 	WaitsFor []string
 	// SupersededBy is the newer Latest task for which this one was discarded, or nil. Retrying a superseded task runs its old payload.
 	SupersededBy *TaskID
+	// FairnessKey is empty if the task has none.
+	FairnessKey string
 }
 
-// ExplainTask returns everything that a task waits for, or ErrUnknownTask.
+// ExplainTask returns everything that a task waits for and its fairness key, or ErrUnknownTask.
 func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExplanation, error) {
 		return gen.ExplainTask(ctx, db, gen.ExplainTaskParams{TaskID: id, Namespace: &c.namespace})
@@ -43,7 +45,7 @@ func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, e
 	if err != nil {
 		return TaskExplanation{}, err
 	}
-	return TaskExplanation{WaitsFor: found.WaitsFor, SupersededBy: found.SupersededBy}, nil
+	return TaskExplanation{WaitsFor: found.WaitsFor, SupersededBy: found.SupersededBy, FairnessKey: value(found.FairnessKey)}, nil
 }
 
 // known returns the one row that a task has, or ErrUnknownTask.
@@ -126,6 +128,8 @@ type TaskFilter struct {
 	PayloadContains, MetadataContains json.RawMessage
 	// ResourceKey is a key that the task has, or a class such as "tenant:*".
 	ResourceKey string
+	// FairnessKey is the task's fairness key, or a class such as "tenant:*".
+	FairnessKey string
 }
 
 // FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
@@ -136,7 +140,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		Error: optional(filter.Error), Payload: optional(filter.Payload),
 		CreatedFrom: optional(filter.CreatedFrom), CreatedBefore: optional(filter.CreatedBefore),
 		ErrorContains: optional(filter.ErrorContains), Cause: optional(filter.Cause), ResourceKey: optional(filter.ResourceKey),
-		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains,
+		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
 		MaxTasks: &most, Before: before, Namespace: &c.namespace,
 	}
 	for _, state := range filter.WaitStates {

@@ -10,6 +10,9 @@ comment on column pgqueue.task.lane is
 alter table pgqueue.task_type add column fairness_key text;
 comment on column pgqueue.task_type.fairness_key is 'A literal key, or a template such as tenant:{$.tenant_id}.';
 
+alter type pgqueue.task_explanation add attribute fairness_key text;
+comment on column pgqueue.task_explanation.fairness_key is 'The task''s fairness key; null if it has none.';
+
 alter type pgqueue._request add attribute fairness_key text;
 alter type pgqueue._claimed add attribute keyed_priority integer, add attribute promoted boolean;
 comment on column pgqueue._claimed.keyed_priority is 'The lowest priority at which lanes took turns; null if the claim met no fairness key.';

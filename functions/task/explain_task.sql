@@ -16,10 +16,10 @@ declare
 		select pgqueue._step_wait(w.kind, w.name) from pgqueue._open_waits(v_namespace, explain_task.task_id) w where not w.decided and w.deadline > v_now);
 begin
 	return query
-	select t.id, pgqueue._waits(t.waits_for, t.also_waits_for) || v_suspended, t.superseded_by
+	select t.id, pgqueue._waits(t.waits_for, t.also_waits_for) || v_suspended, t.superseded_by, t.fairness_key::text
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = explain_task.task_id;
 end
 $$;
 comment on function pgqueue.explain_task is
-'Returns everything that a task waits for, and the follower that superseded it, if any. A suspended task has the reason sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default ''default''.';
+'Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default ''default''.';
