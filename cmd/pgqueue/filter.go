@@ -23,7 +23,8 @@ type filterFlags struct {
 	since, before          moment
 	limit                  int
 
-	errorContains, cause, resourceKey filled
+	errorContains, cause              filled
+	resourceKey, fairnessKey          filled
 	payloadContains, metadataContains jsonFilter
 }
 
@@ -35,6 +36,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags.Var(&f.queue, "queue", "only tasks in this queue")
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
 	flags.Var(&f.resourceKey, "resource-key", "only tasks with this resource key, or with one of a class such as 'tenant:*'")
+	flags.Var(&f.fairnessKey, "fairness-key", "only tasks with this fairness key, or with one of a class such as 'tenant:*'")
 	flags.Var(&f.cause, "cause", "only tasks whose last error has this cause `ID` from pgqueue errors")
 	flags.Var(&f.errorContains, "error-contains", "only tasks whose last error contains this text, in any letter case")
 	flags.Var(&f.lastError, "error", "only tasks with this whole last error, as printed by pgqueue errors --causes=false")
@@ -59,7 +61,7 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 // given tells whether the flags leave out any task for what it is.
 func (f *filterFlags) given() bool {
 	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
-		f.errorContains+f.cause+f.resourceKey != "" || f.payloadContains != nil || f.metadataContains != nil
+		f.errorContains+f.cause+f.resourceKey+f.fairnessKey != "" || f.payloadContains != nil || f.metadataContains != nil
 }
 
 var errNegativeLimit = usagef("--limit must not be negative")
@@ -77,7 +79,7 @@ func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilte
 	return pgqueue.TaskFilter{
 		Statuses: f.statuses, TaskName: string(f.name), Queue: string(f.queue), ActiveKey: string(f.activeKey),
 		Error: string(f.lastError), Payload: string(f.payload),
-		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey),
+		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey), FairnessKey: string(f.fairnessKey),
 		PayloadContains: json.RawMessage(f.payloadContains), MetadataContains: json.RawMessage(f.metadataContains),
 		CreatedFrom: f.since.From(now), CreatedBefore: f.before.From(now),
 	}, nil

@@ -108,6 +108,7 @@ type taskOut struct {
 	WaitsForAll  []string        `json:"waits_for_all"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 	Steps        []stepOut       `json:"steps"`
+	FairnessKey  *string         `json:"fairness_key"`
 }
 
 type attemptOut struct {
@@ -168,6 +169,9 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		return err
 	}
 	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
+	if explained.FairnessKey != "" {
+		out.FairnessKey = &explained.FairnessKey
+	}
 	if a.json {
 		return a.printJSON(out)
 	}

@@ -64,6 +64,9 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.Priority != 0 {
 		line("priority", "%d", t.Priority)
 	}
+	if t.FairnessKey != nil {
+		line("fairness key", "%s", *t.FairnessKey)
+	}
 	if t.ActiveKey != nil {
 		line("active key", "%s, %s", *t.ActiveKey, holder(t))
 	}

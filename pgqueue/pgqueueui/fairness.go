@@ -3,6 +3,7 @@ package pgqueueui
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -40,4 +41,11 @@ func (s *Handler) fairness(r *http.Request) (view, error) {
 		data.Keys, data.Counted = *found, true
 	}
 	return view{template: "fairness", title: "Fairness", data: data}, nil
+}
+
+// isClass reports whether a search would read a fairness key as a class, such as tenant:*. Pages do not link such a key,
+// because the search, and a bulk action on it, would include the tasks of other keys.
+func isClass(key string) bool {
+	_, rest, _ := strings.Cut(key, ":")
+	return rest == "*"
 }

@@ -22,7 +22,8 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	since, badSince := field(query, "since", timeOrAge)
 	until, badUntil := field(query, "until", timeOrAge)
 	f := pgqueue.TaskFilter{
-		TaskName: query.Get("name"), Queue: query.Get("queue"), ActiveKey: query.Get("key"), ResourceKey: query.Get("resource"),
+		TaskName: query.Get("name"), Queue: query.Get("queue"), ActiveKey: query.Get("key"),
+		ResourceKey: query.Get("resource"), FairnessKey: query.Get("fairness"),
 		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
 		Payload: query.Get("payload"), PayloadContains: orZero(payload), MetadataContains: orZero(metadata),
 		CreatedFrom: orZero(since), CreatedBefore: orZero(until),

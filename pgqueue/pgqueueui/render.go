@@ -74,6 +74,7 @@ func parseTemplates() map[string]*template.Template {
 		"waits":   waitText,
 		"last":    func(s schedule.State) string { return s.Last(span) },
 		"hex":     func(text string) string { return hex.EncodeToString([]byte(text)) },
+		"isClass": isClass,
 		"tasksOf": func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
 	}
 	layout := template.Must(template.New("").Funcs(functions).ParseFS(files, "templates/layout.html", "templates/parts.html"))

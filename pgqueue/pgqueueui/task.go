@@ -26,6 +26,7 @@ type taskData struct {
 	// Reasons are all that a READY task waits for.
 	Reasons      []waits.Reason
 	SupersededBy *pgqueue.TaskID
+	FairnessKey  string
 	// KeptBack is the resource key that the task waits for.
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
@@ -77,7 +78,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	data.SupersededBy = explained.SupersededBy
+	data.SupersededBy, data.FairnessKey = explained.SupersededBy, explained.FairnessKey
 	if info.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}

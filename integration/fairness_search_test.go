@@ -1,0 +1,120 @@
+package integration_test
+
+import (
+	"errors"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+func TestFairness_Search(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	c := e.client(t)
+	ids := e.flow(t, `[{"task_name": "a", "fairness_key": "tenant:35"}, {"task_name": "a", "fairness_key": "tenant:35", "queue": "other"},
+		{"task_name": "a", "fairness_key": "tenant:350"}, {"task_name": "a", "fairness_key": "tenants:1"}, {"task_name": "a", "fairness_key": "t*"},
+		{"task_name": "a", "resource_keys": ["tenant:35"]}]`)
+	exec(t, e.pool, "select pgqueue.discard($1, namespace => $2)", ids[0], e.ns)
+	e.toHistory(t)
+	type filter = pgqueue.TaskFilter
+	wantMatches(t, c, filter{FairnessKey: "tenant:35"}, ids[:2]...)
+	wantMatches(t, c, filter{FairnessKey: "tenant:35", Queue: "other"}, ids[1])
+	wantMatches(t, c, filter{FairnessKey: "tenant:35", Statuses: []pgqueue.TaskStatus{pgqueue.Discarded}}, ids[0])
+	wantMatches(t, c, filter{FairnessKey: "tenant:*"}, ids[:3]...)
+	wantMatches(t, c, filter{FairnessKey: "t*"}, ids[4])
+	wantMatches(t, c, filter{FairnessKey: "tenant:%"})
+	wantMatches(t, c, filter{FairnessKey: "tenant:35", ResourceKey: "tenant:35"})
+
+	for key, want := range map[string]string{"": "is empty", "a\n": "control character", strings.Repeat("k", 513): "at most 512"} {
+		_, err := e.pool.Exec(t.Context(), "select pgqueue.find_tasks(fairness_key => $1, namespace => $2)", key, e.ns)
+		if refused, ok := errors.AsType[*pgconn.PgError](err); !ok || refused.Code != "22023" || !strings.Contains(refused.Message, want) {
+			t.Errorf("%.20q: got %v, want 22023 with %q", key, err, want)
+		}
+	}
+	for i, want := range map[int]string{0: "tenant:35", 2: "tenant:350", 5: ""} {
+		if got, err := c.ExplainTask(t.Context(), ids[i]); err != nil || got.FairnessKey != want {
+			t.Errorf("task %d: got %+v, %v, want fairness key %q", i, got, err, want)
+		}
+	}
+}
+
+// linkTo returns the path of the link that has this HTML as its content.
+func linkTo(t *testing.T, page, content string) string {
+	t.Helper()
+	found := regexp.MustCompile(`href="([^"]*)">` + regexp.QuoteMeta(content) + `</a>`).FindStringSubmatch(page)
+	if found == nil {
+		t.Fatalf("no link %s in:\n%s", content, page)
+	}
+	return "/" + html.UnescapeString(found[1])
+}
+
+func TestFairness_SearchPages(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	const key, escaped = ` <b>"a&queue=#%`, ` &lt;b&gt;&#34;a&amp;queue=#%`
+	keyed := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key)})
+	unkeyed := e.add(t, gen.EnqueueParams{TaskName: "a"})
+	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:*")})
+	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+
+	fairness := site.loaded(t, "/fairness", "<td><code>tenant:*</code></td>").body // a link would select the whole class
+	elsewhere := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key), Queue: new("elsewhere")})
+	task := site.get(t, "/tasks/"+keyed.String(), http.StatusOK, "<dt>Fairness key</dt>")
+	var list string
+	for _, page := range []string{task, fairness} {
+		list = site.get(t, linkTo(t, page, "<code>"+escaped+"</code>"), http.StatusOK,
+			keyed.String(), "Found 1 task.", `name="fairness" value="`+escaped+`"`)
+	}
+	site.get(t, "/tasks/"+other.String(), http.StatusOK, "<dd><code>tenant:*</code></dd>")
+	if strings.Contains(site.get(t, "/tasks/"+unkeyed.String(), http.StatusOK), "Fairness key") {
+		t.Error("a task without a fairness key shows one")
+	}
+	site.get(t, "/tasks?fairness=a%0Ab", http.StatusBadRequest, "control character")
+
+	sweep := site.ask(t, http.MethodGet, linkTo(t, list, "Discard…"), nil, nil).leadsTo(t)
+	site.loaded(t, sweep, "Discard 1 task?")
+	site.ask(t, http.MethodPost, sweep, nil, nil)
+	site.loaded(t, sweep, "Done: 1 changed")
+	e.wantStatus(t, keyed, pgqueue.Discarded)
+	for _, id := range []pgqueue.TaskID{unkeyed, other, elsewhere} {
+		e.wantStatus(t, id, pgqueue.Ready)
+	}
+}
+
+func TestFairness_SearchCommands(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := onEnv(t, cliBinary(t))
+	keyed := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:1")})
+	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:2")})
+	unkeyed := e.add(t, gen.EnqueueParams{TaskName: "a"})
+	for args, want := range map[string]string{
+		"task " + keyed.String():          "\nfairness key  tenant:1\n",
+		"task --json " + keyed.String():   `"fairness_key":"tenant:1"`,
+		"task --json " + unkeyed.String(): `"fairness_key":null`,
+	} {
+		if out := s.run(t, "", strings.Fields(args)...); !strings.Contains(out, want) {
+			t.Errorf("%s prints %q, want %q", args, out, want)
+		}
+	}
+	if out := s.run(t, "", "task", unkeyed.String()); strings.Contains(out, "fairness") {
+		t.Errorf("a task without a fairness key prints %q", out)
+	}
+	if out := s.run(t, "", "tasks", "--fairness-key", "tenant:1", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, keyed.String()) {
+		t.Errorf("tasks prints %q", out)
+	}
+	s.fails(t, 2, "", "it is empty", "discard", "--fairness-key", "", "--yes")
+	s.run(t, "", "discard", "--fairness-key", "tenant:1", "--yes")
+	e.wantStatus(t, keyed, pgqueue.Discarded)
+	e.wantStatus(t, other, pgqueue.Ready)
+	e.wantStatus(t, unkeyed, pgqueue.Ready)
+}
