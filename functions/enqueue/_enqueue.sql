@@ -21,8 +21,8 @@ declare
 	v_metadata jsonb;
 	v record;
 begin
-	if num_nonnulls(p_queue, p_priority, p_max_attempts, p_metadata, p_resource_keys) = 0 then -- the planner removes the checks of constant nulls
-		v_plain := pgqueue._plain(p_namespace, p_task_name, null, p_active_key, null, null, p_payload, 0);
+	if num_nonnulls(p_priority, p_max_attempts, p_metadata, p_resource_keys) = 0 then -- the planner removes the checks of constant nulls
+		v_plain := pgqueue._plain(p_namespace, p_task_name, p_queue, p_active_key, null, null, p_payload, 0);
 	elsif p_metadata is null and p_resource_keys is null then
 		v_plain := pgqueue._plain(p_namespace, p_task_name, p_queue, p_active_key, p_priority, p_max_attempts, p_payload, 0);
 	else
@@ -37,14 +37,16 @@ begin
 			perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_key; -- not the holder yet, because most keys are new
 		end if;
 		if not found then
-			v_now := pgqueue._now();
-			v_id := pgqueue._new_id(v_now);
-			if v_key is not null then
+			if v_key is null then
+				v_now := pgqueue._now();
+				v_id := pgqueue._new_id(v_now);
+			else
+				v_begun := pgqueue._now();
+				v_id := pgqueue._new_id(v_begun);
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				values (p_namespace, v_key, v_id)
 				on conflict do nothing;
 				-- Until now another task may have had the key, and the new one must be dated after it.
-				v_begun := v_now;
 				v_now := pgqueue._now();
 				if found and v_now - v_begun >= interval '1 millisecond' then
 					v_id := pgqueue._new_id(v_now);
