@@ -194,6 +194,13 @@ func patiently(ctx context.Context, pool *pgxpool.Pool, statement string) error 
 func (s *server) drop(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
+	if len(s.nodes) > 0 {
+		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks, and fails that too.
+		err := s.everywhere(ctx, "alter database "+name+" allow_connections false")
+		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") { // it may be gone already
+			return err
+		}
+	}
 	return s.everywhere(ctx, "drop database if exists "+name+" with (force)")
 }
 
