@@ -71,6 +71,29 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 	}
 }
 
+// N2: StepTx repeats its transaction after a serialization failure, also in the form that Citus gives it, without spending an attempt.
+func TestStepTxRepeatsAfterRaces(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	races := []string{"serialization_failure", "'could not commit transaction for shard 1 on at least one node' using errcode = 'XX000'"}
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		tries := 0
+		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (_ int, err error) {
+			if tries++; tries <= len(races) {
+				_, err = tx.Exec(ctx, "do $$ begin raise "+races[tries-1]+"; end $$")
+			}
+			return tries, err
+		})
+		if err != nil || tries != len(races)+1 {
+			t.Errorf("%d tries: %v", tries, err)
+		}
+		return nil
+	})
+	start(t, w)
+	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+}
+
 func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

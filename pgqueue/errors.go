@@ -109,8 +109,7 @@ func wrap(err error) error {
 		return err
 	}
 	kind := sentinels[server.Code]
-	if server.Code == codeRace && server.ConstraintName == raceConstraint ||
-		server.Code == "XX000" && strings.HasPrefix(server.Message, "could not commit transaction for shard") { // Citus, at SERIALIZABLE
+	if server.Code == codeRace && server.ConstraintName == raceConstraint || raceOnCitus(server) {
 		kind = ErrRace
 	}
 	if kind == nil {
@@ -121,6 +120,11 @@ func wrap(err error) error {
 		Code: server.Code, Message: server.Message, Detail: server.Detail, Hint: server.Hint,
 		TaskID: d.TaskID, HolderID: d.HolderID, Cause: d.Cause, err: kind, server: err,
 	}
+}
+
+// raceOnCitus reports whether this is how Citus passes on a serialization failure that a node finds at commit.
+func raceOnCitus(server *pgconn.PgError) bool {
+	return server.Code == "XX000" && strings.HasPrefix(server.Message, "could not commit transaction for shard")
 }
 
 // serverError returns the fields of a PostgreSQL error from any driver, or nil for other errors.

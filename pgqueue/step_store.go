@@ -60,7 +60,7 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 		if err == nil || errors.Is(err, errAlreadySaved) {
 			return saved.Result, nil
 		}
-		if server := serverError(err); server == nil || server.Code != codeRace || try == maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
+		if server := serverError(err); server == nil || server.Code != codeRace && !raceOnCitus(server) || try == maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
 			return nil, err
 		}
 	}
