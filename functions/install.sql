@@ -241,6 +241,7 @@
 {{ template "fairness/_promote.sql" . }}
 {{ template "fairness/_lane_heads.sql" . }}
 {{ template "claim/_claim_lap.sql" . }}
+{{ template "claim/_claim_plain_lap.sql" . }}
 {{ template "claim/_claim_turns.sql" . }}
 {{ template "claim/_claim_fairly.sql" . }}
 {{ template "fairness/set_fairness_weight.sql" . }}

@@ -15,20 +15,39 @@ type tenants struct {
 	*env
 	clock  clock
 	worker uuid.UUID
+	// weighted gives each namespace a weight for an unused key, which turns off the fast path.
+	weighted bool
 }
 
 func newTenants(t *testing.T) tenants {
 	t.Helper()
 	e, c := newClockEnv(t)
 	c.stop(t, noon)
-	return tenants{e, c, e.lease(t, 24*time.Hour)}
+	return tenants{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
+}
+
+// onBothPaths runs a test on the fast path for namespaces without weights, and on the general path.
+func onBothPaths(t *testing.T, test func(*testing.T, tenants)) {
+	t.Helper()
+	for name, weighted := range map[string]bool{"no weights": false, "weights": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			q := newTenants(t)
+			q.weighted = weighted
+			test(t, q.fresh(t))
+		})
+	}
 }
 
 // fresh returns another namespace of the same database.
 func (q tenants) fresh(t *testing.T) tenants {
 	t.Helper()
-	e := q.scope()
-	return tenants{e, q.clock, e.lease(t, 24*time.Hour)}
+	q.env = q.scope()
+	q.worker = q.lease(t, 24*time.Hour)
+	if q.weighted {
+		q.weigh(t, "unused", 2)
+	}
+	return q
 }
 
 // load enqueues n tasks for each letter of keys. fields are further JSON members of the items.

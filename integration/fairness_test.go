@@ -52,28 +52,30 @@ func TestJ1_WeightedRoundRobin(t *testing.T) {
 
 func TestJ1_PriorityComesFirst(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
-	q.load(t, "-", 1, `"priority": 100`)
-	q.load(t, "z", 1, `"priority": 9, "delay": "1 hour"`)
-	q.load(t, "cd", 2, `"priority": 1`)
-	q.load(t, "-", 2)
-	q.load(t, "ab", 2, `"priority": -100`)
-	exec(t, q.pool, "select pgqueue.pause_queue('default', $1)", q.ns)
-	q.wantTurns(t, q.pool, "", 5)
-	exec(t, q.pool, "select pgqueue.resume_queue('default', $1)", q.ns)
-	q.wantTurns(t, q.pool, "-cdcd--abab", 2, 6, 9)
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		q.load(t, "-", 1, `"priority": 100`)
+		q.load(t, "z", 1, `"priority": 9, "delay": "1 hour"`)
+		q.load(t, "cd", 2, `"priority": 1`)
+		q.load(t, "-", 2)
+		q.load(t, "ab", 2, `"priority": -100`)
+		exec(t, q.pool, "select pgqueue.pause_queue('default', $1)", q.ns)
+		q.wantTurns(t, q.pool, "", 5)
+		exec(t, q.pool, "select pgqueue.resume_queue('default', $1)", q.ns)
+		q.wantTurns(t, q.pool, "-cdcd--abab", 2, 6, 9)
+	})
 }
 
 // J1, N2: the order does not depend on the query plan. On Citus, a function's planner settings do not reach other nodes.
 func TestJ1_WithoutIndexScans(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
-	exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
-	q.load(t, "-", 4)
-	q.load(t, "ab", 2)
-	exec(t, q.pool, "analyze pgqueue.task_live")
-	q.handling(t, "a").wantTurns(t, q.pool, "a", 1)
-	q.wantTurns(t, q.pool, "ab-b---", 1, 1, 10)
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
+		q.load(t, "-", 4)
+		q.load(t, "ab", 2)
+		exec(t, q.pool, "analyze pgqueue.task_live")
+		q.handling(t, "a").wantTurns(t, q.pool, "a", 1)
+		q.wantTurns(t, q.pool, "ab-b---", 1, 1, 10)
+	})
 }
 
 func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
@@ -97,33 +99,35 @@ func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 // J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
 func TestJ3_OpenTransactions(t *testing.T) {
 	t.Parallel()
-	base := newTenants(t)
-	for _, level := range []string{readCommitted, repeatableRead, serializable} {
-		first, second := base.session(t, level), base.session(t, readCommitted)
-		for _, delay := range []string{`"delay": "0"`, `"delay": "1 ms"`} {
-			q := base.fresh(t)
-			q.load(t, "abc", 3, delay)
-			exec(t, first, "begin")
-			q.wantTurns(t, first, "a", 1)
-			q.wantTurns(t, second, "abcabcbc", 1, 1, 1, 9)
-			q.load(t, "a", 1)
-			exec(t, first, "rollback")
-			q.wantTurns(t, second, "aa", 9)
+	onBothPaths(t, func(t *testing.T, base tenants) {
+		for _, level := range []string{readCommitted, repeatableRead, serializable} {
+			first, second := base.session(t, level), base.session(t, readCommitted)
+			for _, delay := range []string{`"delay": "0"`, `"delay": "1 ms"`} {
+				q := base.fresh(t)
+				q.load(t, "abc", 3, delay)
+				exec(t, first, "begin")
+				q.wantTurns(t, first, "a", 1)
+				q.wantTurns(t, second, "abcabcbc", 1, 1, 1, 9)
+				q.load(t, "a", 1)
+				exec(t, first, "rollback")
+				q.wantTurns(t, second, "aa", 9)
+			}
 		}
-	}
+	})
 }
 
 // J3: a worker for other task types does not move this worker's turn.
 func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
-	q.load(t, "abc", 4)
-	first, second := q.handling(t, "a", "b"), q.handling(t, "c")
-	for _, want := range []string{"a", "b", "a", "b"} {
-		first.wantTurns(t, q.pool, want, 1)
-		second.wantTurns(t, q.pool, "c", 1)
-	}
-	second.wantTurns(t, q.pool, "", 1)
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		q.load(t, "abc", 4)
+		first, second := q.handling(t, "a", "b"), q.handling(t, "c")
+		for _, want := range []string{"a", "b", "a", "b"} {
+			first.wantTurns(t, q.pool, want, 1)
+			second.wantTurns(t, q.pool, "c", 1)
+		}
+		second.wantTurns(t, q.pool, "", 1)
+	})
 }
 
 func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
@@ -189,86 +193,93 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newTenants(t)
-	const crowd = 3000
-	conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
-	exec(t, report, "begin")
-	exec(t, report, "select 1")
-	manyKeys := func(q tenants, delay string) {
-		exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'x', 'fairness_key', 'a' || i, 'delay', $3::text))
+	onBothPaths(t, func(t *testing.T, base tenants) {
+		const crowd = 3000
+		conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
+		exec(t, report, "begin")
+		exec(t, report, "select 1")
+		manyKeys := func(q tenants, delay string) {
+			exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'x', 'fairness_key', 'a' || i, 'delay', $3::text))
 			from generate_series(1, $2::integer) i), namespace => $1::text)`, q.ns, crowd, delay)
-	}
-	for name, prepare := range map[string]func(tenants){
-		"future":       func(q tenants) { manyKeys(q, "1 day") },
-		"other types":  func(q tenants) { manyKeys(q, "0") },
-		"their timers": func(q tenants) { manyKeys(q, "1 s") },
-		"claimed":      func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
-	} {
-		q := base.fresh(t).handling(t, "a", "b", "c")
-		prepare(q)
-		q.load(t, "ab", 13)
-		q.clock.forward(t, time.Minute)
-		exec(t, conn, "begin")
-		q.turns(t, conn, 2, 2, 2)
-		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
-		before := value[int64](t, conn, walked)
-		if got := q.turns(t, conn, slices.Repeat([]int{1}, 22)...); len(got) != 20 || strings.Contains(got, "aa") {
-			t.Errorf("%s: started %q", name, got)
 		}
-		q.load(t, "c", 1)
-		q.wantTurns(t, conn, "c", 1)
-		if n := value[int64](t, conn, walked) - before; n > crowd {
-			t.Errorf("%s: the claims read %d index entries", name, n)
+		for name, prepare := range map[string]func(tenants){
+			"future":       func(q tenants) { manyKeys(q, "1 day") },
+			"other types":  func(q tenants) { manyKeys(q, "0") },
+			"their timers": func(q tenants) { manyKeys(q, "1 s") },
+			"claimed":      func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
+		} {
+			q := base.fresh(t).handling(t, "a", "b", "c")
+			prepare(q)
+			q.load(t, "ab", 13)
+			q.clock.forward(t, time.Minute)
+			exec(t, conn, "begin")
+			q.turns(t, conn, 2, 2, 2)
+			const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
+			before := value[int64](t, conn, walked)
+			if got := q.turns(t, conn, slices.Repeat([]int{1}, 22)...); len(got) != 20 || strings.Contains(got, "aa") {
+				t.Errorf("%s: started %q", name, got)
+			}
+			q.load(t, "c", 1)
+			q.wantTurns(t, conn, "c", 1)
+			if n := value[int64](t, conn, walked) - before; n > crowd {
+				t.Errorf("%s: the claims read %d index entries", name, n)
+			}
+			exec(t, conn, "commit")
 		}
-		exec(t, conn, "commit")
-	}
+	})
 }
 
 // J5: plans made for a few tasks do not scan a backlog that has grown since.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
-	conn := q.session(t, readCommitted)
-	q.weigh(t, "a", 2)
-	const many = 1500
-	const read = `select sum(pg_stat_get_xact_tuples_returned(oid))::bigint from pg_class where relnamespace = 'pgqueue'::regnamespace`
-	for _, n := range []int{2, many} {
-		q.load(t, "a", n)
-		q.load(t, "b", 1, `"delay": "1 ms"`)
-		exec(t, conn, "begin")
-		before := value[int64](t, conn, read)
-		q.wantTurns(t, conn, "aab", 3)
-		if rows := value[int64](t, conn, read) - before; rows > many/10 {
-			t.Errorf("with a backlog of %d, a claim read %d rows", n, rows)
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		conn := q.session(t, readCommitted)
+		want := []string{"aba", "baa"}
+		if q.weighted {
+			q.weigh(t, "a", 2)
+			want = []string{"aab", "aab"}
 		}
-		exec(t, conn, "commit")
-	}
+		const many = 1500
+		const read = `select sum(pg_stat_get_xact_tuples_returned(oid))::bigint from pg_class where relnamespace = 'pgqueue'::regnamespace`
+		for i, n := range []int{2, many} {
+			q.load(t, "a", n)
+			q.load(t, "b", 1, `"delay": "1 ms"`)
+			exec(t, conn, "begin")
+			before := value[int64](t, conn, read)
+			q.wantTurns(t, conn, want[i], 3)
+			if rows := value[int64](t, conn, read) - before; rows > many/10 {
+				t.Errorf("with a backlog of %d, a claim read %d rows", n, rows)
+			}
+			exec(t, conn, "commit")
+		}
+	})
 }
 
 // J1: during an online upgrade the claim index has no lanes yet.
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
-	exec(t, q.pool, "drop index pgqueue.task_claim_idx")
-	exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
-	q.load(t, "-", 1)
-	q.load(t, "ab", 2)
-	q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		exec(t, q.pool, "drop index pgqueue.task_claim_idx")
+		exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
+		q.load(t, "-", 1)
+		q.load(t, "ab", 2)
+		q.wantTurns(t, q.pool, "-abab", 1, 1, 9)
 
-	// Claims do not sort a backlog to find lanes, and the same session finds them once the index is back.
-	conn := q.session(t, readCommitted)
-	q.load(t, "-", 1000)
-	const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
-	exec(t, conn, "begin")
-	q.wantTurns(t, conn, "-", 1)
-	if n := value[int](t, conn, walked); n > 100 {
-		t.Errorf("the claim read %d index entries", n)
-	}
-	exec(t, conn, "commit")
-	exec(t, q.pool, "drop index pgqueue.task_claim_idx")
-	exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, lane, run_after, id) where claimable")
-	q.load(t, "c", 1)
-	q.wantTurns(t, conn, "c", 1)
+		// Claims do not sort a backlog to find lanes, and the same session finds them once the index is back.
+		conn := q.session(t, readCommitted)
+		q.load(t, "-", 1000)
+		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
+		exec(t, conn, "begin")
+		q.wantTurns(t, conn, "-", 1)
+		if n := value[int](t, conn, walked); n > 100 {
+			t.Errorf("the claim read %d index entries", n)
+		}
+		exec(t, conn, "commit")
+		exec(t, q.pool, "drop index pgqueue.task_claim_idx")
+		exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, lane, run_after, id) where claimable")
+		q.load(t, "c", 1)
+		q.wantTurns(t, conn, "c", 1)
+	})
 }
 
 func TestJ3_UnusedCursorsAreDeleted(t *testing.T) {

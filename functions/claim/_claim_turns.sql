@@ -60,8 +60,12 @@ begin
 
 	v_walked := pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass);
 	loop
-		v_lap := pgqueue._claim_lap(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, v_left, p_now,
-			p_priority, r.lane, r.served, v_turns, v_heads, v_since, v_weighted);
+		if v_weighted or v_heads is not null or v_since > '-infinity' then
+			v_lap := pgqueue._claim_lap(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, v_left, p_now,
+				p_priority, r.lane, r.served, v_turns, v_heads, v_since, v_weighted);
+		else
+			v_lap := pgqueue._claim_plain_lap(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, v_left, p_now, p_priority, r.lane);
+		end if;
 		if v_lap.lane is not null then
 			c := row(c.tasks || v_lap.tasks, c.limited or v_lap.limited, c.suspects or v_lap.suspects, c.last_attempts or v_lap.last_attempts,
 				p_priority, c.promoted)::pgqueue._claimed;

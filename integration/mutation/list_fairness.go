@@ -13,6 +13,16 @@ var fairness = []Mutation{
 		Tests: "TestJ2_",
 	},
 	{
+		Name:  "fast path that ignores weights",
+		Edits: []Edit{{"_claim_turns", "if v_weighted or v_heads", "if v_heads"}},
+		Tests: "TestJ2_",
+	},
+	{
+		Name:  "fast path that starts a task before it is due",
+		Edits: []Edit{{"_claim_plain_lap", "(t.run_after <= p_now) is true and ", ""}},
+		Tests: "TestJ5_ClockSetBack",
+	},
+	{
 		Name:  "one rotation for all task types",
 		Edits: []Edit{{"_take_rotation", "if p_task_names is not null then", "if false then"}},
 		Tests: "TestJ3_",

@@ -1,0 +1,59 @@
+package integration_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// J1: keys that are prefixes of each other, or that look like internal lanes, take one turn each wherever a claim begins or ends.
+func TestJ1_KeysNextToEachOther(t *testing.T) {
+	t.Parallel()
+	onBothPaths(t, func(t *testing.T, base tenants) {
+		round := []string{"a", "a ", "aa", "k", "l", "t", "u", "ü", "none"}
+		for size := 1; size <= 2*len(round)+1; size++ {
+			q := base.fresh(t)
+			exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
+				select jsonb_agg(jsonb_build_object('task_name', 'x', 'payload', k, 'fairness_key', nullif(k, 'none')))
+				from unnest($1::text[]) k, generate_series(1, 3)), namespace => $2::text)`, round, q.ns)
+			var got []string
+			for range 3*len(round)/size + 1 {
+				for _, task := range q.claimMany(t, q.pool, q.worker, size) {
+					got = append(got, string(task.Payload[1:len(task.Payload)-1]))
+				}
+			}
+			if !slices.Equal(got, slices.Repeat(round, 3)) {
+				t.Errorf("claims of %d started %q", size, got)
+			}
+		}
+	})
+}
+
+// J5: a task in its key's lane does not start early if the clock is set back.
+func TestJ5_ClockSetBack(t *testing.T) {
+	t.Parallel()
+	onBothPaths(t, func(t *testing.T, q tenants) {
+		q.load(t, "b", 1)
+		q.load(t, "a-", 1)
+		q.clock.stop(t, noon)
+		q.wantTurns(t, q.pool, "b", 9)
+	})
+}
+
+// J3: a turn costs one index probe, even if a concurrent claim holds the key's first task.
+func TestJ3_OneProbePerTurn(t *testing.T) {
+	t.Parallel()
+	q := newTenants(t)
+	const keys = "abcdefghijklmnopqrstuvwxyz"
+	q.load(t, keys, 2)
+	for _, conn := range []gen.DB{q.session(t, readCommitted), q.session(t, readCommitted)} {
+		const probes = "select pg_stat_get_xact_numscans('pgqueue.task_claim_idx'::regclass)"
+		exec(t, conn, "begin")
+		before := value[int](t, conn, probes)
+		q.wantTurns(t, conn, keys, len(keys))
+		if n := value[int](t, conn, probes) - before; n > len(keys)+5 {
+			t.Errorf("%d turns took %d probes", len(keys), n)
+		}
+	}
+}
