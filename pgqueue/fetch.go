@@ -5,8 +5,6 @@ import (
 	"errors"
 	"slices"
 	"time"
-
-	"github.com/pgqueue/pgqueue/gen"
 )
 
 // fetch claims tasks while there are free slots, until ctx ends. It claims what it can start at once, and short tasks ahead.
@@ -19,14 +17,19 @@ func (w *Worker) fetch(ctx context.Context) {
 		if !w.awaitSlots(ctx, more) {
 			return
 		}
-		prefetch := min(a.tasks(backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
+		prefetch := min(w.prefetchSize(&a, backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
 		most := w.slots.take(prefetch)
 		busy := w.leases.busy()
 		w.look.reset()
 		begun := time.Now()
-		runs, err := w.claim(ctx, most, prefetch, p.waitFor())
+		second := a.split(most, prefetch, w.config.Concurrency)
+		runs, err := w.claimBatch(ctx, most, prefetch, second, p.waitFor())
 		a.returned = time.Now()
-		more = len(runs) >= most-prefetch
+		if second > 0 && err != nil {
+			a.failed = a.returned
+		}
+		// A split claim cannot show that the queue is empty: one half may skip tasks that the other locks and puts back.
+		more = len(runs) >= most-prefetch || second > 0
 		backlog = len(runs) == most && !slices.ContainsFunc(runs, (*run).startsWhenClaimed)
 		if len(runs) > 0 || err != nil {
 			p.timer.forget()
@@ -107,37 +110,4 @@ func (w *Worker) handBack() {
 		r.cancel(nil)
 		w.leases.retire(r.lease)
 	}
-}
-
-var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no new one yet")
-
-// claim makes runs of due tasks. Their contexts do not end with ctx, because the worker drains.
-func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration) ([]*run, error) {
-	w.leases.claiming.RLock()
-	defer w.leases.claiming.RUnlock()
-	under := w.leases.forClaims()
-	if under == nil {
-		return nil, errNoLease
-	}
-	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.own.namespace}
-	// A claim that is broken off may be committed all the same, so it is not broken off at the end of ctx, and has more time than other calls.
-	ctx = context.WithoutCancel(ctx)
-	claiming, cancel := context.WithTimeout(ctx, 3*w.callLimit())
-	defer cancel()
-	begun := time.Now()
-	tasks, err := call(claiming, w.claimer, func(db gen.DB) ([]gen.ClaimedTask, error) { return gen.Claim(claiming, db, p) })
-	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
-	switch {
-	case errors.Is(err, ErrInvalidState):
-		w.leases.remove(under)
-	case err != nil:
-		w.leases.retire(under)
-	}
-	runs := make([]*run, len(tasks))
-	for i, task := range tasks {
-		runs[i] = &run{ClaimedTask: task, lease: under}
-		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
-	}
-	w.leases.add(runs...)
-	return runs, err
 }

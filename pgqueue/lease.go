@@ -30,11 +30,12 @@ type leases struct {
 	missing signal          // there is no current lease
 	moved   context.Context // ends at the next failover
 
-	// claiming is read-locked during a claim. Retiring the lease meanwhile would hand back tasks that are about to start.
-	claiming sync.RWMutex
+	// claiming is locked during a claim, so that reconcile can wait for its runs.
+	claiming sync.Mutex
 
 	mu      sync.Mutex
 	current *lease // claims go under it; nil while there is none
+	inUse   *lease // a claim is in flight under it, so closing it would hand back tasks that are about to start
 	all     []*lease
 	runs    map[*run]struct{} // their handler runs, or their outcome is not written yet
 }
@@ -154,6 +155,10 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	case err != nil:
 		l.w.warn("renew lease", err)
 		return false
+	case !renewal.Renewed && l.retired(one) && len(l.tasks(one)) == 0:
+		// close_lease closes a retired lease if the outcomes of the tasks to keep have just been committed. Nothing is lost.
+		l.remove(one)
+		return true
 	case !renewal.Renewed:
 		l.lose(one, errors.New("it has expired"))
 		l.remove(one)
@@ -162,7 +167,7 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry.Reset(l.left(asked))
 	l.cancel(ErrCancelled, func(r *run) bool { return slices.Contains(renewal.Cancelled, r.ID) })
-	if one == l.forClaims() {
+	if !l.retired(one) {
 		return true
 	}
 	keep := l.tasks(one)
@@ -215,6 +220,36 @@ func (l *leases) forClaims() *lease {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.current
+}
+
+// beginClaim returns the lease to claim under, or nil. A lease stays open until the matching endClaim.
+func (l *leases) beginClaim() *lease {
+	l.claiming.Lock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.inUse = l.current; l.inUse == nil {
+		l.claiming.Unlock()
+	}
+	return l.inUse
+}
+
+// endClaim adds the runs of a claim.
+func (l *leases) endClaim(runs []*run) {
+	defer l.claiming.Unlock()
+	l.add(runs...)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.inUse != l.current {
+		l.missing.ring() // it retired meanwhile and can be closed now
+	}
+	l.inUse = nil
+}
+
+// retired reports whether a lease can get no more tasks.
+func (l *leases) retired(one *lease) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return one != l.current && one != l.inUse
 }
 
 func (l *leases) list() []*lease {

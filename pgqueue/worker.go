@@ -27,7 +27,7 @@ type WorkerConfig struct {
 	Queues []string
 	// Concurrency is the maximum number of concurrent handlers, up to 10,000. Defaults to 10. If handlers use the
 	// client's pool, give it as many connections (pool_max_conns). When tasks are very short, the worker prefetches
-	// up to 400 more, which are RUNNING for a few milliseconds before their handlers start.
+	// up to 1,600 more, which are RUNNING for a few milliseconds before their handlers start.
 	Concurrency int
 	// Name identifies the worker in leases and failed attempts. Defaults to the host name and process ID.
 	Name string
@@ -95,6 +95,8 @@ type Worker struct {
 	outcomes *outcomes
 	look     signal // for tasks, at once
 
+	prefetchSize func(a *ahead, more bool) int // replaced in tests, because the default depends on timing
+
 	ran, failed atomic.Int64 // tasks, for the log
 	vitals      vitals
 	observer    observe.Observer // nil outside pgqueuetest
@@ -118,6 +120,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.DrainTimeout = cmp.Or(config.DrainTimeout, 30*time.Second)
 	config.Logger = cmp.Or(config.Logger, client.log)
 	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), look: newSignal()}
+	w.prefetchSize = (*ahead).tasks
 	w.abandoned, w.abandon = context.WithCancel(context.Background())
 	return w
 }

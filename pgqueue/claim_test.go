@@ -1,0 +1,198 @@
+package pgqueue_test
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
+)
+
+var noop = pgqueue.Define("noop", pgqueue.TaskOptions[int]{})
+
+// claimRig is a worker with 100 slots that records its claims and the tasks that it starts.
+type claimRig struct {
+	*pgqueue.Worker
+	pool *pgxpool.Pool
+	log  bytes.Buffer
+
+	mu      sync.Mutex
+	sizes   []int
+	started []int
+}
+
+// newClaimRig enqueues tasks with the payloads 1 to n, spread over 7 fairness keys.
+func newClaimRig(t *testing.T, n int, hooks pgqueue.Middleware) *claimRig {
+	t.Helper()
+	r := &claimRig{pool: pgqueuetest.New(t)}
+	r.exec(t, "select count(pgqueue.enqueue('noop', to_jsonb(i), fairness_key => 'k' || i % 7)) from generate_series(1, $1::integer) i", n)
+	record := pgqueue.Middleware{Claimed: func(_ context.Context, _ string, tasks int, _ time.Duration, _ error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.sizes = append(r.sizes, tasks)
+	}}
+	client, err := pgqueue.NewClient(t.Context(), r.pool, pgqueue.Config{
+		Logger: slog.New(slog.NewTextHandler(&r.log, nil)), Middleware: []pgqueue.Middleware{record, hooks},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Worker = pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 100, Lease: time.Hour, NoListen: true})
+	pgqueue.Handle(r.Worker, noop, func(_ context.Context, task *pgqueue.Task[int]) error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.started = append(r.started, task.Args)
+		return nil
+	})
+	return r
+}
+
+func (r *claimRig) exec(t *testing.T, sql string, args ...any) {
+	t.Helper()
+	if _, err := r.pool.Exec(t.Context(), sql, args...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (r *claimRig) count(t *testing.T, from string) (n int) {
+	t.Helper()
+	if err := r.pool.QueryRow(t.Context(), "select count(*) from "+from).Scan(&n); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// drain runs the worker until the queue is empty, and checks that each of n tasks ran once, in its first attempt.
+func (r *claimRig) drain(t *testing.T, n int) {
+	t.Helper()
+	if err := r.RunUntilEmpty(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	distinct := len(slices.Compact(slices.Sorted(slices.Values(r.started))))
+	if done := r.count(t, "pgqueue.task where status = 'SUCCESSFUL' and attempt = 1"); done != n || distinct != n || len(r.started) != n {
+		t.Errorf("of %d tasks, %d succeeded in one attempt, after %d starts of %d tasks\n%s", n, done, len(r.started), distinct, &r.log)
+	}
+}
+
+func TestLargePrefetchUsesTwoConcurrentClaims(t *testing.T) {
+	t.Parallel()
+	var claims atomic.Int64
+	both := make(chan struct{})
+	r := newClaimRig(t, 1000, pgqueue.Middleware{Claimed: func(context.Context, string, int, time.Duration, error) {
+		switch claims.Add(1) {
+		case 1:
+			select {
+			case <-both:
+			case <-time.After(30 * time.Second):
+				t.Error("no second claim ran beside the first")
+			}
+		case 2:
+			close(both)
+		}
+	}})
+	r.PrefetchFirst(800)
+	r.drain(t, 1000)
+	if !slices.Equal(r.sizes[:2], []int{450, 450}) {
+		t.Errorf("the claims returned %v tasks", r.sizes)
+	}
+}
+
+// L17: neither half of a split claim prefetches a last attempt.
+func TestSplitClaimPrefetchesNoLastAttempt(t *testing.T) {
+	t.Parallel()
+	r := newClaimRig(t, 1000, pgqueue.Middleware{})
+	r.exec(t, "update pgqueue.task set max_attempts = 1")
+	r.PrefetchFirst(800)
+	r.drain(t, 1000)
+	if !slices.Contains(r.sizes[:2], 0) || r.sizes[0]+r.sizes[1] > 100 {
+		t.Errorf("the claims returned %v tasks for 100 slots", r.sizes)
+	}
+}
+
+// One half of a split claim can lock tasks and put them back while the other skips them. Here a transaction holds those locks.
+func TestEmptySplitClaimDoesNotEndTheRun(t *testing.T) {
+	t.Parallel()
+	var claims atomic.Int64
+	var unlock func(context.Context) error
+	r := newClaimRig(t, 3, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+		if claims.Add(1) == 2 {
+			if err := unlock(ctx); err != nil {
+				t.Error(err)
+			}
+		}
+	}})
+	tx, err := r.pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	unlock = tx.Rollback
+	if _, err := tx.Exec(t.Context(), "select from pgqueue.task for update"); err != nil {
+		t.Fatal(err)
+	}
+	r.PrefetchFirst(800)
+	r.drain(t, 3)
+}
+
+func TestHalfOfASplitClaimFails(t *testing.T) {
+	t.Parallel()
+	r := newClaimRig(t, 2000, pgqueue.Middleware{})
+	r.exec(t, `create sequence updates;
+		create function fail_once() returns trigger language plpgsql as $$
+		begin
+			if nextval('public.updates') = 1 then raise exception 'injected fault'; end if;
+			return new;
+		end $$;
+		create trigger fail_once before update on pgqueue.task_live for each row execute function fail_once()`)
+	// Batches without a lease use up sizes too, so there are more than the test needs.
+	r.PrefetchFirst(slices.Repeat([]int{800}, 1000)...)
+	r.drain(t, 2000)
+	if !strings.Contains(r.log.String(), "injected fault") {
+		t.Errorf("the error was not logged:\n%s", &r.log)
+	}
+	if r.sizes[0]+r.sizes[1] != 450 || r.sizes[2] <= 800 {
+		t.Errorf("the claims returned %v tasks, want one half and then an unsplit batch", r.sizes)
+	}
+}
+
+// A lease can retire at any time, for example when an outcome cannot be written.
+func TestLeaseRetiresDuringAClaim(t *testing.T) {
+	t.Parallel()
+	var once sync.Once
+	var r *claimRig
+	r = newClaimRig(t, 3, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+		once.Do(func() { r.ReplaceLease(ctx) })
+	}})
+	r.drain(t, 3)
+}
+
+// The database closes a retired lease whose last outcome is committed, even if the worker has not noticed the commit yet.
+func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
+	t.Parallel()
+	committed, notice := make(chan struct{}), make(chan struct{})
+	r := newClaimRig(t, 1, pgqueue.Middleware{Written: func(context.Context, string, int, time.Duration, error) {
+		close(committed)
+		<-notice
+	}})
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- r.Run(ctx) }()
+	<-committed
+	r.ReplaceLease(ctx)
+	close(notice)
+	for busy := true; busy; {
+		busy = r.ReplaceLease(ctx)
+	}
+	stop()
+	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {
+		t.Errorf("Run returned %v and logged:\n%s", err, &r.log)
+	}
+}

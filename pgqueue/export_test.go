@@ -1,0 +1,26 @@
+package pgqueue
+
+import (
+	"context"
+	"time"
+)
+
+// PrefetchFirst makes the worker's first batches prefetch these numbers of tasks, and later ones none.
+func (w *Worker) PrefetchFirst(sizes ...int) {
+	w.prefetchSize = func(*ahead, bool) (n int) {
+		if len(sizes) > 0 {
+			n, sizes = sizes[0], sizes[1:]
+		}
+		return n
+	}
+}
+
+// ReplaceLease retires a running worker's lease and waits for the next. It reports whether the worker had unfinished tasks.
+func (w *Worker) ReplaceLease(ctx context.Context) (busy bool) {
+	busy = w.leases.busy()
+	w.leases.retire(w.leases.forClaims())
+	for w.leases.forClaims() == nil && ctx.Err() == nil {
+		sleep(ctx, time.Millisecond)
+	}
+	return busy
+}
