@@ -41,12 +41,12 @@ func (a *ahead) tasks(more bool) int {
 	return a.last
 }
 
-// split returns how many tasks of a batch to prefetch in a second, concurrent claim. A worker with one slot never splits, so its tasks stay in order.
+// split returns how many tasks of a batch to fetch in a second, concurrent claim. A worker with one slot never splits, so its tasks stay in order.
 func (a *ahead) split(batch, prefetch, concurrency int) int {
 	if prefetch <= splitAbove || concurrency == 1 || time.Since(a.failed) < splitPause {
 		return 0
 	}
-	return min(batch/2, prefetch)
+	return batch / 2
 }
 
 // startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is wasted work.

@@ -10,7 +10,7 @@ func TestOnlyLargePrefetchesAreSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a ahead
 		for _, c := range []struct{ batch, prefetch, concurrency, want int }{
-			{500, 400, 100, 0}, {900, 800, 100, 450}, {6600, 1600, 5000, 1600}, {801, 800, 1, 0},
+			{500, 400, 100, 0}, {900, 800, 100, 450}, {6600, 1600, 5000, 3300}, {801, 800, 1, 0},
 		} {
 			if got := a.split(c.batch, c.prefetch, c.concurrency); got != c.want {
 				t.Errorf("%+v: the second claim gets %d tasks", c, got)

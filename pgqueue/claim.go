@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,36 +12,43 @@ import (
 
 var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no new one yet")
 
-// claimBatch claims up to most tasks, of which it prefetches second in a concurrent claim. Those come last, because only the first claim
-// can return tasks that must start immediately. If one claim fails, it returns the other's runs with the error.
-func (w *Worker) claimBatch(ctx context.Context, most, prefetch, second int, waitFor *time.Duration) ([]*run, error) {
+// claimResult describes the tasks that a claim started.
+type claimResult struct {
+	tasks  int
+	urgent bool // some are of a kind that cannot be prefetched
+}
+
+// claimBatch claims and starts up to most tasks, second of them in a concurrent claim. If one claim fails, the result still counts the other's tasks.
+func (w *Worker) claimBatch(ctx context.Context, most, prefetch, second int, waitFor *time.Duration) (result claimResult, err error) {
 	under := w.leases.beginClaim()
 	if under == nil {
-		return nil, errNoLease
+		return result, errNoLease
 	}
-	var (
-		secondRuns []*run
-		secondErr  error
-		claims     sync.WaitGroup
-	)
-	if second > 0 {
-		claims.Go(func() { secondRuns, secondErr = w.claim(ctx, under, second, second, nil) })
+	if second == 0 {
+		result, err = w.claim(ctx, under, most, prefetch, waitFor)
+	} else {
+		// Whichever half returns first gets the free slots, so both count as prefetching.
+		var other claimResult
+		var otherErr error
+		var half sync.WaitGroup
+		half.Go(func() { other, otherErr = w.claim(ctx, under, second, second, nil) })
+		result, err = w.claim(ctx, under, most-second, most-second, waitFor)
+		half.Wait()
+		result.tasks += other.tasks
+		err = errors.Join(err, otherErr)
 	}
-	runs, err := w.claim(ctx, under, most-second, prefetch-second, waitFor)
-	claims.Wait()
-	runs, err = append(runs, secondRuns...), errors.Join(err, secondErr)
-	w.leases.endClaim(runs)
+	w.leases.endClaim()
 	switch {
 	case errors.Is(err, ErrInvalidState):
 		w.leases.remove(under)
 	case err != nil:
 		w.leases.retire(under)
 	}
-	return runs, err
+	return result, err
 }
 
-// claim makes runs of due tasks. Their contexts do not end with ctx, because the worker drains.
-func (w *Worker) claim(ctx context.Context, under *lease, most, prefetch int, waitFor *time.Duration) ([]*run, error) {
+// claim starts runs of due tasks. Their contexts do not end with ctx, because the worker drains.
+func (w *Worker) claim(ctx context.Context, under *lease, most, prefetch int, waitFor *time.Duration) (claimResult, error) {
 	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.own.namespace}
 	// A claim that is broken off may be committed all the same, so it is not broken off at the end of ctx, and has more time than other calls.
 	ctx = context.WithoutCancel(ctx)
@@ -54,5 +62,8 @@ func (w *Worker) claim(ctx context.Context, under *lease, most, prefetch int, wa
 		runs[i] = &run{ClaimedTask: task, lease: under}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 	}
-	return runs, err
+	result := claimResult{tasks: len(runs), urgent: slices.ContainsFunc(runs, (*run).startsWhenClaimed)}
+	w.leases.add(runs...)
+	w.slots.start(runs)
+	return result, err
 }

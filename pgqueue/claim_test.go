@@ -24,6 +24,7 @@ type claimRig struct {
 	*pgqueue.Worker
 	pool *pgxpool.Pool
 	log  bytes.Buffer
+	hold sync.WaitGroup // handlers wait for it
 
 	mu      sync.Mutex
 	sizes   []int
@@ -48,6 +49,7 @@ func newClaimRig(t *testing.T, n int, hooks pgqueue.Middleware) *claimRig {
 	}
 	r.Worker = pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 100, Lease: time.Hour, NoListen: true})
 	pgqueue.Handle(r.Worker, noop, func(_ context.Context, task *pgqueue.Task[int]) error {
+		r.hold.Wait()
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.started = append(r.started, task.Args)
@@ -66,9 +68,20 @@ func (r *claimRig) exec(t *testing.T, sql string, args ...any) {
 func (r *claimRig) count(t *testing.T, from string) (n int) {
 	t.Helper()
 	if err := r.pool.QueryRow(t.Context(), "select count(*) from "+from).Scan(&n); err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
 	return n
+}
+
+// await polls until a count is reached. It may run on any goroutine.
+func (r *claimRig) await(t *testing.T, from string, want int) {
+	t.Helper()
+	for deadline := time.Now().Add(20 * time.Second); r.count(t, from) != want; time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Errorf("no %d rows in %s", want, from)
+			return
+		}
+	}
 }
 
 // drain runs the worker until the queue is empty, and checks that each of n tasks ran once, in its first attempt.
@@ -83,20 +96,14 @@ func (r *claimRig) drain(t *testing.T, n int) {
 	}
 }
 
-func TestLargePrefetchUsesTwoConcurrentClaims(t *testing.T) {
+// The first claim to return is held up, and the other's tasks start without it.
+func TestLargePrefetchUsesTwoIndependentClaims(t *testing.T) {
 	t.Parallel()
 	var claims atomic.Int64
-	both := make(chan struct{})
-	r := newClaimRig(t, 1000, pgqueue.Middleware{Claimed: func(context.Context, string, int, time.Duration, error) {
-		switch claims.Add(1) {
-		case 1:
-			select {
-			case <-both:
-			case <-time.After(30 * time.Second):
-				t.Error("no second claim ran beside the first")
-			}
-		case 2:
-			close(both)
+	var r *claimRig
+	r = newClaimRig(t, 1000, pgqueue.Middleware{Claimed: func(context.Context, string, int, time.Duration, error) {
+		if claims.Add(1) == 1 {
+			r.await(t, "pgqueue.task where status = 'SUCCESSFUL'", 450)
 		}
 	}})
 	r.PrefetchFirst(800)
@@ -106,40 +113,34 @@ func TestLargePrefetchUsesTwoConcurrentClaims(t *testing.T) {
 	}
 }
 
-// L17: neither half of a split claim prefetches a last attempt.
-func TestSplitClaimPrefetchesNoLastAttempt(t *testing.T) {
+// L17: a split claim takes no last attempt, and its empty result does not end the run.
+func TestSplitClaimLeavesLastAttempts(t *testing.T) {
 	t.Parallel()
 	r := newClaimRig(t, 1000, pgqueue.Middleware{})
 	r.exec(t, "update pgqueue.task set max_attempts = 1")
 	r.PrefetchFirst(800)
 	r.drain(t, 1000)
-	if !slices.Contains(r.sizes[:2], 0) || r.sizes[0]+r.sizes[1] > 100 {
-		t.Errorf("the claims returned %v tasks for 100 slots", r.sizes)
+	if !slices.Equal(r.sizes[:2], []int{0, 0}) {
+		t.Errorf("the claims returned %v tasks", r.sizes)
 	}
 }
 
-// One half of a split claim can lock tasks and put them back while the other skips them. Here a transaction holds those locks.
-func TestEmptySplitClaimDoesNotEndTheRun(t *testing.T) {
+func TestHandBackUnderARetiredLease(t *testing.T) {
 	t.Parallel()
-	var claims atomic.Int64
-	var unlock func(context.Context) error
-	r := newClaimRig(t, 3, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
-		if claims.Add(1) == 2 {
-			if err := unlock(ctx); err != nil {
-				t.Error(err)
-			}
-		}
+	var once sync.Once
+	var r *claimRig
+	r = newClaimRig(t, 150, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+		once.Do(func() { r.ReplaceLease(ctx) })
 	}})
-	tx, err := r.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	unlock = tx.Rollback
-	if _, err := tx.Exec(t.Context(), "select from pgqueue.task for update"); err != nil {
-		t.Fatal(err)
-	}
-	r.PrefetchFirst(800)
-	r.drain(t, 3)
+	r.PrefetchFirst(50)
+	r.hold.Add(1)
+	var observer sync.WaitGroup
+	observer.Go(func() {
+		defer r.hold.Done()
+		r.await(t, "pgqueue.task where status = 'READY' and lease_number > 0", 50)
+	})
+	r.drain(t, 150)
+	observer.Wait()
 }
 
 func TestHalfOfASplitClaimFails(t *testing.T) {
@@ -186,11 +187,9 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx) }()
 	<-committed
-	r.ReplaceLease(ctx)
+	r.ReplaceLease(ctx) // closes the first lease
+	r.ReplaceLease(ctx) // tries to renew it
 	close(notice)
-	for busy := true; busy; {
-		busy = r.ReplaceLease(ctx)
-	}
 	stop()
 	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {
 		t.Errorf("Run returned %v and logged:\n%s", err, &r.log)

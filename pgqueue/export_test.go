@@ -15,12 +15,10 @@ func (w *Worker) PrefetchFirst(sizes ...int) {
 	}
 }
 
-// ReplaceLease retires a running worker's lease and waits for the next. It reports whether the worker had unfinished tasks.
-func (w *Worker) ReplaceLease(ctx context.Context) (busy bool) {
-	busy = w.leases.busy()
+// ReplaceLease retires a running worker's lease and waits for the next.
+func (w *Worker) ReplaceLease(ctx context.Context) {
 	w.leases.retire(w.leases.forClaims())
 	for w.leases.forClaims() == nil && ctx.Err() == nil {
 		sleep(ctx, time.Millisecond)
 	}
-	return busy
 }

@@ -3,7 +3,6 @@ package pgqueue
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 )
 
@@ -23,19 +22,18 @@ func (w *Worker) fetch(ctx context.Context) {
 		w.look.reset()
 		begun := time.Now()
 		second := a.split(most, prefetch, w.config.Concurrency)
-		runs, err := w.claimBatch(ctx, most, prefetch, second, p.waitFor())
+		claimed, err := w.claimBatch(ctx, most, prefetch, second, p.waitFor())
 		a.returned = time.Now()
 		if second > 0 && err != nil {
 			a.failed = a.returned
 		}
-		// A split claim cannot show that the queue is empty: one half may skip tasks that the other locks and puts back.
-		more = len(runs) >= most-prefetch || second > 0
-		backlog = len(runs) == most && !slices.ContainsFunc(runs, (*run).startsWhenClaimed)
-		if len(runs) > 0 || err != nil {
+		// A split claim cannot show that the queue is empty: it leaves the tasks that cannot be prefetched.
+		more = claimed.tasks >= most-prefetch || second > 0
+		backlog = claimed.tasks == most && !claimed.urgent
+		if claimed.tasks > 0 || err != nil {
 			p.timer.forget()
 		}
-		w.slots.release(most - len(runs))
-		w.slots.start(runs)
+		w.slots.release(most - claimed.tasks)
 		if err == nil {
 			failures = 0
 		}
@@ -56,8 +54,8 @@ func (w *Worker) fetch(ctx context.Context) {
 				p.pause = flowInterval
 			}
 		case !w.config.ExitWhenEmpty:
-			p.next(ctx, begun, len(runs))
-		case len(runs) > 0:
+			p.next(ctx, begun, claimed.tasks)
+		case claimed.tasks > 0:
 		case !w.awaitMore(ctx, busy):
 			return
 		}
@@ -109,5 +107,8 @@ func (w *Worker) handBack() {
 	for _, r := range runs {
 		r.cancel(nil)
 		w.leases.retire(r.lease)
+	}
+	if len(runs) > 0 {
+		w.leases.missing.ring() // retire does not, if the lease had retired before
 	}
 }

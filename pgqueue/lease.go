@@ -155,7 +155,7 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	case err != nil:
 		l.w.warn("renew lease", err)
 		return false
-	case !renewal.Renewed && l.retired(one) && len(l.tasks(one)) == 0:
+	case !renewal.Renewed && l.retired(one) && !l.handling(one):
 		// close_lease closes a retired lease if the outcomes of the tasks to keep have just been committed. Nothing is lost.
 		l.remove(one)
 		return true
@@ -233,10 +233,9 @@ func (l *leases) beginClaim() *lease {
 	return l.inUse
 }
 
-// endClaim adds the runs of a claim.
-func (l *leases) endClaim(runs []*run) {
+// endClaim is called once the claim's runs have been added.
+func (l *leases) endClaim() {
 	defer l.claiming.Unlock()
-	l.add(runs...)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inUse != l.current {
@@ -267,6 +266,18 @@ func (l *leases) tasks(one *lease) (ids []uuid.UUID) {
 		}
 	}
 	return ids
+}
+
+// handling reports whether a handler is running or waiting to start under a lease.
+func (l *leases) handling(one *lease) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for r := range l.runs {
+		if r.lease == one && r.phase.Load() < phaseReturned {
+			return true
+		}
+	}
+	return false
 }
 
 func (l *leases) add(runs ...*run) {
