@@ -58,6 +58,17 @@ func newClaimRig(t *testing.T, n int, hooks pgqueue.Middleware) *claimRig {
 	return r
 }
 
+// newRetiringRig returns a rig that replaces its lease while its first claim is in flight.
+func newRetiringRig(t *testing.T, n int) *claimRig {
+	t.Helper()
+	var once sync.Once
+	var r *claimRig
+	r = newClaimRig(t, n, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+		once.Do(func() { r.ReplaceLease(ctx) })
+	}})
+	return r
+}
+
 func (r *claimRig) exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
 	if _, err := r.pool.Exec(t.Context(), sql, args...); err != nil {
@@ -127,11 +138,7 @@ func TestSplitClaimLeavesLastAttempts(t *testing.T) {
 
 func TestHandBackUnderARetiredLease(t *testing.T) {
 	t.Parallel()
-	var once sync.Once
-	var r *claimRig
-	r = newClaimRig(t, 150, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
-		once.Do(func() { r.ReplaceLease(ctx) })
-	}})
+	r := newRetiringRig(t, 150)
 	r.PrefetchFirst(50)
 	r.hold.Add(1)
 	var observer sync.WaitGroup
@@ -167,12 +174,7 @@ func TestHalfOfASplitClaimFails(t *testing.T) {
 // A lease can retire at any time, for example when an outcome cannot be written.
 func TestLeaseRetiresDuringAClaim(t *testing.T) {
 	t.Parallel()
-	var once sync.Once
-	var r *claimRig
-	r = newClaimRig(t, 3, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
-		once.Do(func() { r.ReplaceLease(ctx) })
-	}})
-	r.drain(t, 3)
+	newRetiringRig(t, 3).drain(t, 3)
 }
 
 // The database closes a retired lease whose last outcome is committed, even if the worker has not noticed the commit yet.

@@ -108,7 +108,4 @@ func (w *Worker) handBack() {
 		r.cancel(nil)
 		w.leases.retire(r.lease)
 	}
-	if len(runs) > 0 {
-		w.leases.missing.ring() // retire does not, if the lease had retired before
-	}
 }

@@ -27,7 +27,7 @@ type lease struct {
 // known goes on, and the rest is handed back.
 type leases struct {
 	w       *Worker
-	missing signal          // there is no current lease
+	missing signal          // a lease has retired, and there may be no current one
 	moved   context.Context // ends at the next failover
 
 	// claiming is locked during a claim, so that reconcile can wait for its runs.
@@ -181,14 +181,15 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	return true
 }
 
-// retire ends claims under a lease about which the database may know more than the worker does.
+// retire ends claims under a lease about which the database may know more than the worker does. Even if it has retired before,
+// keep then hands back the tasks that the worker does not run.
 func (l *leases) retire(one *lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.current == one {
 		l.current = nil
-		l.missing.ring()
 	}
+	l.missing.ring()
 }
 
 // lose ends the contexts of the tasks under a lease, because others may have them soon, or have them already.
