@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"regexp"
 	"runtime"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
@@ -39,4 +41,15 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // noGoroutineLeft looks when all tests are over: no goroutine outlives Worker.Run, or a client whose pool is closed.
-func noGoroutineLeft() error { return goleak.Find() }
+// The exceptions end on their own within seconds, so it waits for them.
+func noGoroutineLeft() error {
+	for deadline := time.Now().Add(pgtest.Patience); ; {
+		err := goleak.Find() // retries for about half a second
+		if err == nil || !windingDown.MatchString(err.Error()) || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// windingDown matches a failover probe in progress, and a stopped worker's pool that is closing unresponsive connections.
+var windingDown = regexp.MustCompile(`pgqueue\.\(\*route\)\.probe|pgqueue\.\(\*link\)\.close`)

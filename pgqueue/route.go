@@ -207,9 +207,8 @@ func (r *route) suspect(ctx context.Context) {
 		return
 	}
 	go func() {
-		defer r.probing.Store(false)
 		_ = r.probe(context.WithoutCancel(ctx)) // fails while there is no primary, which the stalled calls report themselves
-		time.Sleep(stallTime)
+		time.AfterFunc(stallTime, func() { r.probing.Store(false) })
 	}()
 }
 

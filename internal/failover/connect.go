@@ -102,6 +102,12 @@ func (t *Tracker) preferLastHost(c *pgx.ConnConfig) {
 // makeDialsAbortable lets the tracker end the cancel request that pgx sends for a broken connection. On a silent host that request would hold the
 // connection's slot in the pool for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
+	stop := bindSockets(c)
+	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
+}
+
+// bindSockets returns a function that closes every socket dialed through c and cancels the dials in progress.
+func bindSockets(c *pgx.ConnConfig) context.CancelFunc {
 	alive, stop := context.WithCancel(context.Background())
 	dial := c.DialFunc
 	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -114,7 +120,7 @@ func makeDialsAbortable(c *pgx.ConnConfig) {
 		}
 		return socket, err
 	}
-	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
+	return stop
 }
 
 func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
@@ -130,6 +136,7 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 
 // WithConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
 // connectLimit bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
+// Its sockets are closed when it returns, even if the server is silent: pgx alone would keep them for 15 seconds.
 func (t *Tracker) WithConn(ctx context.Context, config *pgxpool.Config, connectLimit time.Duration, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
 	t.Configure(config)
@@ -139,6 +146,8 @@ func (t *Tracker) WithConn(ctx context.Context, config *pgxpool.Config, connectL
 	if err := config.BeforeConnect(connecting, config.ConnConfig); err != nil {
 		return err
 	}
+	closeSockets := bindSockets(config.ConnConfig)
+	defer closeSockets()
 	conn, err := pgx.ConnectConfig(connecting, config.ConnConfig)
 	if err != nil {
 		return err
@@ -147,6 +156,10 @@ func (t *Tracker) WithConn(ctx context.Context, config *pgxpool.Config, connectL
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		err = errors.Join(err, conn.Close(closing))
+		select {
+		case <-conn.PgConn().CleanupDone(): // includes the cancel request for an interrupted query
+		case <-closing.Done():
+		}
 	}()
 	if err := config.AfterConnect(connecting, conn); err != nil {
 		return err
