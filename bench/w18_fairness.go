@@ -29,12 +29,13 @@ const (
 func workload18() workload {
 	return workload{"W18", "fair scheduling", func(e *env) []group {
 		cost := group{Name: fmt.Sprintf("throughput over %d tasks", tasksPerKey*e.waiting), rounds: e.slowRounds, Variants: []variant{
-			e.drainKeys(mine, 0, 0, 0),
-			e.drainKeys(mine+", 10 keys", 10, 0, 0),
-			e.drainKeys(mine+", 1000 keys", 1000, 0, 0),
-			e.drainKeys(mine+", 1000 keys of weight 10", 1000, 0, 10),
-			e.drainKeys(fmt.Sprintf("%s, %d keys", mine, e.waiting), e.waiting, 0, 0),
-			e.drainKeys(fmt.Sprintf("%s, 10 keys beside %d with only future tasks", mine, e.waiting), 10, e.waiting, 0),
+			e.drainKeys(mine, 0, 0, ""),
+			e.drainKeys(mine+", 10 keys", 10, 0, ""),
+			e.drainKeys(mine+", 1000 keys", 1000, 0, ""),
+			e.drainKeys(mine+", 1000 keys, one of weight 10", 1000, 0, "tenant:0"),
+			e.drainKeys(mine+", 1000 keys of weight 10", 1000, 0, "tenant:*"),
+			e.drainKeys(fmt.Sprintf("%s, %d keys", mine, e.waiting), e.waiting, 0, ""),
+			e.drainKeys(fmt.Sprintf("%s, 10 keys beside %d with only future tasks", mine, e.waiting), 10, e.waiting, ""),
 		}}
 		return []group{
 			cost,
@@ -57,8 +58,8 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 	})
 }
 
-// drainKeys measures a worker on a backlog that is spread evenly over the keys. A weight of 0 sets none.
-func (e *env) drainKeys(name string, keys, future, weight int) variant {
+// drainKeys measures a worker on a backlog that is spread evenly over the keys. The key or class heavy, if any, has weight 10.
+func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 		i, err := e.instance(ctx, cell.system, cell.label)
@@ -67,9 +68,9 @@ func (e *env) drainKeys(name string, keys, future, weight int) variant {
 		}
 		err = errors.Join(i.empty(ctx), e.checkpoint(ctx),
 			loadKeys(ctx, i, future, "later:", future, `{"delay": "1 day"}`), loadKeys(ctx, i, cell.backlog, "tenant:", keys, "{}"))
-		if err == nil && weight > 0 {
+		if err == nil && heavy != "" {
 			err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-				_, err := conn.Exec(ctx, "select pgqueue.set_fairness_weight('tenant:*', $1)", weight)
+				_, err := conn.Exec(ctx, "select pgqueue.set_fairness_weight($1, 10)", heavy)
 				return err
 			})
 		}
