@@ -2455,7 +2455,8 @@ type FindTasksParams struct {
 // cause, from list_causes. error: the whole last error as masked by list_errors.
 //
 // payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload's
-// text. created_from, created_before: inclusive and exclusive bounds on the creation time.
+// text. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to
+// enqueue may count as created earlier, but not before the call began.
 //
 // max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page's next_id. namespace:
 // default 'default'. Errors: 22023 bad argument.

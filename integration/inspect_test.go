@@ -89,7 +89,7 @@ func TestInspect_FindTasks(t *testing.T) {
 	e.claim(t, e.pool, e.lease(t, time.Hour), running)
 	other := e.create(t, request{TaskName: "other", Queue: ptr("elsewhere"), Payload: []byte(`{"a": 1}`), Namespace: &e.ns})
 	all := []uuid.UUID{other, running, byStatus[pgqueue.Discarded], byStatus[pgqueue.Lost], byStatus[pgqueue.Failed], byStatus[pgqueue.Successful]}
-	created := e.task(t, byStatus[pgqueue.Lost]).CreatedAt.Truncate(time.Millisecond)
+	created := e.task(t, byStatus[pgqueue.Lost]).CreatedAt
 
 	for name, test := range map[string]struct {
 		filter pgqueue.TaskFilter

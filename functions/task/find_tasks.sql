@@ -40,8 +40,13 @@ declare
 	v_class text := substring(find_tasks.resource_key from '^([^:]*:)\*$');
 	v_fairness_class text := substring(find_tasks.fairness_key from '^([^:]*:)\*$');
 	v_by_error boolean := num_nonnulls(find_tasks.error, v_words, v_cause) > 0;
-	v_from uuid := pgqueue._first_id(coalesce(find_tasks.created_from, 'epoch'));
-	v_before uuid := least(find_tasks.before, pgqueue._first_id(coalesce(find_tasks.created_before, '9999-01-01')));
+	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
+	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
+	-- An ID is made before created_at is set, and rounds to milliseconds. So created_at decides near a bound, and the indexed ID elsewhere.
+	v_from uuid := pgqueue._first_id(v_since - interval '1 second');
+	v_inner_from uuid := pgqueue._first_id(v_since + interval '1 millisecond');
+	v_inner_before uuid := pgqueue._first_id(v_until - interval '1 second');
+	v_before uuid := least(find_tasks.before, pgqueue._first_id(v_until + interval '1 millisecond'));
 	v_error text := case
 		when v_max not between 1 and 10000 then format('max_tasks is %s, it must be from 1 to 10000', v_max)
 		when cardinality(v_unknown) > 0 then format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]), array_to_string(v_known, ', '))
@@ -69,25 +74,26 @@ begin
 		from (
 			select t.* from unnest(v_live) i (id)
 			cross join lateral (
-				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
 				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
 			select t.* from unnest(v_history) i (id)
 			cross join lateral (
-				select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
 				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
-			(select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
 			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 			union all
-			(select o.id, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
 			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 		) c
 		where pgqueue._in_states(v_statuses, c.status, c.attempt, c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)
+			and (c.id >= v_inner_from or c.created_at >= v_since) and (c.id < v_inner_before or c.created_at < v_until)
 			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
 			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
 			and (find_tasks.payload is null or position(find_tasks.payload in c.payload::text) > 0)
@@ -120,5 +126,5 @@ comment on function pgqueue.find_tasks is
 'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
 statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. resource_key, fairness_key: a key that the task has, or a class such as tenant:*.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
-payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text. created_from, created_before: inclusive and exclusive bounds on the creation time.
+payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.
 max_tasks: 1 to 10000, default 50. time_limit: up to 1 minute, default 20 ms. before: the previous page''s next_id. namespace: default ''default''. Errors: 22023 bad argument.';
