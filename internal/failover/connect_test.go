@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,28 +16,18 @@ import (
 )
 
 // stalledServer accepts logins and then answers nothing, like a pooler without a free server connection.
-type stalledServer struct {
-	mu             sync.Mutex
-	open, canceled int
-}
-
-func (s *stalledServer) count(open, canceled int) (int, int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.open, s.canceled = s.open+open, s.canceled+canceled
-	return s.open, s.canceled
-}
+type stalledServer struct{ open, canceled atomic.Int32 }
 
 func (s *stalledServer) serve(socket net.Conn) error {
-	s.count(1, 0)
-	defer s.count(-1, 0)
+	s.open.Add(1)
+	defer s.open.Add(-1)
 	backend := pgproto3.NewBackend(socket, socket)
 	first, err := backend.ReceiveStartupMessage()
 	if err != nil {
 		return err
 	}
 	if _, cancels := first.(*pgproto3.CancelRequest); cancels {
-		s.count(0, 1)
+		s.canceled.Add(1)
 	} else {
 		backend.Send(&pgproto3.AuthenticationOk{})
 		backend.Send(&pgproto3.BackendKeyData{ProcessID: 1, SecretKey: []byte("1234")})
@@ -87,7 +77,7 @@ func TestWithConnClosesSocketsOfStalledServer(t *testing.T) {
 					t.Errorf("error is %v, want a timeout", err)
 				}
 				synctest.Wait()
-				open, canceled := server.count(0, 0)
+				open, canceled := server.open.Load(), server.canceled.Load()
 				if open != 0 {
 					t.Errorf("%d sockets are still open", open)
 				}
