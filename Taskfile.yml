@@ -46,6 +46,10 @@ tasks:
     desc: Run the examples in every language, each with what the others have produced; on Debian, with the packages of .ci/install
     cmd: bash .ci/examples
 
+  test:sqlc:
+    desc: Generate code with sqlc as docs/sqlc.md describes, and run it
+    cmd: bash .ci/sqlc
+
   test:ui:
     desc: Use the page of pgqueue ui in a headless Chromium
     cmd: bash .ci/ui
@@ -67,11 +71,11 @@ tasks:
     cmd: go test -race {{.CLI_ARGS}} ./...
 
   generate:
-    desc: Write the Go client anew from the SQL functions
+    desc: Regenerate the Go client and gen/schema.sql
     cmd: go run ./gen/generate
 
   generate:check:
-    desc: Fail if the Go client is not what the SQL functions call for
+    desc: Fail if the Go client or gen/schema.sql is out of date
     cmd: go run ./gen/generate -check
 
   docs:

@@ -1,10 +1,10 @@
 // Package gen is the typed client of the SQL functions in schema pgqueue: one Go function for each, with the arguments, rows,
 // enums and comments that a migrated database has. Package pgqueue is built on it; prefer that unless you need the raw calls.
 //
-// functions.gen.go is generated and checked in. After changing the SQL:
+// functions.gen.go and schema.sql, which describes the schema to sqlc, are generated and checked in. After changing the SQL:
 //
-//	go run ./gen/generate           regenerate it
-//	go run ./gen/generate -check    fail if it is out of date
+//	go run ./gen/generate           regenerate them
+//	go run ./gen/generate -check    fail if they are out of date
 //
 // The generator starts a temporary server from the local PostgreSQL binaries. To use a running one instead, as a role
 // that may create databases (it creates one and drops it):

@@ -12,6 +12,7 @@ type catalog struct {
 	enums     []enumRow
 	relations []relationRow
 	functions []functionRow
+	keywords  []string // those that an identifier cannot be without quotes
 }
 
 type enumRow struct {
@@ -19,9 +20,17 @@ type enumRow struct {
 	Labels        []string
 }
 
+// The kinds of relations.
+const (
+	kindType  = "type"
+	kindView  = "view"
+	kindTable = "table"
+)
+
 // relationRow is a composite type, a view or a table.
 type relationRow struct {
 	Name, Comment string
+	Kind          string
 	Columns       []string
 	Types         []string
 	Comments      []string
@@ -32,7 +41,9 @@ type functionRow struct {
 	Name, Comment string
 	Names         []string
 	Types         []string
+	Defaults      []string
 	Required      int
+	Procedure     bool
 	OnlyIn        bool
 	Result        string
 	Set           bool
@@ -48,26 +59,29 @@ where t.typnamespace = 'pgqueue'::regnamespace
 group by t.oid, t.typname order by t.typname::text collate "C"`
 
 	relationsQuery = `
-select c.relname::text as name,
+select c.relname::text as name, case c.relkind when 'c' then 'type' when 'v' then 'view' else 'table' end as kind,
 	coalesce(case when c.relkind = 'c' then obj_description(c.reltype, 'pg_type') else obj_description(c.oid, 'pg_class') end, '') as comment,
 	array_agg(a.attname::text order by a.attnum) as columns,
 	array_agg(format_type(a.atttypid, null) order by a.attnum) as types,
 	array_agg(coalesce(col_description(c.oid, a.attnum), '') order by a.attnum) as comments,
 	array_agg(a.attnotnull order by a.attnum) as not_null
 from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
-where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'v', 'c')
+where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v', 'c')
 group by c.oid, c.relname, c.relkind, c.reltype order by c.relname::text collate "C"`
 
 	functionsQuery = `
 select p.proname::text as name, coalesce(obj_description(p.oid, 'pg_proc'), '') as comment,
 	coalesce(p.proargnames, '{}') as names,
 	array(select format_type(u.o, null) from unnest(p.proargtypes::oid[]) with ordinality u(o, n) order by u.n) as types,
+	array(select coalesce(pg_get_function_arg_default(p.oid, n), '') from generate_series(1, p.pronargs) n order by n) as defaults,
 	(p.pronargs - p.pronargdefaults)::int as required,
-	p.proargmodes is null as only_in,
+	p.prokind = 'p' as procedure, p.proargmodes is null as only_in,
 	format_type(p.prorettype, null) as result, p.proretset as set
 from pg_proc p
-where p.pronamespace = 'pgqueue'::regnamespace and p.prokind = 'f' and p.prorettype <> 'trigger'::regtype and p.proname !~ '^_'
+where p.pronamespace = 'pgqueue'::regnamespace and p.prokind in ('f', 'p') and p.prorettype <> 'trigger'::regtype and p.proname !~ '^_'
 order by p.proname::text collate "C", p.oid`
+
+	keywordsQuery = `select array_agg(word) from pg_get_keywords() where catcode <> 'U'`
 )
 
 func readCatalog(ctx context.Context, conn *pgx.Conn) (catalog, error) {
@@ -85,6 +99,9 @@ func readCatalog(ctx context.Context, conn *pgx.Conn) (catalog, error) {
 	}
 	if c.functions, err = rows[functionRow](ctx, conn, functionsQuery); err != nil {
 		return c, fmt.Errorf("read functions: %w", err)
+	}
+	if err := conn.QueryRow(ctx, keywordsQuery).Scan(&c.keywords); err != nil {
+		return c, fmt.Errorf("read keywords: %w", err)
 	}
 	return c, nil
 }

@@ -68,15 +68,23 @@ func (e emitter) doc(first, comment string) {
 }
 
 func (e emitter) wrapped(paragraph string) {
-	line := "//"
-	for _, word := range strings.Fields(paragraph) {
-		if line != "//" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > lineWidth {
-			e.linef("%s", line)
-			line = "//"
+	for _, line := range wrap("//", paragraph, lineWidth) {
+		e.linef("%s", line)
+	}
+}
+
+// wrap breaks a paragraph into lines that start with prefix.
+func wrap(prefix, paragraph string, width int) []string {
+	var lines []string
+	line := prefix
+	for word := range strings.FieldsSeq(paragraph) {
+		if line != prefix && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
+			lines = append(lines, line)
+			line = prefix
 		}
 		line += " " + word
 	}
-	e.linef("%s", line)
+	return append(lines, line)
 }
 
 func (e emitter) enum(t enum) {

@@ -11,7 +11,7 @@ func sample() catalog {
 	return catalog{
 		enums: []enumRow{{Name: "state", Comment: "A state.", Labels: []string{"OK", "NOT_YET"}}},
 		relations: []relationRow{{
-			Name: "item", Comment: "An item.\nNever null: id, state.",
+			Name: "item", Kind: kindType, Comment: "An item.\nNever null: id, state.",
 			Columns:  []string{"id", "state", "was", "note", "body", "owner_ids", "number"},
 			Types:    []string{"uuid", "pgqueue.state", "pgqueue.state", "text", "jsonb", "uuid[]", "smallint"},
 			Comments: []string{"", "", "", "For people.", "", "", ""},
@@ -70,6 +70,39 @@ func TestGenerated(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(source)
+	}
+}
+
+func TestDescribe(t *testing.T) {
+	c := sample()
+	c.keywords = []string{"number"}
+	c.functions[0].Defaults = []string{"", "", "NULL::jsonb[]", "'01:00:00'::interval"}
+	c.functions[2].Defaults, c.functions[2].Procedure = []string{"NULL::pgqueue.state"}, true
+	for _, r := range []struct{ kind, name, typ string }{
+		{kindTable, "log", "pgqueue._stored[]"}, {kindType, "_stored", "text"}, {kindType, "_hidden", "text"}, {kindView, "_hidden_view", "text"},
+	} {
+		c.relations = append(c.relations, relationRow{
+			Kind: r.kind, Name: r.name, Columns: []string{"c"}, Types: []string{r.typ}, Comments: []string{""}, NotNull: []bool{false},
+		})
+	}
+	text := string(describe(c))
+	for _, want := range []string{
+		"-- A state.\ncreate type pgqueue.state as enum ('OK', 'NOT_YET');\n",
+		"-- An item.\ncreate table pgqueue.item ( -- type\n\tid uuid not null,\n\tstate pgqueue.state not null,\n\twas pgqueue.state,\n" +
+			"\t-- For people.\n\tnote text,\n\tbody jsonb,\n\towner_ids uuid[],\n\t\"number\" smallint not null\n);\n",
+		"-- Finds.\ncreate function pgqueue.find(\n\tname text,\n\tstate pgqueue.state,\n\tbodies jsonb[] default null,\n" +
+			"\tmax_age interval default '01:00:00'::interval\n) returns setof pgqueue.item;\n",
+		"create function pgqueue.holder() returns uuid;\n",
+		"create procedure pgqueue.stop(state pgqueue.state default null);\n",
+		"create table pgqueue.log ( -- table\n",
+		"create table pgqueue._stored ( -- type\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("missing:\n%s\nin:\n%s", want, text)
+		}
+	}
+	if strings.Contains(text, "_hidden") {
+		t.Errorf("it lists internal objects that no table needs:\n%s", text)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Command generate writes the Go client of the SQL functions, read from a database that it migrates itself. See package gen.
+// Command generate writes the Go client of the SQL functions and gen/schema.sql, both from a database that it migrates itself. See package gen.
 package main
 
 import (
@@ -16,8 +16,8 @@ import (
 const databaseEnv = "PGQUEUE_GENERATE_DATABASE_URL"
 
 func main() {
-	check := flag.Bool("check", false, "compare with the file and exit with status 1 if it differs")
-	out := flag.String("o", "", "file to write (default gen/functions.gen.go of the module)")
+	check := flag.Bool("check", false, "compare with the files and exit with status 1 if one differs")
+	out := flag.String("o", "", "write only the Go client, to this file (default: gen/functions.gen.go and gen/schema.sql of the module)")
 	url := flag.String("database-url", os.Getenv(databaseEnv), "server to create a scratch database on (default $"+databaseEnv+", else a temporary server)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -30,12 +30,13 @@ func main() {
 }
 
 func run(ctx context.Context, url, out string, check bool) error {
+	var schemaFile string
 	if out == "" {
 		root, err := moduleRoot()
 		if err != nil {
 			return err
 		}
-		out = filepath.Join(root, "gen", "functions.gen.go")
+		out, schemaFile = filepath.Join(root, "gen", "functions.gen.go"), filepath.Join(root, "gen", "schema.sql")
 	}
 	found, err := readMigrated(ctx, url)
 	if err != nil {
@@ -49,6 +50,15 @@ func run(ctx context.Context, url, out string, check bool) error {
 	if err != nil {
 		return err
 	}
+	err = update(out, source, check)
+	if schemaFile != "" {
+		err = errors.Join(err, update(schemaFile, describe(found), check))
+	}
+	return err
+}
+
+// update writes a generated file or, with check, only compares it.
+func update(out string, source []byte, check bool) error {
 	if !check {
 		return os.WriteFile(out, source, 0o644)
 	}

@@ -102,6 +102,9 @@ func build(c catalog) (model, error) {
 		}
 	}
 	for _, f := range c.functions {
+		if f.Procedure {
+			continue
+		}
 		if err := b.addFunction(f); err != nil {
 			return model{}, fmt.Errorf("function %s: %w", f.Name, err)
 		}
