@@ -47,6 +47,9 @@
 {{ template "common/_excerpt.sql" . }}
 {{ template "common/_listened.sql" . }}
 {{ template "common/_notify.sql" . }}
+{{ template "common/_claim_mark.sql" . }}
+{{ template "common/_unchanged.sql" . }}
+{{ template "common/_lockable.sql" . }}
 {{ template "common/_take_chore.sql" . }}
 
 -- role
@@ -271,6 +274,12 @@
 -- lease
 {{ template "lease/_prune_leases.sql" . }}
 {{ template "lease/_end_lease.sql" . }}
+{{ template "lease/_lock_running.sql" . }}
+{{ template "lease/_hand_back.sql" . }}
+{{ template "lease/_await_lease.sql" . }}
+{{ template "lease/_hold_expired.sql" . }}
+{{ template "lease/_orphaned_leases.sql" . }}
+{{ template "lease/_reap_tasks.sql" . }}
 {{ template "lease/_reap_lease.sql" . }}
 {{ template "lease/open_lease.sql" . }}
 {{ template "lease/renew_lease.sql" . }}

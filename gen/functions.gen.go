@@ -1565,6 +1565,9 @@ type CloseLeaseParams struct {
 //
 // keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed
 // and closed. A worker that lost the response to a claim uses this to release the tasks it never received.
+//
+// A task that another transaction keeps locked for half a second is skipped, as is one that was claimed after the caller's
+// snapshot. reap_lost releases it later in the same way, or the next call does if the lease stays open.
 func CloseLease(ctx context.Context, db DB, p CloseLeaseParams) (int64, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -3442,7 +3445,10 @@ type ReapLostParams struct {
 // Tasks involved in repeated crashes are retried in progressively smaller sets, and a last attempt after a crash runs without
 // other such tasks. This keeps a task that kills its worker from using up the attempts of others.
 //
-// Locked leases and tasks are skipped, so workers and pg_cron can call it concurrently.
+// It also releases the tasks that close_lease skipped, and reclaims running tasks whose lease is closed or missing.
+//
+// Locked tasks are skipped, so workers and pg_cron can call it concurrently. A transaction that has locked an expired lease
+// delays the call by 100 ms, and does not protect the lease's other tasks.
 //
 // max_tasks: the limit for this call; default 1000. namespace: default all. Errors: 22023 bad argument.
 func ReapLost(ctx context.Context, db DB, p ReapLostParams) (Reaped, error) {

@@ -1,16 +1,52 @@
--- Closes a session, unless a task still runs under it. The caller holds its row.
-create or replace function pgqueue._end_lease(p_namespace text, p_lease_id uuid, p_now timestamptz)
+-- Moves a lease as far towards closed as is safe now, without waiting. Its states are:
+--
+--   open     expires_at is set.
+--   ended    expires_at is null. It cannot be renewed and starts no claim, but a claim that is under way may still commit.
+--   fenced   length is 0 too. The row was locked FOR UPDATE, so every claim under it had finished.
+--   closed   closed_at is set. No task runs under it, and reap_lost no longer visits it.
+--
+-- A claim only locks the lease, so a snapshot that lacks a claim conflicts with nothing. Above READ COMMITTED, a lease is therefore closed
+-- only if it was fenced before the snapshot.
+-- p_expired_by: leave it alone if it expires later. p_force: end it although a task or a claim is still running under it.
+create or replace function pgqueue._end_lease(
+	p_namespace text, p_lease_id uuid, p_now timestamptz, p_expired_by timestamptz, p_force boolean)
 returns void
 language plpgsql
 volatile
 as $$
+declare
+	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	v_own_fences constant text := coalesce(current_setting('pgqueue.fenced_in_snapshot', true), '');
+	v_open boolean;
+	v_was_fenced boolean;
+	v_fenced boolean;
+	v_idle boolean;
+	v_closed_at timestamptz;
 begin
+	select l.expires_at is not null, l.length = interval '0' into v_open, v_was_fenced
+	from pgqueue.lease l
+	where l.namespace = p_namespace and l.id = p_lease_id and l.closed_at is null and (l.expires_at > p_expired_by) is not true
+	for no key update skip locked;
+	if not found then
+		raise no_data_found;
+	end if;
+	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for update skip locked;
+	v_fenced := found;
+	perform from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' limit 1;
+	v_idle := v_fenced and not found;
+	if v_idle and (not v_snapshot or v_was_fenced and strpos(v_own_fences, p_lease_id::text) = 0) then
+		v_closed_at := p_now;
+	elsif (case when v_open then not (v_idle or p_force) else v_was_fenced or not v_fenced end) then
+		raise no_data_found;
+	elsif v_snapshot then
+		perform set_config('pgqueue.fenced_in_snapshot', v_own_fences || p_lease_id::text, true);
+	end if;
 	update pgqueue.lease l
-	set closed_at = p_now, expires_at = null, lost_at = case when l.expires_at <= p_now then l.expires_at end
-	where l.namespace = p_namespace and l.id = p_lease_id
-		and not exists (
-			select from pgqueue.task_live t
-			where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING');
+	set expires_at = null, length = case when v_fenced and v_closed_at is null then interval '0' else l.length end, closed_at = v_closed_at,
+		lost_at = coalesce(l.lost_at, case when l.expires_at <= p_now then l.expires_at end)
+	where l.namespace = p_namespace and l.id = p_lease_id;
 	perform pgqueue._prune_leases(p_namespace, p_lease_id, p_lease_id);
+exception when no_data_found then
+	null; -- nothing to change, so the locks are released
 end
 $$;

@@ -1,51 +1,42 @@
--- Takes back tasks of one expired lease; the caller holds its row. Compare-and-set, and rows that others hold are passed over.
--- p_task_id narrows it to one task.
---
--- Any of the tasks may have killed the worker, so all become suspects. A first crash restricts nothing. Each further one splits the suspects into quarters,
--- and a last attempt runs without other suspects, so the culprit ends up failing alone.
-create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint, p_task_id uuid default null)
-returns pgqueue.reaped
+-- Reclaims up to p_limit tasks of a lease that has expired or ended, and ends the lease if none is left. Returns what the tasks became.
+-- If its worker closed the lease in time, they are what close_lease had to skip, and use up no attempt.
+create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
+returns pgqueue.task_status[]
 language plpgsql
 volatile
 as $$
 declare
-	v_reaped pgqueue.reaped;
-	v_end record;
-	v_statuses pgqueue.task_status[];
+	v_lost constant boolean := coalesce(p_lease.expires_at, p_lease.lost_at) is not null;
+	v_silence constant interval := case when v_lost then p_now - p_lease.renewed_at end;
+	v_batch bigint := p_limit;
 	v_ids uuid[];
-	v_suspects uuid[];
-	v_limits integer[];
-	v_numbers integer[];
-	v_attempts integer[];
-	v_starts timestamptz[];
+	v_bad uuid[];
+	v_statuses pgqueue.task_status[] := array[]::pgqueue.task_status[];
 begin
-	with dead as materialized (
-		select t.id, t.lease_number, t.attempt, t.max_attempts, t.started_at, t.crash_limit
-		from pgqueue.task_live t
-		where t.namespace = p_lease.namespace and t.lease_id = p_lease.id and t.status = 'RUNNING'
-			and p_lease.renewed_at + coalesce((t.policy ->> 'lease')::bigint, 0) * interval '1 millisecond' <= p_now
-			and (p_task_id is null or t.id = p_task_id)
-		order by t.id
-		limit p_limit
-		for no key update skip locked
-	)
-	select array_agg(d.id), array_agg(case when d.attempt < d.max_attempts then 'READY' else 'LOST' end::pgqueue.task_status),
-		array_agg(d.lease_number), array_agg(d.attempt), array_agg(d.started_at), array_agg(d.id) filter (where d.crash_limit is not null),
-		array_agg(case when d.attempt + 1 >= d.max_attempts then 1 when d.crash_limit is null then 1000000
-			else (select count(o.crash_limit)::integer + 3 from dead o) / 4 end)
-	into v_ids, v_statuses, v_numbers, v_attempts, v_starts, v_suspects, v_limits
-	from dead d;
-	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
-	if p_lease.suspects is not null then
-		update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id; -- for _diagnose_crashes
+	if pgqueue._hold_expired(p_lease, p_now, v_silence) then
+		-- All tasks together. After an error they go one by one, without those that fail.
+		while cardinality(v_statuses) < p_limit loop
+			begin
+				v_ids := null;
+				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_silence, v_batch, v_bad);
+				exit when v_ids is null;
+				v_statuses := v_statuses || case when v_lost then pgqueue._reap_tasks(p_lease, v_ids, p_now)
+					else (pgqueue._hand_back(p_lease.namespace, v_ids, p_now)).statuses end;
+				exit when v_batch > 1;
+			exception when others then
+				raise warning 'pgqueue.reap_lost: worker %, lease %, task %: % (%)', p_lease.worker, p_lease.id,
+					case when cardinality(v_ids) = 1 then v_ids[1]::text else 'any' end, sqlerrm, sqlstate;
+				exit when v_ids is null;
+				v_bad := v_bad || case when cardinality(v_ids) = 1 then v_ids end;
+				v_batch := 1;
+			end;
+		end loop;
 	end if;
-	select count(*) filter (where s = 'READY'), count(*) filter (where s = 'LOST'), count(*) filter (where s = 'DISCARDED') into v_reaped from unnest(v_end.statuses) s;
-	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
-	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now,
-		format('lease of worker %s expired at %s', p_lease.worker, p_lease.expires_at)
-	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
-	on conflict do nothing;
-	perform pgqueue._ended(p_lease.namespace, v_end.ended);
-	return v_reaped;
+	perform from pgqueue.task_live t where t.namespace = p_lease.namespace and t.lease_id = p_lease.id and t.status = 'RUNNING' limit 1;
+	if not found then
+		-- A worker that has lost tasks must learn it from its next heartbeat, even if it is stalled in a claim now.
+		perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
+	end if;
+	return v_statuses;
 end
 $$;

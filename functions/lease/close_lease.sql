@@ -14,35 +14,35 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('close_lease', close_lease.namespace);
 	v_now timestamptz := pgqueue._now();
+	v_keep uuid[] := array_remove(coalesce(close_lease.keep, '{}'), null);
 	v_ids uuid[];
-	v_end record;
+	v_back record;
 	v_queues text[];
 begin
-	perform from pgqueue.lease l
-	where l.namespace = v_namespace and l.id = close_lease.lease_id and l.closed_at is null
-	for update;
+	perform from pgqueue.lease l where l.namespace = v_namespace and l.id = close_lease.lease_id and l.closed_at is null;
 	if not found then
 		return 0::bigint;
 	end if;
-	select coalesce(array_agg(h.id), '{}') into v_ids
-	from (
-		select t.id
-		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.lease_id = close_lease.lease_id and t.status = 'RUNNING'
-			and (close_lease.keep is null or t.id <> all (close_lease.keep))
-		for no key update
-	) h;
-	if v_ids <> '{}' then
-		v_end := pgqueue._end_tasks(v_namespace, v_ids, array_fill('READY'::pgqueue.task_status, array[cardinality(v_ids)]), v_now, p_refund => true, p_fence => true);
-		perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	perform pgqueue._await_lease(v_namespace, close_lease.lease_id, v_keep);
+	v_ids := pgqueue._lock_running(v_namespace, close_lease.lease_id, null, null, v_keep);
+	if v_ids is not null then
+		v_back := pgqueue._hand_back(v_namespace, v_ids, v_now);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_back.woken) q;
 	end if;
-	perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now);
+	perform from pgqueue.task_live t
+	where t.namespace = v_namespace and t.lease_id = close_lease.lease_id and t.status = 'RUNNING' and (t.id = any (v_keep)) is true
+	limit 1;
+	-- A snapshot may lack the claim of a kept task.
+	if not found and (v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')) then
+		perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now, 'infinity', true);
+	end if;
 	-- The worker may have been the one that looked for tasks in place of others, who wait.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, false) q;
-	return cardinality(v_ids)::bigint;
+	return coalesce(cardinality(v_ids), 0)::bigint;
 end
 $$;
 comment on function pgqueue.close_lease is
 'Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
-keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed and closed. A worker that lost the response to a claim uses this to release the tasks it never received.';
+keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed and closed. A worker that lost the response to a claim uses this to release the tasks it never received.
+A task that another transaction keeps locked for half a second is skipped, as is one that was claimed after the caller''s snapshot. reap_lost releases it later in the same way, or the next call does if the lease stays open.';

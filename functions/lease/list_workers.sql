@@ -23,7 +23,7 @@ begin
 		where t.namespace = v_namespace and t.lease_id is not null and t.status = 'RUNNING'
 		group by t.lease_id
 	) r on r.lease_id = l.id
-	where l.namespace = v_namespace and (l.closed_at is null or l.lost_at > v_now - interval '1 day')
+	where l.namespace = v_namespace and (l.expires_at is not null or l.lost_at > v_now - interval '1 day')
 	order by l.worker, l.opened_at;
 end
 $$;

@@ -54,7 +54,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "suspects that run together",
-		Edits: []Edit{{"_reap_lease", "p_crash_limits => v_limits", "p_crash_limits => null"}},
+		Edits: []Edit{{"_reap_tasks", "p_crash_limits => v_limits", "p_crash_limits => null"}},
 		Tests: "TestL18_",
 	},
 	{

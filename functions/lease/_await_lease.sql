@@ -1,0 +1,31 @@
+-- For close_lease: locks a lease once the claims under it have finished, and lets outcomes of the tasks outside p_keep finish.
+-- It waits 500 ms for each, except that a caller with tasks to keep needs to know what its lost claim took, and waits for that.
+create or replace function pgqueue._await_lease(p_namespace text, p_lease_id uuid, p_keep uuid[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_lock_timeout constant text := current_setting('lock_timeout');
+begin
+	begin
+		perform pgqueue._limit_waits(case when p_keep = '{}' then '500ms' else v_lock_timeout end);
+		perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for update;
+		perform pgqueue._limit_waits(v_lock_timeout);
+	exception when lock_not_available then
+		if p_keep <> '{}' then
+			raise;
+		end if;
+	end;
+	begin
+		perform pgqueue._limit_waits('500ms');
+		perform from pgqueue.task_live t
+		where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' and t.id <> all (p_keep)
+		order by t.id
+		for no key update;
+		raise lock_not_available; -- releases the locks, which include tasks that have ended meanwhile
+	exception when lock_not_available then
+		return;
+	end;
+end
+$$;

@@ -1,0 +1,35 @@
+-- Locks and returns up to p_limit running tasks of a lease, in ID order. It skips locked tasks, and those in p_except.
+-- p_silence: how long the lease has gone without a heartbeat. Tasks with a longer lease of their own are left out; null includes them.
+create or replace function pgqueue._lock_running(
+	p_namespace text, p_lease_id uuid, p_silence interval, p_limit bigint, p_except uuid[])
+returns uuid[]
+language plpgsql
+volatile
+as $$
+declare
+	v_ids uuid[];
+begin
+	select array_agg(k.id) into v_ids
+	from (
+		select l.id
+		from (
+			select t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' and (t.id = any (p_except)) is not true
+				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_silence) is not true
+			order by t.id
+			offset 0
+		) r
+		cross join lateral (
+			select t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.id = r.id and t.status = 'RUNNING' and (t.lease_id = p_lease_id) is true
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+			limit 1
+			for no key update skip locked
+		) l
+		limit p_limit
+	) k;
+	return v_ids;
+end
+$$;

@@ -1,0 +1,62 @@
+-- The closed or deleted leases under which tasks are still running, as lost leases. Schema 13 and manual changes can leave such tasks.
+--
+-- It reads task_lease_idx between the open leases, which is empty when archiving has caught up. It stops after 5000 tasks, and pauses for
+-- a minute after an expensive search, such as one through the dead entries that an old snapshot keeps.
+create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
+returns setof pgqueue.lease
+language plpgsql
+volatile
+set enable_bitmapscan = off
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_read constant bigint := pg_stat_get_xact_tuples_returned('pgqueue.task_lease_idx'::regclass);
+	v_ids uuid[];
+	v_id uuid;
+	v_lease pgqueue.lease;
+	v_chore pgqueue.chore;
+begin
+	perform from pgqueue.chore c where c.namespace = p_namespace and c.name = 'orphans' and c.due_at > p_now;
+	if found then
+		return;
+	end if;
+	select array_agg(distinct k.lease_id) filter (where k.status = 'RUNNING') into v_ids
+	from (
+		select t.lease_id, t.status
+		from (
+			select o.id as after, lead(o.id, 1, 'ffffffff-ffff-ffff-ffff-ffffffffffff') over (order by o.id) as before
+			from (
+				select l.id from pgqueue.lease l where l.namespace = p_namespace and l.closed_at is null
+				union all
+				select pgqueue._no_lease()
+			) o
+		) gap
+		cross join lateral (
+			select o.lease_id, o.status
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.lease_id > gap.after and o.lease_id < gap.before
+			order by o.lease_id
+			limit 5000
+		) t
+		limit 5000
+	) k;
+	if v_ids is null and pg_stat_get_xact_tuples_returned('pgqueue.task_lease_idx'::regclass) - v_read > 2000 then
+		v_chore := pgqueue._take_chore(p_namespace, 'orphans', p_now);
+		v_chore.due_at := p_now + interval '1 minute';
+		if v_chore.name is not null then
+			update pgqueue.chore c set due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
+		end if;
+	end if;
+	foreach v_id in array coalesce(v_ids, '{}') loop
+		select l.* into v_lease from pgqueue.lease l where l.namespace = p_namespace and l.id = v_id;
+		v_lease.namespace := p_namespace;
+		v_lease.id := v_id;
+		v_lease.closed_at := coalesce(v_lease.closed_at, p_now);
+		v_lease.lost_at := coalesce(v_lease.lost_at, v_lease.closed_at);
+		return next v_lease;
+	end loop;
+end
+$$;

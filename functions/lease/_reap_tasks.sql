@@ -1,0 +1,52 @@
+-- Reclaims locked tasks of a lost lease, and returns what they became.
+--
+-- Any of the tasks may have killed the worker, so all become suspects. A first crash restricts nothing. Each further one splits the
+-- suspects into quarters, and a last attempt runs without other suspects, so the culprit ends up failing alone.
+create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
+returns pgqueue.task_status[]
+language plpgsql
+volatile
+as $$
+declare
+	v_error constant text := format('lease of worker %s expired at %s', coalesce(p_lease.worker, '(unknown)'),
+		coalesce(p_lease.expires_at, p_lease.lost_at));
+	v_end record;
+	v_statuses pgqueue.task_status[];
+	v_ids uuid[];
+	v_suspects uuid[];
+	v_limits integer[];
+	v_numbers integer[];
+	v_attempts integer[];
+	v_starts timestamptz[];
+begin
+	with dead as materialized (
+		select t.*
+		from unnest(p_task_ids) i (id)
+		cross join lateral (
+			select o.id, o.lease_number, o.attempt, o.max_attempts, o.started_at, o.crash_limit
+			from pgqueue.task_live o
+			where o.namespace = p_lease.namespace and o.id = i.id
+			limit 1
+		) t
+	)
+	select array_agg(d.id), array_agg(case when d.attempt < d.max_attempts then 'READY' else 'LOST' end::pgqueue.task_status),
+		array_agg(d.lease_number), array_agg(d.attempt), array_agg(d.started_at), array_agg(d.id) filter (where d.crash_limit is not null),
+		array_agg(case when d.attempt + 1 >= d.max_attempts then 1 when d.crash_limit is null then 1000000
+			else (select count(o.crash_limit)::integer + 3 from dead o) / 4 end)
+	into v_ids, v_statuses, v_numbers, v_attempts, v_starts, v_suspects, v_limits
+	from dead d;
+	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
+	if p_lease.suspects is not null then -- for _diagnose_crashes
+		perform from pgqueue.lease l where l.namespace = p_lease.namespace and l.id = p_lease.id for no key update skip locked;
+		if found then
+			update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id;
+		end if;
+	end if;
+	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
+	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now, v_error
+	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
+	on conflict do nothing;
+	perform pgqueue._ended(p_lease.namespace, v_end.ended);
+	return v_end.statuses;
+end
+$$;

@@ -1,0 +1,208 @@
+package integration_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+)
+
+// openTransaction starts a transaction in a new session, and takes its snapshot.
+func (e *env) openTransaction(t testing.TB, level string) *pgx.Conn {
+	t.Helper()
+	conn := e.session(t, level)
+	exec(t, conn, "begin")
+	exec(t, conn, "select 1")
+	return conn
+}
+
+func (e *env) closeLeaseKeeping(t testing.TB, db gen.DB, lease uuid.UUID, keep ...uuid.UUID) int64 {
+	t.Helper()
+	released, err := gen.CloseLease(t.Context(), db, gen.CloseLeaseParams{LeaseID: lease, Keep: keep, Namespace: &e.ns})
+	if err != nil {
+		t.Fatalf("close_lease: %v", err)
+	}
+	return released
+}
+
+func (e *env) wantAttempt(t testing.TB, id uuid.UUID, status gen.TaskStatus, attempt int) {
+	t.Helper()
+	if task := e.task(t, id); task.Status != status || task.Attempt != attempt {
+		t.Fatalf("the task is %s with attempt %d, want %s with %d", task.Status, task.Attempt, status, attempt)
+	}
+}
+
+func (e *env) wantRenewal(t testing.TB, lease uuid.UUID, want bool) {
+	t.Helper()
+	renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
+	if err != nil || renewal.Renewed != want {
+		t.Fatalf("renew_lease: %s, %v; want renewed = %t", show(renewal), err, want)
+	}
+}
+
+func (e *env) wantAllLeasesClosed(t testing.TB) {
+	t.Helper()
+	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where namespace = $1::text and closed_at is null", e.ns); n != 0 {
+		t.Errorf("%d leases are not closed", n)
+	}
+	e.checkScope(t)
+}
+
+// L26: a claim that commits after the snapshot of close_lease or reap_lost stays reclaimable, also if no call ever uses READ COMMITTED.
+func TestL26_ClaimAfterSnapshot(t *testing.T) {
+	t.Parallel()
+	database := newEnv(t)
+	for _, level := range []string{repeatableRead, serializable} {
+		for _, call := range []string{"close_lease", "reap_lost"} {
+			t.Run(level+"/"+call, func(t *testing.T) {
+				e := database.scope()
+				lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
+				claimer := e.openTransaction(t, readCommitted)
+				e.claim(t, claimer, lease, id)
+				attempts := 0
+				if call == "reap_lost" {
+					e.expire(t, lease)
+					attempts = 1
+				}
+				strict := e.openTransaction(t, level)
+				exec(t, claimer, "commit")
+				if call == "close_lease" {
+					e.closeLeaseKeeping(t, strict, lease)
+				}
+				e.reap(t, strict)
+				e.reap(t, strict)
+				exec(t, strict, "commit")
+				e.checkScope(t)
+				e.wantRenewal(t, lease, false)
+				e.reap(t, strict)
+				e.wantAttempt(t, id, gen.TaskStatusReady, attempts)
+				e.wantAllLeasesClosed(t)
+			})
+		}
+		t.Run(level+"/kept", func(t *testing.T) {
+			e := database.scope()
+			lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
+			strict := e.openTransaction(t, level)
+			e.claim(t, e.pool, lease, id)
+			e.closeLeaseKeeping(t, strict, lease, id)
+			exec(t, strict, "commit")
+			e.reap(t, e.pool)
+			e.wantRenewal(t, lease, true)
+			e.wantAttempt(t, id, gen.TaskStatusRunning, 1)
+		})
+	}
+}
+
+// L26: reap_lost reclaims running tasks whose lease is closed or gone, as schema 13 could leave them, and no others.
+func TestL26_OrphanedTasks(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	var leases, ids []uuid.UUID
+	for i := range 5 {
+		leases, ids = append(leases, e.lease(t, time.Hour)), append(ids, e.add(t, gen.EnqueueParams{Queue: ptr(string(rune('a' + i)))}))
+		e.claim(t, e.pool, leases[i], ids[i], string(rune('a'+i)))
+	}
+	exec(t, e.pool, "delete from pgqueue.lease where namespace = $1::text and id in ($2::uuid, $3::uuid)", e.ns, leases[0], leases[4])
+	exec(t, e.pool, "update pgqueue.lease set closed_at = now(), expires_at = null where namespace = $1::text and id = $2::uuid", e.ns, leases[2])
+	e.reap(t, e.pool)
+	for i, status := range []gen.TaskStatus{"READY", "RUNNING", "READY", "RUNNING", "READY"} {
+		e.wantAttempt(t, ids[i], status, 1)
+	}
+	e.checkScope(t)
+}
+
+// L27: a locked task delays only its own release.
+func TestL27_LockedTask(t *testing.T) {
+	t.Parallel()
+	database := newEnv(t)
+	for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
+		t.Run(call, func(t *testing.T) {
+			e := database.scope()
+			lease := e.lease(t, time.Hour)
+			locked := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
+			free := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
+			handler := e.openTransaction(t, readCommitted)
+			exec(t, handler, "select pgqueue.guard($1::uuid, $2::integer, $3::text)", locked.ID, locked.LeaseNumber, e.ns)
+			if call == "reap_lost" {
+				e.expire(t, lease)
+			} else if released := e.closeLeaseKeeping(t, e.pool, lease); released != 1 {
+				t.Errorf("close_lease released %d tasks, want 1", released)
+			}
+			e.reap(t, e.pool)
+			e.wantAttempt(t, free.ID, gen.TaskStatusReady, attempts)
+			e.wantAttempt(t, locked.ID, gen.TaskStatusRunning, 1)
+			e.checkScope(t)
+			exec(t, handler, "rollback")
+			e.reap(t, e.pool)
+			e.wantAttempt(t, locked.ID, gen.TaskStatusReady, attempts)
+			e.wantAllLeasesClosed(t)
+		})
+	}
+}
+
+// L27: a session that is stalled in a claim or a heartbeat does not protect the other tasks of its lease.
+func TestL27_LockedLease(t *testing.T) {
+	t.Parallel()
+	database := newEnv(t)
+	for _, stalledIn := range []string{"claim", "heartbeat"} {
+		for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
+			t.Run(stalledIn+"/"+call, func(t *testing.T) {
+				e := database.scope()
+				lease := e.lease(t, time.Hour)
+				earlier := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
+				later := e.add(t, gen.EnqueueParams{})
+				stalled := e.openTransaction(t, readCommitted)
+				e.claim(t, stalled, lease, later)
+				if call == "reap_lost" {
+					e.expire(t, lease)
+				}
+				if stalledIn == "heartbeat" {
+					exec(t, stalled, "select pgqueue.renew_lease($1::uuid, $2::text)", lease, e.ns)
+				}
+				if call == "close_lease" {
+					e.closeLeaseKeeping(t, e.pool, lease)
+				}
+				e.reap(t, e.pool)
+				e.wantAttempt(t, earlier.ID, gen.TaskStatusReady, attempts)
+				exec(t, stalled, "commit")
+				e.checkScope(t)
+				e.wantRenewal(t, lease, stalledIn == "heartbeat")
+				if stalledIn == "heartbeat" {
+					e.closeLeaseKeeping(t, e.pool, lease)
+					attempts = 0
+				}
+				e.reap(t, e.pool)
+				e.wantAttempt(t, later, gen.TaskStatusReady, attempts)
+				e.wantAllLeasesClosed(t)
+			})
+		}
+	}
+}
+
+// A worker that has lost the result of a claim learns from close_lease what it took, however long that claim runs.
+func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	lease := e.lease(t, time.Hour)
+	kept := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
+	lost := e.add(t, gen.EnqueueParams{})
+	claimer, closer := e.openTransaction(t, readCommitted), e.session(t, readCommitted)
+	e.claim(t, claimer, lease, lost)
+	done := make(chan error, 1)
+	go func() {
+		_, err := gen.CloseLease(t.Context(), closer, gen.CloseLeaseParams{LeaseID: lease, Keep: []uuid.UUID{kept.ID}, Namespace: &e.ns})
+		done <- err
+	}()
+	pgtest.WaitBlocked(t, e.pool, closer.PgConn().PID())
+	exec(t, claimer, "commit")
+	if err := wait(t, done); err != nil {
+		t.Fatal(err)
+	}
+	e.wantAttempt(t, lost, gen.TaskStatusReady, 0)
+	e.wantAttempt(t, kept.ID, gen.TaskStatusRunning, 1)
+	e.wantRenewal(t, lease, true)
+}
