@@ -8,10 +8,6 @@ const (
 	aheadTime = 20 * time.Millisecond
 	// mostAhead is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
 	mostAhead = 1600
-	// splitAbove is the largest prefetch for a single claim. Beyond it, a claim's fixed costs are negligible and one server process is the bottleneck.
-	splitAbove = 400
-	// splitPause is how long a worker makes only single claims after a split claim failed, for example because of a connection limit.
-	splitPause = time.Minute
 	// stuckTime is how long tasks that were claimed ahead wait for a slot before they are handed back: those before them take longer than the last ones.
 	stuckTime = 100 * time.Millisecond
 )
@@ -22,7 +18,6 @@ type ahead struct {
 	last     int
 	begun    time.Time // when the last claim began
 	returned time.Time // when it returned
-	failed   time.Time // when a split claim last failed
 }
 
 // tasks is for the next claim, which begins now. more: the last one got all that it asked for.
@@ -39,14 +34,6 @@ func (a *ahead) tasks(more bool) int {
 		a.last = min(max(2*a.last, 50), mostAhead)
 	}
 	return a.last
-}
-
-// split returns how many tasks of a batch to fetch in a second, concurrent claim. A worker with one slot never splits, so its tasks stay in order.
-func (a *ahead) split(batch, prefetch, concurrency int) int {
-	if prefetch <= splitAbove || concurrency == 1 || time.Since(a.failed) < splitPause {
-		return 0
-	}
-	return batch / 2
 }
 
 // startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is wasted work.

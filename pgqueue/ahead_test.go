@@ -6,25 +6,6 @@ import (
 	"time"
 )
 
-func TestOnlyLargePrefetchesAreSplit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var a ahead
-		for _, c := range []struct{ batch, prefetch, concurrency, want int }{
-			{500, 400, 100, 0}, {900, 800, 100, 450}, {6600, 1600, 5000, 3300}, {801, 800, 1, 0},
-		} {
-			if got := a.split(c.batch, c.prefetch, c.concurrency); got != c.want {
-				t.Errorf("%+v: the second claim gets %d tasks", c, got)
-			}
-		}
-		a.failed = time.Now()
-		during := a.split(900, 800, 100)
-		time.Sleep(splitPause)
-		if after := a.split(900, 800, 100); during != 0 || after != 450 {
-			t.Errorf("the second claim gets %d tasks right after a failure and %d after the pause", during, after)
-		}
-	})
-}
-
 func TestPrefetchFollowsHandlerTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ms = time.Millisecond

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // Await waits for a task to finish and returns the value that its handler passed to SetResult. It also works for
@@ -113,7 +114,7 @@ func (a *awaiter) ask(ctx context.Context, ids []TaskID) {
 		for i := range all {
 			a.answer(a.client.found(&all[i]))
 		}
-	case !unanswered(err): // else the database may be back soon, and the callers say how long they wait
+	case !conn.Unavailable(err): // else the database may be back soon, and the callers say how long they wait
 		for _, id := range ids {
 			a.answer(id, awaited{err: err})
 		}

@@ -71,7 +71,9 @@ func next(more bool, every time.Duration) time.Duration {
 
 // reap takes back tasks of dead workers, this one's own former leases among them.
 func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
-	reaped, err := w.own.Reap(ctx)
+	reaped, err := ownCall(ctx, w, func(db gen.DB) (Reaped, error) {
+		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
+	})
 	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
 	if more {
 		w.log.Info("reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
@@ -83,30 +85,30 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 // wake lets tasks go on that wait for a resource key although it has room. The database knows when the next one will have some: a worker that came
 // back a little early would find nothing, and come a second too late.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
-	return call(ctx, w.own, func(db gen.DB) (time.Duration, error) {
-		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.own.namespace})
+	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
+		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})
 	})
 }
 
 // runSchedules enqueues what schedules have due. All workers do it, and share the work.
 func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
-	return call(ctx, w.own, func(db gen.DB) (time.Duration, error) {
-		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.own.namespace})
+	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
+		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
 	})
 }
 
 // archive moves finished tasks to the history. The database lets one worker at a time do it.
 func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
-	more, err := call(ctx, w.own, func(db gen.DB) (bool, error) {
-		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.own.namespace})
+	more, err := ownCall(ctx, w, func(db gen.DB) (bool, error) {
+		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.client.namespace})
 	})
 	return next(more, archiveInterval), err
 }
 
 // prune deletes old tasks bit by bit. The database sees to it that one worker at a time does it, and no more often than it takes.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
-	pruned, err := call(ctx, w.own, func(db gen.DB) (gen.Pruned, error) {
-		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.own.namespace})
+	pruned, err := ownCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
+		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})
 	})
 	return next(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
@@ -119,8 +121,8 @@ func (w *Worker) unhandled() func(ctx context.Context) (time.Duration, error) {
 		if under == nil {
 			return jitter(w.config.ReapInterval), nil
 		}
-		types, err := call(ctx, w.own, func(db gen.DB) ([]gen.UnhandledType, error) {
-			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: under.id, Namespace: &w.own.namespace})
+		types, err := ownCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {
+			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: under.id, Namespace: &w.client.namespace})
 		})
 		for _, t := range types {
 			if !said[t] {

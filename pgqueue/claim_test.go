@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -107,31 +106,14 @@ func (r *claimRig) drain(t *testing.T, n int) {
 	}
 }
 
-// The first claim to return is held up, and the other's tasks start without it.
-func TestLargePrefetchUsesTwoIndependentClaims(t *testing.T) {
-	t.Parallel()
-	var claims atomic.Int64
-	var r *claimRig
-	r = newClaimRig(t, 1000, pgqueue.Middleware{Claimed: func(context.Context, string, int, time.Duration, error) {
-		if claims.Add(1) == 1 {
-			r.await(t, "pgqueue.task where status = 'SUCCESSFUL'", 450)
-		}
-	}})
-	r.PrefetchFirst(800)
-	r.drain(t, 1000)
-	if !slices.Equal(r.sizes[:2], []int{450, 450}) {
-		t.Errorf("the claims returned %v tasks", r.sizes)
-	}
-}
-
-// L17: a split claim takes no last attempt, and its empty result does not end the run.
-func TestSplitClaimLeavesLastAttempts(t *testing.T) {
+// L17: a claim prefetches no last attempt.
+func TestPrefetchLeavesLastAttempts(t *testing.T) {
 	t.Parallel()
 	r := newClaimRig(t, 1000, pgqueue.Middleware{})
 	r.exec(t, "update pgqueue.task set max_attempts = 1")
 	r.PrefetchFirst(800)
 	r.drain(t, 1000)
-	if !slices.Equal(r.sizes[:2], []int{0, 0}) {
+	if r.sizes[0] != 100 {
 		t.Errorf("the claims returned %v tasks", r.sizes)
 	}
 }
@@ -150,7 +132,7 @@ func TestHandBackUnderARetiredLease(t *testing.T) {
 	observer.Wait()
 }
 
-func TestHalfOfASplitClaimFails(t *testing.T) {
+func TestFailedClaimIsLoggedAndRepeated(t *testing.T) {
 	t.Parallel()
 	r := newClaimRig(t, 2000, pgqueue.Middleware{})
 	r.exec(t, `create sequence updates;
@@ -160,14 +142,9 @@ func TestHalfOfASplitClaimFails(t *testing.T) {
 			return new;
 		end $$;
 		create trigger fail_once before update on pgqueue.task_live for each row execute function fail_once()`)
-	// Batches without a lease use up sizes too, so there are more than the test needs.
-	r.PrefetchFirst(slices.Repeat([]int{800}, 1000)...)
 	r.drain(t, 2000)
 	if !strings.Contains(r.log.String(), "injected fault") {
 		t.Errorf("the error was not logged:\n%s", &r.log)
-	}
-	if r.sizes[0]+r.sizes[1] != 450 || r.sizes[2] <= 800 {
-		t.Errorf("the claims returned %v tasks, want one half and then an unsplit batch", r.sizes)
 	}
 }
 

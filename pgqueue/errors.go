@@ -154,11 +154,6 @@ func serverError(err error) *pgconn.PgError {
 	return &pgconn.PgError{Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n')}
 }
 
-func readOnly(err error) bool {
-	server := serverError(err)
-	return server != nil && server.Code == codeReadOnly
-}
-
 // advise adds to the error of a program's first call what to run against it. grant is the function that gives the right to the call.
 func advise(err error, role, grant string) error {
 	var server *pgconn.PgError

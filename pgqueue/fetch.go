@@ -21,14 +21,9 @@ func (w *Worker) fetch(ctx context.Context) {
 		busy := w.leases.busy()
 		w.look.reset()
 		begun := time.Now()
-		second := a.split(most, prefetch, w.config.Concurrency)
-		claimed, err := w.claimBatch(ctx, most, prefetch, second, p.waitFor())
+		claimed, err := w.claim(ctx, most, prefetch, p.waitFor())
 		a.returned = time.Now()
-		if second > 0 && err != nil {
-			a.failed = a.returned
-		}
-		// A split claim cannot show that the queue is empty: it leaves the tasks that cannot be prefetched.
-		more = claimed.tasks >= most-prefetch || second > 0
+		more = claimed.tasks >= most-prefetch
 		backlog = claimed.tasks == most && !claimed.urgent
 		if claimed.tasks > 0 || err != nil {
 			p.timer.forget()
@@ -46,7 +41,7 @@ func (w *Worker) fetch(ctx context.Context) {
 		case err != nil:
 			failures++
 			w.warn("claim", err)
-			w.client.route.pause(ctx, jitter(backoff(failures)))
+			w.db.Backoff(ctx, failures)
 		case more:
 			p.found = time.Now()
 			if prefetch > 0 {

@@ -25,7 +25,7 @@ func (c *Client) freshRead(ctx context.Context, taskName string, raced gen.Recei
 	ctx, cancel := context.WithTimeout(ctx, freshReadTimeout)
 	defer cancel()
 	var found []gen.Receipt
-	err := c.transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) (err error) {
+	err := c.db.Transact(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) (err error) {
 		if _, err := tx.Exec(ctx, freshReadLimits); err != nil {
 			return err
 		}

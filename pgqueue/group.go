@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // GroupOptions control when a group's final task starts.
@@ -18,7 +19,7 @@ type GroupOptions struct {
 // EnqueueGroup atomically enqueues member tasks and a final task that starts when they have all finished. The
 // final task's ID is the group ID.
 func (c *Client) EnqueueGroup(ctx context.Context, last Request, members []Request, options GroupOptions) (receipt Receipt, err error) {
-	err = c.routed(ctx, false, func(tx gen.DB) error {
+	err = c.db.Do(ctx, conn.Transaction, func(tx gen.DB) error {
 		receipt, err = c.EnqueueGroupTx(ctx, tx, last, members, options)
 		return err
 	})

@@ -41,15 +41,15 @@ type leases struct {
 }
 
 func newLeases(w *Worker) *leases {
-	return &leases{w: w, missing: newSignal(), moved: w.client.route.moved.next(), runs: make(map[*run]struct{})}
+	return &leases{w: w, missing: newSignal(), moved: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
 }
 
 func (l *leases) open(ctx context.Context) error {
 	asked := time.Now()
-	id, err := call(ctx, l.w.own, func(db gen.DB) (uuid.UUID, error) {
+	id, err := ownCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
 		return gen.OpenLease(ctx, db, gen.OpenLeaseParams{
 			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(),
-			Namespace: &l.w.own.namespace,
+			Namespace: &l.w.client.namespace,
 		})
 	})
 	if err != nil {
@@ -86,8 +86,8 @@ func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
 }
 
 func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (handedBack int64, err error) {
-	handedBack, err = call(ctx, l.w.own, func(db gen.DB) (int64, error) {
-		return gen.CloseLease(ctx, db, gen.CloseLeaseParams{LeaseID: one.id, Keep: keep, Namespace: &l.w.own.namespace})
+	handedBack, err = ownCall(ctx, l.w, func(db gen.DB) (int64, error) {
+		return gen.CloseLease(ctx, db, gen.CloseLeaseParams{LeaseID: one.id, Keep: keep, Namespace: &l.w.client.namespace})
 	})
 	if err != nil {
 		err = fmt.Errorf("close lease: %w", err)
@@ -146,8 +146,8 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.w.callLimit())
 	defer cancel()
 	asked := time.Now()
-	renewal, err := call(ctx, l.w.own, func(db gen.DB) (gen.LeaseRenewal, error) {
-		return gen.RenewLease(ctx, db, gen.RenewLeaseParams{LeaseID: one.id, Namespace: &l.w.own.namespace})
+	renewal, err := ownCall(ctx, l.w, func(db gen.DB) (gen.LeaseRenewal, error) {
+		return gen.RenewLease(ctx, db, gen.RenewLeaseParams{LeaseID: one.id, Namespace: &l.w.client.namespace})
 	})
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):

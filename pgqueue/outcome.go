@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
@@ -127,7 +128,7 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 			o.observeBatch(batch, lost)
 			break
 		}
-		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !o.w.client.route.pause(ctx, jitter(backoff(failures))) {
+		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !o.w.db.Backoff(ctx, failures) {
 			o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(batch), "error", err)
 			for _, r := range batch {
 				o.w.leases.retire(r.lease)
@@ -143,14 +144,14 @@ func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx con
 }
 
 func (o *outcomes) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
-	p := gen.CompleteManyParams{Namespace: &o.w.own.namespace}
+	p := gen.CompleteManyParams{Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(done)
 	if slices.ContainsFunc(done, func(r *run) bool { return r.result != nil }) {
 		for _, r := range done {
 			p.Results = append(p.Results, r.result)
 		}
 	}
-	return call(ctx, o.w.own, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
+	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
 }
 
 // closeKeys closes the resource keys that handlers asked to close. It comes before the outcomes, which give the tasks' places to others. A key
@@ -169,8 +170,10 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 			o.w.log.Error("resource key not closed", "key", key, "error", "it is not valid text")
 			continue
 		}
-		err := o.w.own.CloseScope(ctx, key, delay)
-		if unanswered(err) {
+		_, err := ownCall(ctx, o.w, func(db gen.DB) (struct{}, error) {
+			return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &o.w.client.namespace})
+		})
+		if conn.Unavailable(err) {
 			return err
 		} else if err != nil {
 			o.w.log.Error("resource key not closed", "key", key, "error", err)
@@ -183,7 +186,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 	if err := o.closeKeys(ctx, failed); err != nil {
 		return nil, err
 	}
-	p := gen.FailManyParams{Namespace: &o.w.own.namespace}
+	p := gen.FailManyParams{Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(failed)
 	for _, r := range failed {
 		var after *time.Duration
@@ -197,7 +200,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 		p.RetryAfter = append(p.RetryAfter, after)
 		p.Discard = append(p.Discard, errors.As(r.err, new(discard)))
 	}
-	written, err := call(ctx, o.w.own, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
+	written, err := ownCall(ctx, o.w, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
 	for i, f := range written {
 		switch {
 		case f.Result == gen.WriteResultOK:
@@ -235,14 +238,14 @@ func (o *outcomes) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID
 	if err := o.closeKeys(ctx, snoozed); err != nil {
 		return nil, err
 	}
-	p := gen.SnoozeManyParams{Namespace: &o.w.own.namespace}
+	p := gen.SnoozeManyParams{Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(snoozed)
 	for _, r := range snoozed {
 		var s snooze
 		errors.As(r.err, &s)
 		p.Delays = append(p.Delays, s.delay)
 	}
-	return call(ctx, o.w.own, func(db gen.DB) ([]uuid.UUID, error) { return gen.SnoozeMany(ctx, db, p) })
+	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.SnoozeMany(ctx, db, p) })
 }
 
 // named lists what the database knows runs by.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // reconcile repairs what an asynchronous standby may have missed, after each failover until ctx ends.
@@ -20,7 +21,7 @@ func (l *leases) reconcile(ctx context.Context) {
 			return
 		case <-l.moved.Done():
 		}
-		l.moved = l.w.client.route.moved.next()
+		l.moved = l.w.client.db.NextFailover()
 		l.w.log.Info("the primary has changed or restarted, checking running tasks")
 
 		l.claiming.Lock()
@@ -42,8 +43,8 @@ func (l *leases) reconcile(ctx context.Context) {
 func (l *leases) verifyClaim(ctx context.Context, r *run) {
 	for failures := 1; r.ctx.Err() == nil; failures++ {
 		checking, cancel := context.WithTimeout(ctx, l.w.callLimit())
-		_, err := call(checking, l.w.own, func(db gen.DB) (struct{}, error) {
-			return struct{}{}, gen.Guard(checking, db, gen.GuardParams{TaskID: r.ID, LeaseNumber: r.LeaseNumber, Namespace: &l.w.own.namespace})
+		_, err := ownCall(checking, l.w, func(db gen.DB) (struct{}, error) {
+			return struct{}{}, gen.Guard(checking, db, gen.GuardParams{TaskID: r.ID, LeaseNumber: r.LeaseNumber, Namespace: &l.w.client.namespace})
 		})
 		cancel()
 		switch {
@@ -51,9 +52,9 @@ func (l *leases) verifyClaim(ctx context.Context, r *run) {
 		case errors.Is(err, ErrLeaseLost):
 			l.w.log.Warn("the new primary does not have this run, cancelling its handler", "task", r.ID, "name", r.Name)
 			r.cancel(ErrLeaseLost)
-		case !unanswered(err):
+		case !conn.Unavailable(err):
 			l.w.warn("verify claim", err)
-		case l.w.client.route.pause(ctx, jitter(backoff(failures))):
+		case l.w.db.Backoff(ctx, failures):
 			continue
 		}
 		return

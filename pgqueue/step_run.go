@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // The database's limits, which are checked before a step has any effect.
@@ -43,7 +44,7 @@ func init() {
 func (t *Task[T]) steps() *runSteps {
 	r := t.left()
 	if r.steps.Load() == nil {
-		var store checkpoint.Store = stepStore{t.client, r}
+		var store checkpoint.Store = stepStore{t.client, r, conn.Handler}
 		if t.client == nil {
 			store = checkpoint.NewMemory(t.ID)
 		}
@@ -91,7 +92,7 @@ func (s *runSteps) storedProgress(r *run) json.RawMessage {
 		// Handlers may hold all connections of the user's pool, so they take turns on one of the worker's.
 		w.loadingProgress.Lock()
 		defer w.loadingProgress.Unlock()
-		store = stepStore{w.own, r}
+		store = stepStore{w.client, r, conn.Worker}
 	}
 	if err := s.load(r.ctx, store); err != nil {
 		s.unread = err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // maxStepTries bounds the repeats of a StepTx after serialization failures.
@@ -20,12 +21,13 @@ var errAlreadySaved = errors.New("the step is already saved")
 
 // stepStore keeps a run's steps in the database.
 type stepStore struct {
-	client *Client
-	run    *run
+	client  *Client
+	run     *run
+	purpose conn.Purpose
 }
 
 func (s stepStore) Load(ctx context.Context) (checkpoint.State, error) {
-	found, err := persistently(ctx, s.run.worker, s.client, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
+	found, err := persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
 		return gen.GetCheckpoint(ctx, db, gen.GetCheckpointParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Namespace: &s.client.namespace})
 	})
 	state := checkpoint.State{Generation: found.Generation, Progress: found.Progress}
@@ -40,14 +42,14 @@ func (s stepStore) save(ctx context.Context, db gen.DB, name string, result json
 }
 
 func (s stepStore) Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
-	saved, err := persistently(ctx, s.run.worker, s.client, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
+	saved, err := persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
 	return saved.Result, err
 }
 
 func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error) {
 	for try := 1; ; try++ {
 		var saved gen.SavedStep
-		err := s.client.transact(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
+		err := s.client.db.Transact(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
 			result, err := f(tx)
 			if err != nil {
 				return err
@@ -67,7 +69,7 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 }
 
 func (s stepStore) Wait(ctx context.Context, kind gen.StepKind, name string, length time.Duration) (gen.WaitResult, error) {
-	return persistently(ctx, s.run.worker, s.client, func(ctx context.Context, db gen.DB) (gen.WaitResult, error) {
+	return persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.WaitResult, error) {
 		id, number, namespace := s.run.ID, s.run.LeaseNumber, &s.client.namespace
 		if kind == gen.StepKindSleep {
 			return gen.Sleep(ctx, db, gen.SleepParams{TaskID: id, LeaseNumber: number, Name: name, Duration: length, Namespace: namespace})
@@ -78,13 +80,13 @@ func (s stepStore) Wait(ctx context.Context, kind gen.StepKind, name string, len
 
 // persistently repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,
 // so a step that has had its effect is saved even after a timeout or during shutdown.
-func persistently[T any](ctx context.Context, w *Worker, c *Client, f func(context.Context, gen.DB) (T, error)) (T, error) {
+func persistently[T any](ctx context.Context, w *Worker, purpose conn.Purpose, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	began := time.Now()
 	for failures := 1; ; failures++ {
 		trying, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.callLimit())
-		result, err := call(trying, c, func(db gen.DB) (T, error) { return f(trying, db) })
+		result, err := callFor(trying, w.db, purpose, func(db gen.DB) (T, error) { return f(trying, db) })
 		cancel()
-		if !unanswered(err) || time.Since(began) > w.config.Lease || !c.route.pause(ctx, jitter(backoff(failures))) {
+		if !conn.Unavailable(err) || time.Since(began) > w.config.Lease || !w.db.Backoff(ctx, failures) {
 			return result, err
 		}
 	}

@@ -148,11 +148,11 @@ func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) erro
 	w := d.w
 	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
 	defer cancel()
-	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.own.namespace}
+	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.client.namespace}
 	// If a task is stuck twice, the answer is about its older run: the newer one was claimed after that had ended.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	p.TaskIDs, p.LeaseNumbers = named(stuck)
-	forced, err := call(ctx, w.own, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
+	forced, err := ownCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
 	if err != nil {
 		return err
 	}
@@ -179,10 +179,10 @@ func (d *watchdog) force(ctx context.Context, r *run) error {
 	w, o := d.w, d.overdue[r]
 	// The handler can still write to r.
 	ended := &run{ClaimedTask: r.ClaimedTask, err: fmt.Errorf("%w: the handler did not return within %s", context.Cause(r.handlerCtx), w.config.ForceAfter)}
-	failure, err := call(ctx, w.own, func(db gen.DB) (gen.Failure, error) {
+	failure, err := ownCall(ctx, w, func(db gen.DB) (gen.Failure, error) {
 		return gen.Fail(ctx, db, gen.FailParams{
 			TaskID: r.ID, LeaseNumber: r.LeaseNumber, Error: ended.err.Error(), ErrorType: new("pgqueue.StuckHandler"), ErrorTrace: new(cleanText(o.stack)),
-			Wait: new(false), Namespace: &w.own.namespace,
+			Wait: new(false), Namespace: &w.client.namespace,
 		})
 	})
 	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == lockNotAvailable {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // Task is the task passed to a handler.
@@ -110,7 +111,7 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	if t.client == nil {
 		return nil
 	}
-	written, err := call(ctx, t.client, func(db gen.DB) (gen.WriteResult, error) {
+	written, err := callFor(ctx, t.client.db, conn.Handler, func(db gen.DB) (gen.WriteResult, error) {
 		return gen.SetProgress(ctx, db, gen.SetProgressParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Progress: text, Namespace: &t.client.namespace})
 	})
 	if err == nil && written == gen.WriteResultLeaseLost {

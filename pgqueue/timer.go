@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 const (
@@ -64,8 +65,8 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 	}
 	asking, cancel := context.WithTimeout(ctx, w.callLimit())
 	defer cancel()
-	left, err := call(asking, w.claimer, func(db gen.DB) (time.Duration, error) {
-		return gen.NextDue(asking, db, gen.NextDueParams{LeaseID: under.id, Since: &since, Namespace: &w.own.namespace})
+	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) {
+		return gen.NextDue(asking, db, gen.NextDueParams{LeaseID: under.id, Since: &since, Namespace: &w.client.namespace})
 	})
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease

@@ -49,8 +49,3 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func jitter(d time.Duration) time.Duration {
 	return d - d/10 + time.Duration(rand.Int64N(int64(d/5)+1))
 }
-
-// backoff is the pause after so many failures in a row: it doubles from 100 ms to 10 s.
-func backoff(failures int) time.Duration {
-	return min(100*time.Millisecond<<min(failures-1, 10), 10*time.Second)
-}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
@@ -87,9 +88,8 @@ type Worker struct {
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
 
-	link     *link
-	own      *Client // for the worker's own calls
-	claimer  *Client // like own, on the connections for claims
+	db       *conn.DB // with the worker's own connections
+	trouble  *trouble
 	leases   *leases
 	slots    *slots
 	outcomes *outcomes
@@ -197,17 +197,15 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	if w.observer = observe.From(ctx); w.observer != nil {
 		w.observer.Started(observe.Worker{DB: w.client.pool, Namespace: w.client.namespace, Queues: w.config.Queues, TaskNames: w.taskNames})
 	}
-	var err error
-	if w.link, err = connect(ctx, w.client.pool); err != nil {
+	db, release, err := w.client.db.ForWorker(ctx)
+	if err != nil {
 		return err
 	}
-	defer w.link.disconnect()
-	w.own = w.link.client(w.client, forWorkers)
+	defer release()
+	w.db, w.trouble = db, newTrouble(w)
 	if err := w.leases.open(ctx); err != nil {
-		return advise(err, w.client.role, "grant_worker")
+		return advise(err, w.db.Role, "grant_worker")
 	}
-	w.own.contact = &contact{log: w.log, lost: "database unavailable, retrying", back: "database available again"}
-	w.claimer = w.link.client(w.own, forClaims)
 	types := any("all")
 	if w.taskNames != nil {
 		types = w.taskNames
@@ -221,6 +219,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	var helpers, writer sync.WaitGroup
 	helpers.Go(func() { w.leases.keep(background) })
 	helpers.Go(func() { w.watch(background) })
+	helpers.Go(func() { w.trouble.watch(background) })
 	writer.Go(func() { w.outcomes.write(background) })
 	fetching, stopFetching := context.WithCancel(ctx)
 	defer stopFetching()
@@ -228,10 +227,11 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		helpers.Go(func() { w.repeat(fetching, c) })
 	}
 	if !w.config.NoListen {
-		helpers.Go(func() { w.listen(fetching, w.link, w.config.ListenConfig) })
-		if w.client.locator != nil {
-			helpers.Go(func() { w.listenOnNode(fetching) })
-		}
+		helpers.Go(func() {
+			w.db.Listen(fetching, &conn.Subscription{
+				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.look.ring, Direct: w.config.ListenConfig, Log: w.log,
+			})
+		})
 	}
 
 	w.fetch(fetching)
@@ -294,13 +294,6 @@ func (w *Worker) drain() {
 	defer cancel()
 	if !w.slots.await(ending, w.config.Concurrency) {
 		w.log.Warn("tasks did not finish in time, returning them to the queue", "running", w.slots.taken())
-	}
-}
-
-// warn logs the error of a call of the worker's own, unless the database did not answer: contact speaks of that.
-func (w *Worker) warn(what string, err error) {
-	if !unanswered(err) {
-		w.log.Warn(what, "error", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/pgqueue/pgqueue/internal/failover"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -109,13 +110,10 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	return f(conn)
 }
 
-// tune sets what the URL leaves open. pgx fills in a connect timeout of two minutes.
+// tune sets what the URL leaves open. Without a connect timeout, pgx's pool would wait two minutes.
 func tune(config *pgx.ConnConfig) {
-	failover.LimitHosts(config)
-	config.ConnectTimeout = min(config.ConnectTimeout, connectTimeout)
-	if config.ConnectTimeout == 0 {
-		config.ConnectTimeout = connectTimeout
-	}
+	conn.LimitHosts(config)
+	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "pgqueue"
 	}

@@ -1,4 +1,4 @@
-package pgqueue
+package conn
 
 import (
 	"context"
@@ -11,10 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// link is what all workers have together whose clients have one pool: connections for their own calls, and one for notifications. So a worker for
-// each of many namespaces needs no session for each.
+// link holds the connections that all workers of one pool share: pools for their own calls, and the listeners. So many workers need few sessions.
 type link struct {
-	clients   *pgxpool.Pool // which it is for
+	clients   *pgxpool.Pool // the application's
 	pool      *pgxpool.Pool // the workers' own
 	claims    *pgxpool.Pool // only for claims
 	route     *route
@@ -31,8 +30,8 @@ var links = struct {
 // take 15 s, and no call may wait for that.
 const ownConnections = 1000
 
-// connect makes a pool for the workers' own calls, which opens connections as they are needed. From the client's pool handlers may have
-// taken all: a renewal would wait until one of them ends, and the lease would run out.
+// connect returns the link for an application's pool. Workers need their own connections because handlers may hold all of that pool's,
+// and a heartbeat that waited for one would lose the lease.
 func connect(ctx context.Context, clients *pgxpool.Pool) (*link, error) {
 	links.Lock()
 	defer links.Unlock()
@@ -64,22 +63,15 @@ func newLink(ctx context.Context, clients *pgxpool.Pool, warm int32) (*link, err
 	return &link{clients: clients, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}, nil
 }
 
-// purpose selects one of a link's pools.
-type purpose int
-
-const (
-	forClients purpose = iota
-	forWorkers
-	forClaims
-)
-
-func (l *link) poolFor(p purpose) *pgxpool.Pool {
-	return [...]*pgxpool.Pool{forClients: l.clients, forWorkers: l.pool, forClaims: l.claims}[p]
-}
-
-// client returns a client for a worker's own calls, in the namespace of c.
-func (l *link) client(c *Client, p purpose) *Client {
-	return &Client{pool: l.poolFor(p), purpose: p, route: l.route, locator: c.locator, namespace: c.namespace, plain: c.plain, contact: c.contact}
+func (l *link) poolFor(p Purpose) *pgxpool.Pool {
+	switch p {
+	case Worker:
+		return l.pool
+	case Claim:
+		return l.claims
+	default:
+		return l.clients
+	}
 }
 
 // disconnect closes the connections when the last worker has gone.
@@ -98,15 +90,18 @@ func (l *link) disconnect() {
 
 // close does not wait long for dead connections, which take 15 s to close.
 func (l *link) close() {
-	closed := newSignal()
+	closed := make(chan struct{})
 	go func() {
 		var closing sync.WaitGroup
 		closing.Go(l.pool.Close)
 		closing.Go(l.claims.Close)
 		closing.Wait()
-		closed.ring()
+		close(closed)
 	}()
-	closed.wait(context.Background(), time.Second)
+	select {
+	case <-closed:
+	case <-time.After(time.Second):
+	}
 }
 
 func (l *link) reachable(ctx context.Context) bool {

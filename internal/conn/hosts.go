@@ -1,4 +1,4 @@
-package failover
+package conn
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// HostTimeout is how long a host may take to accept a connection before the next one is tried. pgxpool's default is two minutes.
-const HostTimeout = 3 * time.Second
+// hostTimeout is how long a host may take to accept a connection before the next one is tried. pgxpool's default is two minutes.
+const hostTimeout = 3 * time.Second
 
 // trackTimeout bounds the first query of a connection, for which the pool sets no deadline. It may have to queue at a pooler.
 const trackTimeout = 30 * time.Second
@@ -26,20 +26,20 @@ type host struct {
 	port uint16
 }
 
-// MultiHost reports whether config names several hosts. A single host also has a fallback with sslmode=prefer.
-func MultiHost(config *pgx.ConnConfig) bool {
+// multiHost reports whether config names several hosts. A single host also has a fallback with sslmode=prefer.
+func multiHost(config *pgx.ConnConfig) bool {
 	return slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 }
 
-// LimitHosts applies HostTimeout if config has several hosts and no connect_timeout.
+// LimitHosts applies hostTimeout if config has several hosts and no connect_timeout.
 func LimitHosts(config *pgx.ConnConfig) {
-	if MultiHost(config) {
-		config.ConnectTimeout = cmp.Or(config.ConnectTimeout, HostTimeout)
+	if multiHost(config) {
+		config.ConnectTimeout = cmp.Or(config.ConnectTimeout, hostTimeout)
 	}
 }
 
-// Configure makes a pool skip silent hosts, and tracks all its connections. Existing hooks keep running.
-func (t *Tracker) Configure(config *pgxpool.Config) {
+// configure makes a pool skip silent hosts, and tracks all its connections. Existing hooks keep running.
+func (t *tracker) configure(config *pgxpool.Config) {
 	LimitHosts(config.ConnConfig)
 	before, after := config.BeforeConnect, config.AfterConnect
 	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
@@ -60,13 +60,13 @@ func (t *Tracker) Configure(config *pgxpool.Config) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, trackTimeout)
 		defer cancel()
-		_, err := t.Track(ctx, conn.PgConn())
+		_, err := t.track(ctx, conn.PgConn())
 		return err
 	}
 }
 
 // preferLastHost starts with the host that was reached last, so that only one connection pays for a silent host.
-func (t *Tracker) preferLastHost(c *pgx.ConnConfig) {
+func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	if c.ValidateConnect == nil {
 		return // without target_session_attrs, that host could be a standby
 	}
@@ -134,12 +134,12 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 	}
 }
 
-// WithConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
+// withConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
 // connectLimit bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
 // Its sockets are closed when it returns, even if the server is silent: pgx alone would keep them for 15 seconds.
-func (t *Tracker) WithConn(ctx context.Context, config *pgxpool.Config, connectLimit time.Duration, f func(*pgx.Conn) error) (err error) {
+func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, connectLimit time.Duration, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
-	t.Configure(config)
+	t.configure(config)
 	hosts := time.Duration(1 + len(config.ConnConfig.Fallbacks))
 	connecting, cancel := context.WithTimeout(ctx, max(connectLimit, hosts*config.ConnConfig.ConnectTimeout))
 	defer cancel()

@@ -1,4 +1,4 @@
-package pgqueue
+package conn
 
 import (
 	"bytes"
@@ -26,19 +26,19 @@ func TestL16_LinesOfAnOutage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log bytes.Buffer
-				contact := &contact{log: slog.New(slog.NewTextHandler(&log, nil)), lost: "lost", back: "back"}
+				outage := &Outage{Log: slog.New(slog.NewTextHandler(&log, nil)), Lost: "lost", Back: "back"}
 				for range c.outages {
 					hanging := time.Now()
 					for end := time.Now().Add(c.away); time.Now().Before(end); {
 						begun := time.Now()
 						time.Sleep(100 * time.Millisecond)
 						for range 3 {
-							contact.fail(begun, errors.New("refused"))
+							outage.Fail(begun, errors.New("refused"))
 						}
-						contact.succeed(hanging) // it was answered before the first failed
+						outage.Succeed(hanging) // it was answered before the first failed
 					}
-					contact.succeed(time.Now())
-					contact.fail(hanging, errors.New("timeout"))
+					outage.Succeed(time.Now())
+					outage.Fail(hanging, errors.New("timeout"))
 					time.Sleep(c.between)
 				}
 				if n := strings.Count(log.String(), "\n"); n > c.want || strings.Count(log.String(), "msg=back") == 0 {

@@ -1,4 +1,4 @@
-package pgqueue
+package conn
 
 import (
 	"fmt"

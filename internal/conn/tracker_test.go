@@ -1,4 +1,4 @@
-package failover
+package conn
 
 import (
 	"testing"
@@ -22,7 +22,7 @@ func TestWhichConnectionsAreClosed(t *testing.T) {
 		"pooler switched servers": {true, session{server: "2", cluster: "c", address: "a", writable: true}, false},
 		"another pooler":          {true, session{server: "2", cluster: "c", address: "b", writable: true}, true},
 	} {
-		tracker, aborted := NewTracker(nil), false
+		tracker, aborted := newTracker(nil), false
 		first := session{server: "1", cluster: "c", address: "a", writable: true, pooled: c.pooled, abort: func() { aborted = true }}
 		if tracker.record(new(pgconn.PgConn), first) {
 			t.Errorf("%s: the first connection counts as a failover", name)
@@ -41,8 +41,8 @@ func TestLimitHosts(t *testing.T) {
 	t.Setenv("PGCONNECT_TIMEOUT", "")
 	for url, want := range map[string]time.Duration{
 		"postgres://a/db?sslmode=prefer":       0,
-		"postgres://a,b/db":                    HostTimeout,
-		"postgres://a:1,a:2/db":                HostTimeout,
+		"postgres://a,b/db":                    hostTimeout,
+		"postgres://a:1,a:2/db":                hostTimeout,
 		"postgres://a,b/db?connect_timeout=20": 20 * time.Second,
 	} {
 		config, err := pgx.ParseConfig(url)

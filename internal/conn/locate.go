@@ -1,4 +1,4 @@
-package pgqueue
+package conn
 
 import (
 	"context"
@@ -16,14 +16,14 @@ type location struct {
 	*link
 
 	address gen.NodeAddress
-	plain   bool // as in Client
+	server  Server
 }
 
 // locator tracks the node of one namespace. An outdated location is slower but correct, so calls never wait for a lookup.
 type locator struct {
 	router    *Router
 	namespace string
-	contact   *contact
+	outage    *Outage
 
 	at    atomic.Pointer[location]  // nil for the coordinator
 	due   atomic.Pointer[time.Time] // of the next lookup; nil while one is running
@@ -36,7 +36,7 @@ func (l *locator) current() *location {
 		return nil
 	}
 	if due := l.due.Load(); due != nil && time.Now().After(*due) && l.due.CompareAndSwap(due, nil) {
-		if time.Since(*due) > l.router.config.RefreshInterval+probeLimit {
+		if time.Since(*due) > l.router.refresh+probeLimit {
 			l.set(nil) // the client was idle, and the node may have left the cluster since
 		}
 		l.router.background(func() { l.refresh(l.router.alive) })
@@ -48,11 +48,11 @@ func (l *locator) current() *location {
 func (l *locator) refresh(ctx context.Context) {
 	begun := time.Now()
 	if err := l.lookUp(ctx); err == nil {
-		l.contact.succeed(begun)
+		l.outage.Succeed(begun)
 	} else if ctx.Err() == nil {
-		l.contact.fail(begun, err)
+		l.outage.Fail(begun, err)
 	}
-	l.due.Store(new(time.Now().Add(l.router.config.RefreshInterval)))
+	l.due.Store(new(time.Now().Add(l.router.refresh)))
 }
 
 // lookUp asks the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location stays.
@@ -82,53 +82,18 @@ func (l *locator) reach(ctx context.Context, address gen.NodeAddress) (*location
 	if err != nil {
 		return nil, err
 	}
-	plain, _, err := node.route.checkServer(ctx, node.pool)
+	server, err := node.route.checkServer(ctx, node.pool)
+	if err == nil && server.Standby {
+		err = errReadOnly
+	}
 	if err != nil {
 		return nil, fmt.Errorf("node %s:%d: %w", address.Host, address.Port, err)
 	}
-	return &location{link: node, address: address, plain: plain}, nil
+	return &location{link: node, address: address, server: server}, nil
 }
 
 func (l *locator) set(at *location) {
 	if old := l.at.Swap(at); (old == nil) != (at == nil) || old != nil && old.link != at.link {
 		l.moved.send()
-	}
-}
-
-// onNode runs f on the namespace's node. If sent is false, f did not run and the caller should use the coordinator.
-func (c *Client) onNode(ctx context.Context, single bool, f func(gen.DB) error) (sent bool, err error) {
-	at := c.locator.current() //nolint:contextcheck // the lookup outlives this call
-	if at == nil {
-		return false, nil
-	}
-	begun := time.Now()
-	err = at.route.readCommitted(ctx, at.poolFor(c.purpose), single && at.plain, func(db gen.DB) error {
-		sent = true
-		return f(db)
-	})
-	if sent || ctx.Err() != nil {
-		return true, err
-	}
-	c.locator.contact.fail(begun, err)
-	c.locator.set(nil)
-	return false, nil
-}
-
-// listenOnNode wakes the worker on notifications from its namespace's current node, until ctx ends or the router is closed.
-func (w *Worker) listenOnNode(ctx context.Context) {
-	l := w.client.locator
-	ctx, stop := until(ctx, l.router.alive)
-	defer stop()
-	for ctx.Err() == nil {
-		here, cancel := until(ctx, l.moved.next())
-		if at := l.at.Load(); at != nil {
-			direct := w.config.ListenConfig
-			if direct != nil {
-				direct = redirect(direct, at.address)
-			}
-			w.listen(here, at.link, direct)
-		}
-		<-here.Done()
-		cancel()
 	}
 }

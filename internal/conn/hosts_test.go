@@ -1,4 +1,4 @@
-package failover
+package conn
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func TestWithConnClosesSocketsOfStalledServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var server stalledServer
-				err := NewTracker(nil).WithConn(t.Context(), server.config(t, c.attributes), 10*time.Second, func(*pgx.Conn) error { return nil })
+				err := newTracker(nil).withConn(t.Context(), server.config(t, c.attributes), 10*time.Second, func(*pgx.Conn) error { return nil })
 				if !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("error is %v, want a timeout", err)
 				}

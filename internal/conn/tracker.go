@@ -1,8 +1,4 @@
-// Package failover detects that another server has become the primary, and closes the connections to the previous one.
-//
-// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that has not
-// been seen before. A restart counts too, which is harmless: it has already ended the old connections.
-package failover
+package conn
 
 import (
 	"context"
@@ -41,8 +37,11 @@ func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
 
-// Tracker follows the primary of one database. It is safe for concurrent use.
-type Tracker struct {
+// tracker detects that another server has become the primary, and closes the connections to the previous one. It is safe for concurrent use.
+//
+// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that has not
+// been seen before. A restart counts too, which is harmless: it has already ended the old connections.
+type tracker struct {
 	onMove func()
 
 	mu        sync.Mutex
@@ -51,25 +50,25 @@ type Tracker struct {
 	reached   map[host]time.Time
 }
 
-// NewTracker returns a tracker that calls onMove after each change of primary.
-func NewTracker(onMove func()) *Tracker {
-	return &Tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
+// newTracker returns a tracker that calls onMove after each change of primary.
+func newTracker(onMove func()) *tracker {
+	return &tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
 }
 
-// Track makes sure that conn is closed when its server is replaced, and reports whether that has already happened.
+// track makes sure that conn is closed when its server is replaced, and reports whether that has already happened.
 // It queries the server only the first time it sees a connection.
-func (t *Tracker) Track(ctx context.Context, conn *pgconn.PgConn) (aborted bool, err error) {
+func (t *tracker) track(ctx context.Context, conn *pgconn.PgConn) (aborted bool, err error) {
 	t.mu.Lock()
 	s, known := t.sessions[conn]
 	t.mu.Unlock()
 	if !known {
-		_, err = t.Check(ctx, conn)
+		_, err = t.check(ctx, conn)
 	}
 	return s.aborted, err
 }
 
-// Check is like Track, but always queries the server, and reports whether it accepts writes.
-func (t *Tracker) Check(ctx context.Context, conn *pgconn.PgConn) (writable bool, err error) {
+// check is like track, but always queries the server, and reports whether it accepts writes.
+func (t *tracker) check(ctx context.Context, conn *pgconn.PgConn) (writable bool, err error) {
 	s, err := t.identify(ctx, conn)
 	if err != nil {
 		return false, fmt.Errorf("identify the server: %w", err)
@@ -80,7 +79,14 @@ func (t *Tracker) Check(ctx context.Context, conn *pgconn.PgConn) (writable bool
 	return s.writable, nil
 }
 
-func (t *Tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, error) {
+// pooled reports whether a tracked connection goes through a pooler.
+func (t *tracker) pooled(conn *pgconn.PgConn) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.sessions[conn].pooled
+}
+
+func (t *tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, error) {
 	row, err := queryRow(ctx, conn, sessionQuery)
 	if err != nil {
 		return session{}, err
@@ -101,7 +107,7 @@ func (t *Tracker) identify(ctx context.Context, conn *pgconn.PgConn) (session, e
 	return s, nil
 }
 
-func (t *Tracker) record(conn *pgconn.PgConn, s session) (moved bool) {
+func (t *tracker) record(conn *pgconn.PgConn, s session) (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.sessions, func(c *pgconn.PgConn, _ session) bool { return closed(c) })

@@ -1,10 +1,11 @@
-package pgqueue
+package conn
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -13,16 +14,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/pgqueue/pgqueue/internal/failover"
 )
 
-// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not need it.
-// The pool skips a silent host after 3 s unless connect_timeout is set, tries the last working host first, and closes all its connections to the
-// old primary once a new one is found. Call it after setting the pool's hooks and before pgxpool.NewWithConfig.
+// ConfigureFailover makes an application's pool skip silent hosts and close its connections to a replaced primary.
 func ConfigureFailover(config *pgxpool.Config) {
-	config.PingTimeout = cmp.Or(config.PingTimeout, failover.HostTimeout)
-	failover.NewTracker(func() {}).Configure(config)
+	config.PingTimeout = cmp.Or(config.PingTimeout, hostTimeout)
+	newTracker(func() {}).configure(config)
 }
 
 const (
@@ -39,7 +36,7 @@ const (
 // The pool is the user's and cannot be reconfigured. If it is stuck on a silent host, calls use a temporary spare pool with the same hooks.
 type route struct {
 	pool    *pgxpool.Pool
-	tracker *failover.Tracker
+	tracker *tracker
 
 	moved    broadcast // there is a new primary
 	rerouted broadcast // calls that are waiting for a connection should start over
@@ -47,6 +44,7 @@ type route struct {
 	spare   atomic.Pointer[pgxpool.Pool]
 	movedAt atomic.Pointer[time.Time]
 	probing atomic.Bool
+	patient atomic.Bool // a probe with the configured connect_timeout is running
 	starved atomic.Bool // a call has waited too long for a connection from pool
 	flushed atomic.Bool // pool was reset within the last stallTime
 }
@@ -69,7 +67,7 @@ func routeOf(pool *pgxpool.Pool) *route {
 		runtime.AddCleanup(pool, forgetRoute, key)
 	}
 	r := &route{pool: pool}
-	r.tracker = failover.NewTracker(r.move)
+	r.tracker = newTracker(r.move)
 	routes.of[key] = weak.Make(r)
 	return r
 }
@@ -95,7 +93,7 @@ func (r *route) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, e
 	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to close.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
-	r.tracker.Configure(config)
+	r.tracker.configure(config)
 	return pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 }
 
@@ -188,7 +186,7 @@ func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpoo
 		if err != nil {
 			return nil, err
 		}
-		aborted, err := r.tracker.Track(ctx, conn.Conn().PgConn())
+		aborted, err := r.tracker.track(ctx, conn.Conn().PgConn())
 		if err != nil {
 			conn.Release()
 			return nil, err
@@ -202,23 +200,33 @@ func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpoo
 }
 
 // suspect starts a probe, unless one is running or has just finished.
+//
+// The probe skips a silent host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case connecting is slow.
+// Quick probes continue meanwhile, so that a long timeout does not delay a failover.
 func (r *route) suspect(ctx context.Context) {
 	if r.probing.Swap(true) {
 		return
 	}
+	ctx = context.WithoutCancel(ctx)
 	go func() {
-		_ = r.probe(context.WithoutCancel(ctx)) // fails while there is no primary, which the stalled calls report themselves
+		// Probes fail while there is no primary, which the stalled calls report themselves.
+		configured := cmp.Or(r.pool.Config().ConnConfig.ConnectTimeout, hostTimeout)
+		err := r.probe(ctx, min(configured, hostTimeout))
 		time.AfterFunc(stallTime, func() { r.probing.Store(false) })
+		if err != nil && configured > hostTimeout && !r.patient.Swap(true) {
+			defer r.patient.Store(false)
+			_ = r.probe(ctx, configured)
+		}
 	}()
 }
 
 // probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare pool.
-func (r *route) probe(ctx context.Context) error {
+func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 	config := r.pool.Config()
-	config.ConnConfig.ConnectTimeout = failover.HostTimeout
-	return r.tracker.WithConn(ctx, config, probeLimit, func(*pgx.Conn) error {
+	config.ConnConfig.ConnectTimeout = connectTimeout
+	return r.tracker.withConn(ctx, config, probeLimit, func(*pgx.Conn) error {
 		movedAt := r.movedAt.Load()
-		stuck := movedAt != nil && time.Since(*movedAt) < spareTime || failover.MultiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
+		stuck := movedAt != nil && time.Since(*movedAt) < spareTime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
 		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
 			return nil
 		}
@@ -237,31 +245,16 @@ func (r *route) probe(ctx context.Context) error {
 	})
 }
 
-// pause is a backoff that a failover cuts short. It reports whether ctx is still alive.
-func (r *route) pause(ctx context.Context, d time.Duration) bool {
+// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts it short. It reports whether ctx is still alive.
+func (r *route) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTime {
-		d = min(d, backoff(1)) // the failover itself may have ended the last attempt
+		failures = 1 // the failover itself may have ended the last attempt
 	}
-	sleeping, cancel := until(ctx, r.moved.next())
-	defer cancel()
-	sleep(sleeping, d)
+	d := min(100*time.Millisecond<<min(failures-1, 10), 10*time.Second)
+	select {
+	case <-time.After(d - d/10 + rand.N(d/5)):
+	case <-r.moved.next().Done():
+	case <-ctx.Done():
+	}
 	return ctx.Err() == nil
-}
-
-// txError is wrap for a call in the caller's transaction. A program that makes no other calls must notice a failover too.
-func (c *Client) txError(ctx context.Context, err error) error {
-	if err = wrap(err); readOnly(err) || errors.Is(err, context.DeadlineExceeded) {
-		c.route.suspect(ctx)
-	}
-	return err
-}
-
-// trackTx makes a failover end a guarded transaction on the old primary, where its lock no longer excludes anyone.
-func (c *Client) trackTx(ctx context.Context, db DB) error {
-	tx, ok := db.(pgx.Tx)
-	if !ok || tx.Conn() == nil {
-		return nil
-	}
-	_, err := c.route.tracker.Track(ctx, tx.Conn().PgConn())
-	return err
 }

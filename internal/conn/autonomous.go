@@ -1,0 +1,123 @@
+package conn
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// autonomous runs each SELECT in a READ COMMITTED transaction of its own, during which the server never waits for the client while it holds a lock.
+// So a process that freezes or is cut off at any point of a call blocks no other session.
+//
+// An ordinary statement keeps its locks until the server has sent all rows and received the next message, and no server timeout covers either wait.
+// A cursor WITH HOLD instead executes its query within COMMIT, and its rows are sent afterwards. All of it is one round trip with one Sync message,
+// so a transaction pooler keeps it on one session.
+type autonomous struct{ conn *pgx.Conn }
+
+const (
+	beginCall   = "begin isolation level read committed"                   //sql:connection
+	declareCall = "declare pgqueue_result no scroll cursor with hold for " //sql:connection
+	commitCall  = "commit"                                                 //sql:connection
+	fetchCall   = "fetch all from pgqueue_result"                          //sql:connection
+	closeCall   = "close pgqueue_result"                                   //sql:connection
+)
+
+func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: tracerOf(a.conn)}
+	if rows.tracer != nil {
+		rows.ctx = rows.tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
+	}
+	var params pgx.ExtendedQueryBuilder
+	if rows.err = params.Build(a.conn.TypeMap(), nil, args); rows.err != nil {
+		rows.Close()
+		return rows, rows.err
+	}
+	label := " -- " + sql // for pg_stat_activity and the server's log
+	var batch pgconn.Batch
+	batch.ExecParams(beginCall, nil, nil, nil, nil)
+	batch.ExecParams(declareCall+sql, params.ParamValues, nil, params.ParamFormats, nil)
+	batch.ExecParams(commitCall+label, nil, nil, nil, nil)
+	batch.ExecParams(fetchCall+label, nil, nil, nil, []int16{pgx.BinaryFormatCode})
+	batch.ExecParams(closeCall+label, nil, nil, nil, nil)
+	rows.results = a.conn.PgConn().ExecBatch(rows.ctx, &batch)
+	for rows.results.NextResult() {
+		if result := rows.results.ResultReader(); len(result.FieldDescriptions()) > 0 {
+			a.readEnumsAsText(result.FieldDescriptions())
+			rows.Rows = pgx.RowsFromResultReader(a.conn.TypeMap(), result)
+			return rows, nil
+		}
+	}
+	rows.Close()
+	return rows, rows.err
+}
+
+// readEnumsAsText lets pgx scan columns of types that it does not know. Those are enums and void, whose binary form is their text.
+func (a autonomous) readEnumsAsText(fields []pgconn.FieldDescription) {
+	for i, field := range fields {
+		if _, known := a.conn.TypeMap().TypeForOID(field.DataTypeOID); !known {
+			fields[i].Format = pgx.TextFormatCode
+		}
+	}
+}
+
+func (a autonomous) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	rows, err := a.Query(ctx, sql, args...)
+	if err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	rows.Close()
+	return rows.CommandTag(), rows.Err()
+}
+
+// tracerOf caches a connection's tracer, because Config makes a deep copy.
+func tracerOf(conn *pgx.Conn) pgx.QueryTracer {
+	const key = "pgqueue.tracer"
+	data := conn.PgConn().CustomData()
+	if _, cached := data[key]; !cached {
+		data[key] = conn.Config().Tracer
+	}
+	tracer, _ := data[key].(pgx.QueryTracer)
+	return tracer
+}
+
+// heldRows are the rows of the FETCH. Closing them finishes the batch.
+type heldRows struct {
+	pgx.Rows // nil if an earlier statement failed
+
+	conn    *pgx.Conn
+	ctx     context.Context
+	tracer  pgx.QueryTracer
+	results *pgconn.MultiResultReader
+	err     error
+	closed  bool
+}
+
+func (r *heldRows) Next() bool {
+	if !r.closed && r.Rows.Next() {
+		return true
+	}
+	r.Close()
+	return false
+}
+
+func (r *heldRows) Err() error { return r.err }
+
+func (r *heldRows) Close() {
+	if r.closed {
+		return
+	}
+	r.closed = true
+	var tag pgconn.CommandTag
+	if r.Rows != nil {
+		r.Rows.Close()
+		tag, r.err = r.CommandTag(), r.Rows.Err()
+	}
+	if r.results != nil {
+		r.err = cmp.Or(r.err, r.results.Close())
+	}
+	if r.tracer != nil {
+		r.tracer.TraceQueryEnd(r.ctx, r.conn, pgx.TraceQueryEndData{CommandTag: tag, Err: r.err})
+	}
+}

@@ -1,0 +1,209 @@
+// Package conn decides which connection a call uses, and how it runs there. It follows a failover, routes a namespace to its Citus node, and keeps the
+// pools and listeners of workers. Calls of the queue's functions go through [DB.Do].
+package conn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// Purpose selects a call's pool and its kind of transaction. All run at READ COMMITTED, whatever the session's default is.
+type Purpose int
+
+const (
+	// Statement is one statement on the application's pool.
+	Statement Purpose = iota
+	// Transaction is several statements on the application's pool.
+	Transaction
+	// Handler is a statement for a running task, on the application's pool. It holds no lock while the server waits for this process.
+	Handler
+	// Worker is like Handler, on the workers' own pool. It needs a DB from ForWorker.
+	Worker
+	// Claim is like Worker, on the pool that is reserved for claims.
+	Claim
+)
+
+// Server describes the sessions of a pool.
+type Server struct {
+	Role    string
+	Standby bool
+
+	readCommitted bool // by default, so a single statement needs no explicit transaction
+}
+
+// DB is an application's pool, as used for one namespace. It is safe for concurrent use.
+type DB struct {
+	Server
+
+	route   *route
+	link    *link    // nil unless it comes from ForWorker
+	locator *locator // nil without a Router
+}
+
+// Open checks the server of a pool.
+func Open(ctx context.Context, pool *pgxpool.Pool) (*DB, error) {
+	route := routeOf(pool)
+	server, err := route.checkServer(ctx, pool)
+	return &DB{Server: server, route: route}, err
+}
+
+func (r *route) checkServer(ctx context.Context, pool *pgxpool.Pool) (s Server, err error) {
+	const query = "select pg_catalog.current_setting('default_transaction_isolation'), pg_catalog.pg_is_in_recovery(), current_user::text" //sql:connection
+	var isolation string
+	err = r.use(ctx, pool, func(conn *pgxpool.Conn) error { return conn.QueryRow(ctx, query).Scan(&isolation, &s.Standby, &s.Role) })
+	if err != nil {
+		return s, fmt.Errorf("pgqueue: check the server: %w", err)
+	}
+	s.readCommitted = isolation == "read committed" || isolation == "read uncommitted"
+	return s, nil
+}
+
+// Routed returns a DB that calls the Citus node of a namespace while it is reachable.
+func (d *DB) Routed(ctx context.Context, router *Router, namespace string, log *slog.Logger) *DB {
+	routed := *d
+	routed.locator = &locator{router: router, namespace: namespace, outage: &Outage{
+		Log: log.With("namespace", namespace), Lost: "routing to the namespace's node failed", Back: "routing restored",
+	}}
+	routed.locator.refresh(ctx)
+	return &routed
+}
+
+// Unrouted returns a DB that calls the pool's own server, or nil if d always does.
+func (d *DB) Unrouted() *DB {
+	if d.locator == nil {
+		return nil
+	}
+	unrouted := *d
+	unrouted.locator = nil
+	return &unrouted
+}
+
+// ForWorker returns a DB that also has the workers' own connections, until release is called.
+func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) {
+	own := *d
+	if own.link, err = connect(ctx, d.route.pool); err != nil {
+		return nil, nil, err
+	}
+	return &own, own.link.disconnect, nil
+}
+
+// Do runs f on the primary: on the namespace's node if there is one, and otherwise on the pool's server. It repeats f only if nothing was written.
+func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
+	if at := d.locator.current(); at != nil {
+		begun, sent := time.Now(), false
+		err := at.route.use(ctx, at.poolFor(purpose), func(conn *pgxpool.Conn) error {
+			sent = true
+			return at.server.run(ctx, conn, purpose, f)
+		})
+		if sent || ctx.Err() != nil {
+			return err
+		}
+		d.locator.outage.Fail(begun, err)
+		d.locator.set(nil)
+	}
+	pool := d.route.pool
+	if d.link != nil {
+		pool = d.link.poolFor(purpose)
+	}
+	return d.route.use(ctx, pool, func(conn *pgxpool.Conn) error { return d.run(ctx, conn, purpose, f) })
+}
+
+func (s Server) run(ctx context.Context, conn *pgxpool.Conn, purpose Purpose, f func(gen.DB) error) error {
+	switch {
+	case purpose >= Handler:
+		return f(autonomous{conn.Conn()})
+	case purpose == Statement && s.readCommitted:
+		return f(conn)
+	}
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return f(tx) })
+}
+
+// Transact runs f in a transaction with the caller's options, on the application's pool. It is never routed, because f may use other tables.
+func (d *DB) Transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
+	return d.route.use(ctx, d.route.pool, func(conn *pgxpool.Conn) error { return pgx.BeginTxFunc(ctx, conn, options, f) })
+}
+
+// Backoff pauses after a number of consecutive failures, or until a failover. It reports whether ctx is still alive.
+func (d *DB) Backoff(ctx context.Context, failures int) bool { return d.route.backoff(ctx, failures) }
+
+// NextFailover returns a context that ends when the primary changes or restarts.
+func (d *DB) NextFailover() context.Context { return d.route.moved.next() }
+
+// SuspectFailover looks for a new primary in the background.
+func (d *DB) SuspectFailover(ctx context.Context) { d.route.suspect(ctx) }
+
+// Track makes a failover close one of the application's connections.
+func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
+	_, err := d.route.tracker.track(ctx, conn.PgConn())
+	return err
+}
+
+// pingLimit is how long a server may take to return a constant before it counts as unavailable.
+const pingLimit = 3 * time.Second
+
+// Ping returns an error if a worker cannot reach a writable server. It takes no lock, so a busy or blocked queue does not fail it. Nor does a
+// connection limit, or the loss of existing connections.
+func (d *DB) Ping(ctx context.Context) error {
+	if d.ping(ctx, pingLimit) == nil {
+		return nil
+	}
+	d.link.pool.Reset()
+	if at := d.locator.current(); at != nil {
+		at.pool.Reset()
+	}
+	return d.ping(ctx, max(pingLimit, d.route.pool.Config().ConnConfig.ConnectTimeout))
+}
+
+func (d *DB) ping(ctx context.Context, limit time.Duration) error {
+	const query = "select " + writableColumn //sql:connection
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := d.Do(ctx, Worker, func(db gen.DB) error {
+		rows, _ := db.Query(ctx, query) // the rows carry the error
+		writable, err := pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
+		if err == nil && !writable {
+			return errReadOnly
+		}
+		return err
+	})
+	if !Unavailable(err) || sqlState(err) == codeTooManyConnections {
+		return nil
+	}
+	return err
+}
+
+const (
+	codeReadOnly           = "25006"
+	codeTooManyConnections = "53300"
+)
+
+var errReadOnly = errors.New("the server is read-only")
+
+// Unavailable reports whether a call failed without being judged by the database: there was no reply, or the server is stopping, starting, out of
+// connections or no longer the primary.
+func Unavailable(err error) bool {
+	code := sqlState(err)
+	if code == "" {
+		return err != nil
+	}
+	return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P") || code == codeTooManyConnections || code == codeReadOnly
+}
+
+func readOnly(err error) bool { return sqlState(err) == codeReadOnly }
+
+func sqlState(err error) string {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return server.Code
+	}
+	return ""
+}

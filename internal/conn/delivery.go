@@ -1,0 +1,102 @@
+package conn
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// deliveryLimit is how long a committed notification may take to arrive.
+const deliveryLimit = 2 * time.Second
+
+var errSharedSession = errors.New("the connection shares its server session")
+
+// checkDelivery warns, once per listener, if notifications cannot arrive on conn. It returns errSharedSession behind a transaction pooler,
+// where a LISTEN would stay in a session that other clients use.
+func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
+	if l.checked {
+		return nil
+	}
+	const (
+		problem = "notifications do not arrive, so new tasks wait for the next poll: "
+		remedy  = "set ListenConfig (--listen-url) to a direct connection to this database, or NoListen (--no-listen)"
+	)
+	if l.link.route.tracker.pooled(conn.PgConn()) {
+		err := l.checkSession(ctx, conn)
+		if errors.Is(err, errSharedSession) {
+			l.outage.Log.Warn(problem + "LISTEN does not work through a transaction pooler; " + remedy)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	arrived, err := l.notifySelf(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if l.checked = true; !arrived {
+		l.outage.Log.Warn(problem + remedy)
+	}
+	return nil
+}
+
+// checkSession tells transaction pooling from session pooling, without using LISTEN. It stores a token in the session. A pooler that shares sessions
+// either gives that one to a second connection, or gives this connection another.
+func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
+	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
+	limited, cancel := context.WithTimeout(ctx, listenCheck)
+	defer cancel()
+	token := rand.Text()
+	if _, err := conn.Exec(limited, "set pgqueue.listener = '"+token+"'"); err != nil { //sql:connection
+		return err
+	}
+	expect := func(ctx context.Context, c *pgx.Conn, wantToken bool) error {
+		row, err := queryRow(ctx, c.PgConn(), read)
+		if err == nil && (string(row[0]) == token) != wantToken {
+			return errSharedSession
+		}
+		return err
+	}
+	err := l.link.route.tracker.withConn(limited, l.config, listenCheck, func(other *pgx.Conn) (err error) {
+		for round := 0; round < 5 && err == nil; round++ {
+			err = errors.Join(expect(limited, other, false), expect(limited, conn, true))
+		}
+		return err
+	})
+	if err == nil || errors.Is(err, errSharedSession) {
+		return err
+	}
+	// A session pooler may have no second session to give. Then this connection still has its own.
+	limited, cancel = context.WithTimeout(ctx, listenCheck)
+	defer cancel()
+	return expect(limited, conn, true)
+}
+
+// notifySelf reports whether a notification from the workers' pool reaches conn. It assumes so if it cannot send one, which says nothing about conn.
+func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, listenCheck)
+	defer cancel()
+	channel := "pgqueue_check_" + strings.ToLower(rand.Text())
+	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
+		return false, err
+	}
+	_, notSent := l.link.pool.Exec(ctx, "notify "+channel) //sql:connection
+	if notSent != nil {
+		return true, nil
+	}
+	// A server sends pending notifications before it finishes a statement, so the result does not depend on how busy either side is.
+	if err := conn.Ping(ctx); err != nil {
+		return false, err
+	}
+	waiting, stop := context.WithTimeout(ctx, deliveryLimit)
+	defer stop()
+	_, err = conn.WaitForNotification(waiting)
+	if err != nil && (waiting.Err() == nil || ctx.Err() != nil) {
+		return false, err
+	}
+	return err == nil, nil
+}

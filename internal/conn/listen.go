@@ -1,0 +1,200 @@
+package conn
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// listenCheck is how often a silent listener asks the server whether the connection still leads to a primary.
+const listenCheck = 10 * time.Second
+
+// Subscription is a worker's interest in notifications.
+type Subscription struct {
+	Channel  string
+	Payloads []string
+	// Wake is called for each notification with one of the payloads, and whenever some may have been missed. It must not block.
+	Wake func()
+	// Direct, if not nil, replaces the pool's connection settings.
+	Direct *pgx.ConnConfig
+	Log    *slog.Logger
+}
+
+// Listen serves a subscription until ctx ends, from the pool's server and from the namespace's node. It needs a DB from ForWorker.
+func (d *DB) Listen(ctx context.Context, s *Subscription) {
+	var node sync.WaitGroup
+	defer node.Wait()
+	if d.locator != nil {
+		node.Go(func() { d.locator.listen(ctx, s) })
+	}
+	d.link.listen(ctx, s, s.Direct)
+}
+
+// listen follows the namespace from node to node, until ctx ends or the router is closed.
+func (l *locator) listen(ctx context.Context, s *Subscription) {
+	ctx, stop := until(ctx, l.router.alive)
+	defer stop()
+	for ctx.Err() == nil {
+		here, cancel := until(ctx, l.moved.next())
+		if at := l.at.Load(); at != nil {
+			direct := s.Direct
+			if direct != nil {
+				direct = redirect(direct, at.address)
+			}
+			at.listen(here, s, direct)
+		}
+		<-here.Done()
+		cancel()
+	}
+}
+
+// listen adds s to the link's listener until ctx ends. The listener starts with its first subscription and ends with its last.
+func (l *link) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
+	links.Lock()
+	shared := l.listeners[s.Direct]
+	if shared == nil {
+		shared = l.startListener(s.Log, direct)
+		l.listeners[s.Direct] = shared
+	}
+	shared.change(func() { shared.subscriptions = append(shared.subscriptions, s) })
+	links.Unlock()
+
+	<-ctx.Done()
+
+	links.Lock()
+	shared.change(func() {
+		shared.subscriptions = slices.DeleteFunc(shared.subscriptions, func(other *Subscription) bool { return other == s })
+	})
+	last := len(shared.subscriptions) == 0
+	if last {
+		delete(l.listeners, s.Direct)
+	}
+	links.Unlock()
+	if last {
+		shared.stop()
+		shared.ended.Wait()
+	}
+}
+
+// listener is one connection that receives notifications.
+type listener struct {
+	link   *link
+	config *pgxpool.Config
+	outage *Outage
+	stop   context.CancelFunc
+	ended  sync.WaitGroup
+
+	checked bool // whether notifications arrive
+
+	mu            sync.Mutex
+	subscriptions []*Subscription
+	interrupt     context.CancelFunc // ends a wait, because the subscriptions have changed
+}
+
+func (l *link) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
+	started := &listener{link: l, config: l.clients.Config(), interrupt: func() {}, outage: &Outage{
+		Log: log, Lost: "notification connection unavailable, falling back to polling", Back: "notifications restored",
+	}}
+	if direct != nil {
+		started.config.ConnConfig = direct
+	}
+	var ctx context.Context
+	ctx, started.stop = context.WithCancel(context.Background())
+	started.ended.Go(func() { started.run(ctx) })
+	return started
+}
+
+func (l *listener) change(do func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	do()
+	l.interrupt()
+}
+
+// run listens until ctx ends, and reconnects after any error. Workers keep polling, so a missed notification costs at most one poll interval.
+func (l *listener) run(ctx context.Context) {
+	alone := 0 // consecutive failures while the database was reachable
+	for failures := 1; ctx.Err() == nil; failures++ {
+		var connected time.Time
+		err := l.link.route.tracker.withConn(ctx, l.config, listenCheck, func(conn *pgx.Conn) error {
+			connected = time.Now()
+			if err := l.checkDelivery(ctx, conn); err != nil {
+				return err
+			}
+			return l.receive(ctx, conn)
+		})
+		if ctx.Err() != nil || errors.Is(err, errSharedSession) {
+			return
+		}
+		if !connected.IsZero() && time.Since(connected) > listenCheck && !errors.Is(err, errReadOnly) {
+			failures, alone = 1, 0
+		}
+		if alone++; !l.link.reachable(ctx) {
+			alone = 0
+		}
+		if alone > 1 {
+			l.outage.Fail(time.Now(), err)
+		}
+		if !l.link.route.backoff(ctx, failures) {
+			return
+		}
+	}
+}
+
+func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
+	channels := make(map[string]bool)
+	for {
+		subscriptions, n, err := l.next(ctx, conn, channels)
+		if err != nil {
+			return err
+		}
+		for _, s := range subscriptions {
+			if n != nil && n.Channel == s.Channel && slices.Contains(s.Payloads, n.Payload) {
+				s.Wake()
+			}
+		}
+	}
+}
+
+// next waits for a notification. It returns none if the subscriptions change, or after listenCheck.
+func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
+	waiting, cancel := context.WithTimeout(ctx, listenCheck)
+	defer cancel()
+	l.mu.Lock()
+	l.interrupt, subscriptions = cancel, slices.Clone(l.subscriptions)
+	l.mu.Unlock()
+	checking, cancelCheck := context.WithTimeout(ctx, listenCheck)
+	defer cancelCheck()
+	for _, s := range subscriptions {
+		if channels[s.Channel] {
+			continue
+		}
+		if _, err := conn.Exec(checking, "listen "+pgx.Identifier{s.Channel}.Sanitize()); err != nil { //sql:connection
+			return nil, nil, err
+		}
+		l.outage.Succeed(time.Now())
+		channels[s.Channel] = true
+		for _, other := range subscriptions {
+			if other.Channel == s.Channel {
+				other.Wake()
+			}
+		}
+	}
+	n, err = conn.WaitForNotification(waiting)
+	if err != nil && waiting.Err() != nil && ctx.Err() == nil && !conn.IsClosed() {
+		checking, cancel := context.WithTimeout(ctx, listenCheck)
+		defer cancel()
+		var writable bool
+		if writable, err = l.link.route.tracker.check(checking, conn.PgConn()); err == nil && !writable {
+			err = errReadOnly
+		}
+	}
+	return subscriptions, n, err
+}

@@ -1,0 +1,62 @@
+package conn
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+)
+
+const (
+	// firstReminder is how long an outage lasts before it is logged again. Each later pause is three times as long.
+	firstReminder = 10 * time.Second
+	// calm is how long there must have been no failure for the next outage to be logged immediately.
+	calm = time.Minute
+)
+
+// Outage logs a recurring failure when it begins, at growing intervals while it lasts, and when it ends, however many calls notice it.
+type Outage struct {
+	Log        *slog.Logger
+	Lost, Back string // the messages
+
+	mu     sync.Mutex
+	since  time.Time // when the first call that failed had begun; zero while all is well
+	failed time.Time // when the last one failed
+	over   time.Time // when the last outage was over
+	told   bool      // this outage is in the log
+	next   time.Time // when to write again
+	pause  time.Duration
+}
+
+// Succeed records a successful call that started at begun.
+func (o *Outage) Succeed(begun time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.since.IsZero() || begun.Before(o.failed) {
+		return
+	}
+	if o.told {
+		o.Log.Info(o.Back, "away", time.Since(o.since).Round(time.Millisecond).String())
+	}
+	o.since, o.told, o.over = time.Time{}, false, time.Now()
+}
+
+// Fail records a failed call that started at begun.
+func (o *Outage) Fail(begun time.Time, err error) {
+	now := time.Now()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if begun.Before(o.over) {
+		return // it has hung since the last outage
+	}
+	if o.since.IsZero() {
+		o.since = begun
+		if now.Sub(o.failed) > calm {
+			o.next, o.pause = now, firstReminder
+		}
+	}
+	o.failed = now
+	if !now.Before(o.next) {
+		o.Log.Warn(o.Lost, "away", now.Sub(o.since).Round(time.Millisecond).String(), "error", err)
+		o.told, o.next, o.pause = true, now.Add(o.pause), 3*o.pause
+	}
+}

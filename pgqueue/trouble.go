@@ -1,0 +1,88 @@
+package pgqueue
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/conn"
+)
+
+// failedCall is one of the worker's own calls that got no usable reply.
+type failedCall struct {
+	what string
+	err  error
+}
+
+// trouble logs such calls. One of them does not prove an outage: it may have waited for a lock, lost its connection or met a connection limit.
+// So trouble pings the server, and logs an outage only if that fails too.
+type trouble struct {
+	w      *Worker
+	failed chan failedCall
+	outage atomic.Bool
+}
+
+func newTrouble(w *Worker) *trouble { return &trouble{w: w, failed: make(chan failedCall, 16)} }
+
+// warn logs the error of one of the worker's own calls. It does not block.
+func (w *Worker) warn(what string, err error) {
+	if !conn.Unavailable(err) {
+		w.log.Warn(what, "error", err)
+		return
+	}
+	select {
+	case w.trouble.failed <- failedCall{what, err}:
+	default: // the server is being checked already
+	}
+}
+
+// repeatWindow is how soon a call must fail again to be logged while the server is available.
+const repeatWindow = time.Minute
+
+// watch handles failed calls until ctx ends.
+func (t *trouble) watch(ctx context.Context) {
+	outage := &conn.Outage{Log: t.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
+	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
+	for {
+		var call failedCall
+		select {
+		case <-ctx.Done():
+			return
+		case call = <-t.failed:
+		}
+		if t.awaitServer(ctx, outage) {
+			clear(lastFailed)
+			for len(t.failed) > 0 {
+				<-t.failed
+			}
+			continue
+		}
+		// A single failure is repaired by the retry.
+		if time.Since(lastFailed[call.what]) < repeatWindow && time.Since(lastLogged[call.what]) > repeatWindow {
+			t.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
+			lastLogged[call.what] = time.Now()
+		} else {
+			t.w.log.Debug("a call failed", "call", call.what, "error", call.err)
+		}
+		lastFailed[call.what] = time.Now()
+	}
+}
+
+// awaitServer returns when the server is available or ctx ends, and reports whether a ping failed.
+func (t *trouble) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
+	defer t.outage.Store(false)
+	for failures := 1; ; failures++ {
+		begun := time.Now()
+		err := t.w.db.Ping(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return true
+		case err == nil:
+			outage.Succeed(begun)
+			return failures > 1
+		}
+		t.outage.Store(true)
+		outage.Fail(begun, err)
+		t.w.db.Backoff(ctx, min(failures, 4))
+	}
+}
