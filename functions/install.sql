@@ -184,6 +184,7 @@
 {{ template "outcome/_backoff.sql" . }}
 {{ template "outcome/_gives_back.sql" . }}
 {{ template "outcome/_ended.sql" . }}
+{{ template "outcome/_stop_waiting.sql" . }}
 {{ template "outcome/_complete_away.sql" . }}
 {{ template "outcome/complete.sql" . }}
 {{ template "outcome/complete_many.sql" . }}
@@ -192,6 +193,8 @@
 {{ template "outcome/fail.sql" . }}
 {{ template "outcome/snooze_many.sql" . }}
 {{ template "outcome/snooze.sql" . }}
+{{ template "outcome/hand_back.sql" . }}
+{{ template "outcome/list_locked.sql" . }}
 {{ template "outcome/set_progress.sql" . }}
 {{ template "outcome/_deleted.sql" . }}
 {{ template "outcome/_end_tasks.sql" . }}
@@ -265,8 +268,12 @@
 {{ template "claim/_put_back.sql" . }}
 {{ template "claim/_isolate_suspects.sql" . }}
 {{ template "claim/_unsafe_to_prefetch.sql" . }}
+{{ template "claim/_over_budget.sql" . }}
 {{ template "claim/claim.sql" . }}
 {{ template "claim/next_due.sql" . }}
+{{ template "claim/_any_due.sql" . }}
+{{ template "claim/_any_key_opening.sql" . }}
+{{ template "claim/drain_step.sql" . }}
 {{ template "claim/list_unhandled.sql" . }}
 {{ template "claim/pause_queue.sql" . }}
 {{ template "claim/resume_queue.sql" . }}
@@ -281,10 +288,13 @@
 {{ template "lease/_orphaned_leases.sql" . }}
 {{ template "lease/_reap_tasks.sql" . }}
 {{ template "lease/_reap_lease.sql" . }}
+{{ template "lease/_abandoned_sessions.sql" . }}
+{{ template "lease/_end_abandoned_sessions.sql" . }}
 {{ template "lease/open_lease.sql" . }}
 {{ template "lease/renew_lease.sql" . }}
 {{ template "lease/close_lease.sql" . }}
 {{ template "lease/reap_lost.sql" . }}
+{{ template "lease/list_abandoned_sessions.sql" . }}
 {{ template "lease/list_workers.sql" . }}
 
 -- task

@@ -1508,11 +1508,12 @@ func CheckInvariants(ctx context.Context, db DB, p CheckInvariantsParams) ([]Vio
 type ClaimParams struct {
 	LeaseID uuid.UUID
 
-	Queues    []string
-	MaxTasks  *int
-	WaitFor   *time.Duration
-	Namespace *string
-	Prefetch  *int
+	Queues        []string
+	MaxTasks      *int
+	WaitFor       *time.Duration
+	Namespace     *string
+	Prefetch      *int
+	PrefetchBytes *int64
 }
 
 // Claim calls pgqueue.claim.
@@ -1533,7 +1534,8 @@ type ClaimParams struct {
 // 'default'.
 //
 // prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and
-// tasks involved in a crash are never prefetched, so claim again if all free slots were filled.
+// tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for
+// the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 //
 // A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 //
@@ -1547,6 +1549,7 @@ func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	optional(&a, "wait_for", "interval", p.WaitFor)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "prefetch", "integer", p.Prefetch)
+	optional(&a, "prefetch_bytes", "bigint", p.PrefetchBytes)
 	return many(ctx, db, claimedTaskColumns, "pgqueue.claim", &a, claimedTaskTargets)
 }
 
@@ -1583,6 +1586,7 @@ type CloseScopeParams struct {
 	Until     *time.Time
 	Delay     *time.Duration
 	Namespace *string
+	Wait      *bool
 }
 
 // CloseScope calls pgqueue.close_scope.
@@ -1592,15 +1596,16 @@ type CloseScopeParams struct {
 //
 // key: a resource key such as api:acme, or a class such as api:*. until, delay: when the key reopens, as a time or as an
 // interval from now; pass exactly one. Across calls the latest time wins, except that a time in the past reopens the key.
-// namespace: default 'default'.
+// namespace: default 'default'. wait: if false, wait at most 100 ms for a transaction that is changing the key; default true.
 //
-// Errors: 22023 bad argument.
+// Errors: 22023 bad argument, 55P03 the key is locked and wait is false.
 func CloseScope(ctx context.Context, db DB, p CloseScopeParams) error {
 	var a args
 	a.add("key", "text", p.Key)
 	optional(&a, "until", "timestamptz", p.Until)
 	optional(&a, "delay", "interval", p.Delay)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
 	return exec(ctx, db, "pgqueue.close_scope", &a)
 }
 
@@ -1636,18 +1641,25 @@ type CompleteManyParams struct {
 
 	Results   []json.RawMessage
 	Namespace *string
+	Wait      *bool
 }
 
 // CompleteMany calls pgqueue.complete_many.
 //
 // Like complete, for many tasks in one statement. An oversized result fails only that task's attempt, as fail would. Returns
-// the IDs of tasks left unchanged because their lease was lost. Errors: 22023 the arrays differ in length.
+// the IDs of tasks left unchanged because their lease was lost.
+//
+// wait: if false, the call fails without changing anything if a lock is not granted within 100 ms; see list_locked. Default
+// true.
+//
+// Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.
 func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
 	optionalSlice(&a, "results", "jsonb[]", p.Results)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 
@@ -1956,6 +1968,33 @@ func Distribute(ctx context.Context, db DB, p DistributeParams) (string, error) 
 	var a args
 	optional(&a, "shard_count", "integer", p.ShardCount)
 	return one(ctx, db, "r", "pgqueue.distribute", &a, value[string])
+}
+
+// DrainStepParams are the arguments of pgqueue.drain_step. What is nil is left out and takes the function's default.
+type DrainStepParams struct {
+	LeaseID uuid.UUID
+
+	Prune     *bool
+	Namespace *string
+}
+
+// DrainStep calls pgqueue.drain_step.
+//
+// For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and
+// can find a task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules
+// until they have nothing left, and then this. If it returns true, pause briefly and claim again.
+//
+// It wakes waiting tasks, and returns true if a task that the lease can run is due, or waits for a resource key that will have
+// free capacity within a second. Otherwise it archives and prunes one batch, and returns true if more is left. Paused queues,
+// other task types and tasks running on other workers do not count.
+//
+// prune: false only archives; default true. namespace: default 'default'. Errors: PQ009 the lease has expired or is unknown.
+func DrainStep(ctx context.Context, db DB, p DrainStepParams) (bool, error) {
+	var a args
+	a.add("lease_id", "uuid", p.LeaseID)
+	optional(&a, "prune", "boolean", p.Prune)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.drain_step", &a, value[bool])
 }
 
 // EndScheduleParams are the arguments of pgqueue.end_schedule. What is nil is left out and takes the function's default.
@@ -2399,16 +2438,17 @@ type FailManyParams struct {
 	RetryAfter  []*time.Duration
 	Discard     []bool
 	Namespace   *string
+	Wait        *bool
 }
 
 // FailMany calls pgqueue.fail_many.
 //
 // Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type
-// or error_trace counts as none. Returns one row per task, in input order.
+// or error_trace counts as none. Returns one row per task, in input order. wait: as in complete_many.
 //
 // Null elements: retry_after.
 //
-// Errors: 22023 the arrays differ in length or a retry_after is negative.
+// Errors: 22023 the arrays differ in length or a retry_after is negative, 55P03 a task is locked and wait is false.
 func FailMany(ctx context.Context, db DB, p FailManyParams) ([]Failure, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -2419,6 +2459,7 @@ func FailMany(ctx context.Context, db DB, p FailManyParams) ([]Failure, error) {
 	optionalSlice(&a, "retry_after", "interval[]", p.RetryAfter)
 	optionalSlice(&a, "discard", "boolean[]", p.Discard)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
 	return many(ctx, db, failureColumns, "pgqueue.fail_many", &a, failureTargets)
 }
 
@@ -2790,6 +2831,55 @@ func Guard(ctx context.Context, db DB, p GuardParams) error {
 	return exec(ctx, db, "pgqueue.guard", &a)
 }
 
+// HandBackParams are the arguments of pgqueue.hand_back. What is nil is left out and takes the function's default.
+type HandBackParams struct {
+	TaskIDs      []uuid.UUID
+	LeaseNumbers []int
+
+	Namespace *string
+	Wait      *bool
+}
+
+// HandBack calls pgqueue.hand_back.
+//
+// Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks
+// that it cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of
+// tasks left unchanged because their lease was lost.
+//
+// task_ids, lease_numbers: from claim. namespace: default 'default'. wait: as in complete_many.
+//
+// Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.
+func HandBack(ctx context.Context, db DB, p HandBackParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
+	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
+	return many(ctx, db, "r", "pgqueue.hand_back", &a, value[uuid.UUID])
+}
+
+// ListAbandonedSessionsParams are the arguments of pgqueue.list_abandoned_sessions. What is nil is left out and takes the
+// function's default.
+type ListAbandonedSessionsParams struct {
+	Namespace *string
+}
+
+// ListAbandonedSessions calls pgqueue.list_abandoned_sessions.
+//
+// Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease.
+// reap_lost terminates them if the schema's owner may. Go workers terminate the rest with their own role.
+//
+// A transaction belongs to a lease if it has called pg_try_advisory_xact_lock_shared with the last 8 bytes of the lease ID, as
+// a big-endian bigint. In Go, StepTx, Guard and CompleteTx do so. It is not listed while the schema's owner can see that it is
+// younger than the lease's length.
+//
+// namespace: default 'default'.
+func ListAbandonedSessions(ctx context.Context, db DB, p ListAbandonedSessionsParams) ([]int, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.list_abandoned_sessions", &a, value[int])
+}
+
 // ListAttemptsParams are the arguments of pgqueue.list_attempts. What is nil is left out and takes the function's default.
 type ListAttemptsParams struct {
 	TaskID uuid.UUID
@@ -2904,6 +2994,28 @@ func ListFairnessWeights(ctx context.Context, db DB, p ListFairnessWeightsParams
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, weightRuleColumns, "pgqueue.list_fairness_weights", &a, weightRuleTargets)
+}
+
+// ListLockedParams are the arguments of pgqueue.list_locked. What is nil is left out and takes the function's default.
+type ListLockedParams struct {
+	TaskIDs      []uuid.UUID
+	LeaseNumbers []int
+
+	Namespace *string
+}
+
+// ListLocked calls pgqueue.list_locked.
+//
+// Returns those of a worker's tasks whose outcome would have to wait for another transaction. It does not wait, and keeps no
+// lock. After a batch of outcomes has failed with 55P03, write the other outcomes and try these later.
+//
+// task_ids, lease_numbers: from claim. namespace: default 'default'. Errors: 22023 the arrays differ in length.
+func ListLocked(ctx context.Context, db DB, p ListLockedParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.list_locked", &a, value[uuid.UUID])
 }
 
 // ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.
@@ -3079,8 +3191,9 @@ type ListWorkersParams struct {
 
 // ListWorkers calls pgqueue.list_workers.
 //
-// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. namespace:
-// default 'default'.
+// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with
+// the same worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all.
+// namespace: default 'default'.
 func ListWorkers(ctx context.Context, db DB, p ListWorkersParams) ([]WorkerSession, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -3240,7 +3353,8 @@ type OpenLeaseParams struct {
 // task types that the worker can run; default all. Its claims skip other types.
 //
 // details: JSON describing the worker, such as its host and version, at most 1000 bytes; default none. list_workers shows it,
-// along with the queues and task types.
+// along with the queues and task types. A worker that may replace its lease can give all of them the same unique
+// "pgqueue_instance" here, to be listed once.
 //
 // Errors: 22023 bad argument.
 func OpenLease(ctx context.Context, db DB, p OpenLeaseParams) (uuid.UUID, error) {
@@ -3445,7 +3559,8 @@ type ReapLostParams struct {
 // Tasks involved in repeated crashes are retried in progressively smaller sets, and a last attempt after a crash runs without
 // other such tasks. This keeps a task that kills its worker from using up the attempts of others.
 //
-// It also releases the tasks that close_lease skipped, and reclaims running tasks whose lease is closed or missing.
+// It also releases the tasks that close_lease skipped, and reclaims running tasks whose lease is closed or missing. It first
+// terminates the sessions of list_abandoned_sessions.
 //
 // Locked tasks are skipped, so workers and pg_cron can call it concurrently. A transaction that has locked an expired lease
 // delays the call by 100 ms, and does not protect the lease's other tasks.
@@ -3995,18 +4110,22 @@ type SnoozeManyParams struct {
 	Delays       []time.Duration
 
 	Namespace *string
+	Wait      *bool
 }
 
 // SnoozeMany calls pgqueue.snooze_many.
 //
-// Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. Errors:
-// 22023 bad delay, or the arrays differ in length.
+// Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. wait: as
+// in complete_many.
+//
+// Errors: 22023 bad delay or the arrays differ in length, 55P03 a task is locked and wait is false.
 func SnoozeMany(ctx context.Context, db DB, p SnoozeManyParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
 	a.add("delays", "interval[]", p.Delays)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "wait", "boolean", p.Wait)
 	return many(ctx, db, "r", "pgqueue.snooze_many", &a, value[uuid.UUID])
 }
 

@@ -916,7 +916,8 @@ create function pgqueue.claim(
 	max_tasks integer default null,
 	wait_for interval default null,
 	namespace text default null,
-	prefetch integer default null
+	prefetch integer default null,
+	prefetch_bytes bigint default null
 ) returns setof pgqueue.claimed_task;
 
 -- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or
@@ -929,7 +930,8 @@ create function pgqueue.close_scope(
 	key text,
 	until timestamptz default null,
 	delay interval default null,
-	namespace text default null
+	namespace text default null,
+	wait boolean default null
 ) returns void;
 
 -- Marks a task SUCCESSFUL and releases its active key. lease_number: from claim. result: any JSON value up to 1 MiB, stored with the task.
@@ -941,12 +943,13 @@ create function pgqueue.complete(
 ) returns pgqueue.write_result;
 
 -- Like complete, for many tasks in one statement. An oversized result fails only that task's attempt, as fail would. Returns the IDs of
--- tasks left unchanged because their lease was lost. Errors: 22023 the arrays differ in length.
+-- tasks left unchanged because their lease was lost.
 create function pgqueue.complete_many(
 	task_ids uuid[],
 	lease_numbers integer[],
 	results jsonb[] default null,
-	namespace text default null
+	namespace text default null,
+	wait boolean default null
 ) returns setof uuid;
 
 -- Counts the retrying, scheduled and blocked tasks of each queue that has READY tasks. find_tasks lists them. Reads every pending task, but
@@ -1030,6 +1033,11 @@ create function pgqueue.discard(task_id uuid, namespace text default null) retur
 -- after adding a node, as the schema owner or a superuser. It is idempotent, is not needed after upgrades and does nothing without Citus.
 -- Returns a description of what it did. See docs/citus.md.
 create function pgqueue.distribute(shard_count integer default null) returns text;
+
+-- For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and can find a
+-- task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing
+-- left, and then this. If it returns true, pause briefly and claim again.
+create function pgqueue.drain_step(lease_id uuid, prune boolean default null, namespace text default null) returns boolean;
 
 -- Ends a schedule. Tasks it has already enqueued are kept. namespace: default 'default'. Errors: PQ009 unknown schedule.
 create function pgqueue.end_schedule(name text, namespace text default null) returns void;
@@ -1166,7 +1174,7 @@ create function pgqueue.fail(
 ) returns pgqueue.failure;
 
 -- Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type or
--- error_trace counts as none. Returns one row per task, in input order.
+-- error_trace counts as none. Returns one row per task, in input order. wait: as in complete_many.
 create function pgqueue.fail_many(
 	task_ids uuid[],
 	lease_numbers integer[],
@@ -1175,7 +1183,8 @@ create function pgqueue.fail_many(
 	error_traces text[] default null,
 	retry_after interval[] default null,
 	discard boolean[] default null,
-	namespace text default null
+	namespace text default null,
+	wait boolean default null
 ) returns setof pgqueue.failure;
 
 -- Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and
@@ -1271,6 +1280,20 @@ create function pgqueue.group_results(group_id uuid, namespace text default null
 -- with capacity 1 therefore never overlap. pgqueue.cancel also waits for the transaction.
 create function pgqueue.guard(task_id uuid, lease_number integer, namespace text default null) returns void;
 
+-- Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it
+-- cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of tasks left unchanged
+-- because their lease was lost.
+create function pgqueue.hand_back(
+	task_ids uuid[],
+	lease_numbers integer[],
+	namespace text default null,
+	wait boolean default null
+) returns setof uuid;
+
+-- Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease. reap_lost
+-- terminates them if the schema's owner may. Go workers terminate the rest with their own role.
+create function pgqueue.list_abandoned_sessions(namespace text default null) returns setof integer;
+
 -- Lists a task's unsuccessful attempts, oldest first.
 create function pgqueue.list_attempts(task_id uuid, namespace text default null) returns setof pgqueue.attempt;
 
@@ -1306,6 +1329,10 @@ create function pgqueue.list_fairness_keys(
 
 -- Lists the weights set by set_fairness_weight, ordered by key. namespace: default 'default'.
 create function pgqueue.list_fairness_weights(namespace text default null) returns setof pgqueue.weight_rule;
+
+-- Returns those of a worker's tasks whose outcome would have to wait for another transaction. It does not wait, and keeps no lock. After a
+-- batch of outcomes has failed with 55P03, write the other outcomes and try these later.
+create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], namespace text default null) returns setof uuid;
 
 -- Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace: default
 -- 'default'.
@@ -1346,7 +1373,8 @@ create function pgqueue.list_windows(
 	namespace text default null
 ) returns setof pgqueue.open_window;
 
--- Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. namespace: default
+-- Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with the same
+-- worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default
 -- 'default'.
 create function pgqueue.list_workers(namespace text default null) returns setof pgqueue.worker_session;
 
@@ -1609,13 +1637,14 @@ create function pgqueue.snooze(
 	namespace text default null
 ) returns pgqueue.write_result;
 
--- Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. Errors: 22023 bad
--- delay, or the arrays differ in length.
+-- Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. wait: as in
+-- complete_many.
 create function pgqueue.snooze_many(
 	task_ids uuid[],
 	lease_numbers integer[],
 	delays interval[],
-	namespace text default null
+	namespace text default null,
+	wait boolean default null
 ) returns setof uuid;
 
 -- Like pgqueue.enqueue, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue. error_code

@@ -4,7 +4,8 @@ create or replace function pgqueue.claim(
 	max_tasks integer default null,
 	wait_for interval default null,
 	namespace text default null,
-	prefetch integer default null)
+	prefetch integer default null,
+	prefetch_bytes bigint default null)
 returns setof pgqueue.claimed_task
 language plpgsql
 volatile
@@ -32,11 +33,15 @@ declare
 	v_suspects uuid[];
 	v_floor integer;
 	v_unsafe uuid[];
+	v_bytes bigint := claim.prefetch_bytes;
+	v_excess uuid[];
 begin
 	if v_left not between 1 and 10000 then
 		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_left);
 	elsif claim.prefetch not between 0 and v_most then
 		raise exception using errcode = '22023', message = format('prefetch is %s, it must be from 0 to max_tasks (%s)', claim.prefetch, v_most);
+	elsif v_bytes < 0 then
+		raise exception using errcode = '22023', message = format('prefetch_bytes is %s, it must not be negative', v_bytes);
 	end if;
 	-- The row lock keeps the reaper from removing the lease before this claim is committed; it does not hold off a renewal.
 	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.suspects into v_queues, v_task_names, v_suspects
@@ -83,6 +88,16 @@ begin
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 			end if;
+			if v_bytes is not null then
+				if cardinality(v_tasks) > v_left - claim.prefetch then
+					select b.ids, b.bytes_left into v_excess, v_bytes from pgqueue._over_budget(v_tasks, v_left - claim.prefetch, v_bytes) b;
+					if v_excess is not null then
+						v_unsafe := v_excess;
+						v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_excess);
+						perform pgqueue._notify(v_namespace, v_queue);
+					end if;
+				end if;
+			end if;
 			if cardinality(v_tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
 				foreach v_task in array v_tasks loop
 					return next v_task;
@@ -111,6 +126,6 @@ comment on function pgqueue.claim is
 'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
 A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while the queue has very many tasks of other types.
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. namespace: default ''default''.
-prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled.
+prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';

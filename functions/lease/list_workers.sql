@@ -14,18 +14,29 @@ declare
 	v_now timestamptz := pgqueue._now();
 begin
 	return query
-	select l.id, l.worker::text, l.opened_at, l.renewed_at, coalesce(l.expires_at, l.lost_at), (l.expires_at > v_now) is not true, coalesce(r.running, 0),
-		l.queues, l.task_names, l.details, r.longest, l.lost_at
-	from pgqueue.lease l
+	with listed as (
+		select l.id, l.worker, l.opened_at, l.renewed_at, l.expires_at, l.lost_at, l.queues, l.task_names, l.details,
+			coalesce(l.details ->> 'pgqueue_instance', l.id::text) as instance
+		from pgqueue.lease l
+		where l.namespace = v_namespace and (l.expires_at is not null or l.lost_at > v_now - interval '1 day')
+	), newest as (
+		select distinct on (l.worker, l.instance) l.*, min(l.opened_at) over (partition by l.worker, l.instance) as first_opened_at
+		from listed l
+		order by l.worker, l.instance, l.expires_at is null, l.opened_at desc
+	)
+	select n.id, n.worker::text, n.first_opened_at, n.renewed_at, coalesce(n.expires_at, n.lost_at), (n.expires_at > v_now) is not true,
+		coalesce(r.running, 0), n.queues, n.task_names, n.details, r.longest, n.lost_at
+	from newest n
 	left join (
-		select t.lease_id, count(*) as running, to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at))[:5]) as longest
+		select l.worker, l.instance, count(*) as running,
+			to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at))[:5]) as longest
 		from pgqueue.task_live t
+		join listed l on l.id = t.lease_id
 		where t.namespace = v_namespace and t.lease_id is not null and t.status = 'RUNNING'
-		group by t.lease_id
-	) r on r.lease_id = l.id
-	where l.namespace = v_namespace and (l.expires_at is not null or l.lost_at > v_now - interval '1 day')
-	order by l.worker, l.opened_at;
+		group by l.worker, l.instance
+	) r on r.worker = n.worker and r.instance = n.instance
+	order by n.worker, n.first_opened_at;
 end
 $$;
 comment on function pgqueue.list_workers is
-'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. namespace: default ''default''.';
+'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with the same worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default ''default''.';

@@ -44,6 +44,7 @@ begin
 					or (select w.key from pgqueue.unique_window w
 						where w.namespace = p_namespace and w.task_id between u.id and u.id
 						order by w.task_id limit 1) is not null))
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
 			for update skip locked -- see _pin_tasks
 		) c

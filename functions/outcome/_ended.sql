@@ -27,6 +27,7 @@ begin
 				select l.ctid as place
 				from pgqueue.unique_lock l
 				where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is null
+					and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
 				limit 1
 				for update skip locked
 			) h
@@ -44,7 +45,12 @@ begin
 			select o.place, e.task_id
 			from unnest(p_tasks) e
 			cross join lateral (
-				select u.ctid as place from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = e.lock_key and e.task_id = any (u.beside) limit 1 for update skip locked
+				select u.ctid as place
+				from pgqueue.unique_lock u
+				where u.namespace = p_namespace and u.key = e.lock_key and e.task_id = any (u.beside)
+					and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
+				limit 1
+				for update skip locked
 			) o
 		) h
 		where l.namespace = p_namespace and l.ctid = h.place;
@@ -54,6 +60,7 @@ begin
 			select l.key, l.task_id
 			from pgqueue.unique_lock l
 			where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is not null
+				and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
 			limit 1
 			for update skip locked
 		) h;

@@ -2,7 +2,8 @@ create or replace function pgqueue.complete_many(
 	task_ids uuid[],
 	lease_numbers integer[],
 	results jsonb[] default null,
-	namespace text default null)
+	namespace text default null,
+	wait boolean default null)
 returns setof uuid
 language plpgsql
 volatile
@@ -22,11 +23,15 @@ declare
 	v_error text;
 	v_ended pgqueue._ended_task[];
 	v_left record;
+	v_lock_timeout text;
 begin
 	if cardinality(complete_many.task_ids) <> cardinality(complete_many.lease_numbers)
 		or cardinality(complete_many.task_ids) <> cardinality(complete_many.results) then
 		raise exception using errcode = '22023', message = format('task_ids has %s elements, lease_numbers %s, results %s: they must agree',
 			cardinality(complete_many.task_ids), cardinality(complete_many.lease_numbers), cardinality(complete_many.results));
+	end if;
+	if not complete_many.wait then
+		v_lock_timeout := pgqueue._stop_waiting();
 	end if;
 	perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
 	if found then
@@ -34,6 +39,9 @@ begin
 		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
 		v_done := v_away.done;
 		if cardinality(v_done) = cardinality(complete_many.task_ids) then
+			if v_lock_timeout is not null then
+				perform pgqueue._limit_waits(v_lock_timeout);
+			end if;
 			return;
 		end if;
 	end if;
@@ -71,7 +79,12 @@ begin
 			end if;
 		end loop;
 	end if;
+	if v_lock_timeout is not null then
+		perform pgqueue._limit_waits(v_lock_timeout);
+	end if;
 end
 $$;
 comment on function pgqueue.complete_many is
-'Like complete, for many tasks in one statement. An oversized result fails only that task''s attempt, as fail would. Returns the IDs of tasks left unchanged because their lease was lost. Errors: 22023 the arrays differ in length.';
+'Like complete, for many tasks in one statement. An oversized result fails only that task''s attempt, as fail would. Returns the IDs of tasks left unchanged because their lease was lost.
+wait: if false, the call fails without changing anything if a lock is not granted within 100 ms; see list_locked. Default true.
+Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.';

@@ -6,7 +6,8 @@ create or replace function pgqueue.fail_many(
 	error_traces text[] default null,
 	retry_after interval[] default null,
 	discard boolean[] default null,
-	namespace text default null)
+	namespace text default null,
+	wait boolean default null)
 returns setof pgqueue.failure
 language plpgsql
 volatile
@@ -27,6 +28,7 @@ declare
 	v_attempts pgqueue.attempt[];
 	v_lost record;
 	v_end record;
+	v_lock_timeout text;
 begin
 	if v_count <> cardinality(fail_many.lease_numbers) or v_count <> cardinality(fail_many.errors)
 		or v_count <> cardinality(fail_many.error_types) or v_count <> cardinality(fail_many.error_traces)
@@ -38,6 +40,9 @@ begin
 	elsif exists (select from unnest(fail_many.retry_after) r (delay) where r.delay < interval '0') then
 		raise exception using errcode = '22023', message = format('retry_after is %s, it must not be negative',
 			(select min(r.delay) from unnest(fail_many.retry_after) r (delay)));
+	end if;
+	if not fail_many.wait then
+		v_lock_timeout := pgqueue._stop_waiting();
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, fail_many.task_ids, fail_many.lease_numbers);
 	for v_lost in
@@ -80,12 +85,15 @@ begin
 	set outcome = excluded.outcome, finished_at = excluded.finished_at, error = excluded.error, error_type = excluded.error_type,
 		error_trace = excluded.error_trace;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	if v_lock_timeout is not null then
+		perform pgqueue._limit_waits(v_lock_timeout);
+	end if;
 	return query
 	select f.id, case when f.status is null then 'LEASE_LOST' else 'OK' end::pgqueue.write_result, f.status, case when f.status = 'READY' then f.run_after end
 	from unnest(fail_many.task_ids, v_end.statuses, v_run_afters) f (id, status, run_after);
 end
 $$;
 comment on function pgqueue.fail_many is
-'Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type or error_trace counts as none. Returns one row per task, in input order.
+'Like fail, for many tasks in one statement. The arrays must have the same length and list each task once. An empty error_type or error_trace counts as none. Returns one row per task, in input order. wait: as in complete_many.
 Null elements: retry_after.
-Errors: 22023 the arrays differ in length or a retry_after is negative.';
+Errors: 22023 the arrays differ in length or a retry_after is negative, 55P03 a task is locked and wait is false.';

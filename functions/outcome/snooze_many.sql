@@ -2,7 +2,8 @@ create or replace function pgqueue.snooze_many(
 	task_ids uuid[],
 	lease_numbers integer[],
 	delays interval[],
-	namespace text default null)
+	namespace text default null,
+	wait boolean default null)
 returns setof uuid
 language plpgsql
 volatile
@@ -23,6 +24,7 @@ declare
 	v_run_afters timestamptz[];
 	v_suspended uuid[];
 	v_end record;
+	v_lock_timeout text;
 begin
 	select format('task %s, lease_number %s: delay is %s; all must be given, and the delay not negative',
 		coalesce(u.id::text, 'null'), coalesce(u.number::text, 'null'), coalesce(u.delay::text, 'null'))
@@ -32,6 +34,9 @@ begin
 	limit 1;
 	if found then
 		raise exception using errcode = '22023', message = v_error;
+	end if;
+	if not snooze_many.wait then
+		v_lock_timeout := pgqueue._stop_waiting();
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
 	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days'))),
@@ -46,8 +51,12 @@ begin
 	if v_suspended is not null then
 		perform pgqueue._notify(v_namespace, q) from unnest(v_suspended) s (id), pgqueue._resume(v_namespace, s.id, v_now) q;
 	end if;
+	if v_lock_timeout is not null then
+		perform pgqueue._limit_waits(v_lock_timeout);
+	end if;
 	return query select unnest(snooze_many.task_ids) except select unnest(v_done);
 end
 $$;
 comment on function pgqueue.snooze_many is
-'Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. Errors: 22023 bad delay, or the arrays differ in length.';
+'Like snooze, for many tasks in one statement. Returns the IDs of tasks left unchanged because their lease was lost. wait: as in complete_many.
+Errors: 22023 bad delay or the arrays differ in length, 55P03 a task is locked and wait is false.';

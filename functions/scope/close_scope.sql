@@ -2,7 +2,8 @@ create or replace function pgqueue.close_scope(
 	key text,
 	until timestamptz default null,
 	delay interval default null,
-	namespace text default null)
+	namespace text default null,
+	wait boolean default null)
 returns void
 language plpgsql
 volatile
@@ -18,9 +19,13 @@ declare
 		case when num_nonnulls(close_scope.until, close_scope.delay) <> 1 then 'pass either until or delay'
 			when close_scope.until >= '10000-01-01 UTC' or close_scope.delay > interval '1000 years' then 'it must open within 1000 years' end);
 	v_until timestamptz := coalesce(close_scope.until, pgqueue._later(v_now, close_scope.delay));
+	v_lock_timeout text;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	end if;
+	if not close_scope.wait then
+		v_lock_timeout := pgqueue._stop_waiting();
 	end if;
 	insert into pgqueue.scope as s (namespace, key, closed_until)
 	values (v_namespace, close_scope.key, case when v_until > v_now then v_until end)
@@ -28,9 +33,12 @@ begin
 	set closed_until = greatest(excluded.closed_until, case when excluded.closed_until is not null then s.closed_until end);
 	delete from pgqueue.scope s
 	where s.namespace = v_namespace and s.key = close_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+	if v_lock_timeout is not null then
+		perform pgqueue._limit_waits(v_lock_timeout);
+	end if;
 end
 $$;
 comment on function pgqueue.close_scope is
 'Temporarily blocks tasks with a resource key from starting, for example to honor a Retry-After header. Running tasks continue, and blocked tasks do not use up attempts.
-key: a resource key such as api:acme, or a class such as api:*. until, delay: when the key reopens, as a time or as an interval from now; pass exactly one. Across calls the latest time wins, except that a time in the past reopens the key. namespace: default ''default''.
-Errors: 22023 bad argument.';
+key: a resource key such as api:acme, or a class such as api:*. until, delay: when the key reopens, as a time or as an interval from now; pass exactly one. Across calls the latest time wins, except that a time in the past reopens the key. namespace: default ''default''. wait: if false, wait at most 100 ms for a transaction that is changing the key; default true.
+Errors: 22023 bad argument, 55P03 the key is locked and wait is false.';

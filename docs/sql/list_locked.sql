@@ -1,0 +1,5 @@
+select pgqueue.enqueue('send_invoice', '{"order_id": 42}');
+select pgqueue.open_lease('worker 1') as lease \gset
+select id, lease_number from pgqueue.claim(:'lease') \gset
+-- example
+select count(*) as locked from pgqueue.list_locked(array[:'id']::uuid[], array[:lease_number]);

@@ -1,0 +1,35 @@
+-- Whether a task of these queues and types (null for all) waits for a resource key that has free capacity, or will have within a second.
+create or replace function pgqueue._any_key_opening(
+	p_namespace text, p_queues text[], p_paused text[], p_task_names text[], p_now timestamptz)
+returns boolean
+language plpgsql
+stable
+as $$
+declare
+	v_keys text[];
+	v_opening text[];
+begin
+	loop
+		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_keys[1000], 1000) k);
+		exit when v_keys = '{}';
+		select array_agg(r.key) into v_opening
+		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r
+		where r.free > 0 or r.opens_at - p_now < interval '1 second';
+		perform from unnest(v_opening) k (key)
+		cross join lateral (
+			select t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(k.key) and t.status = 'READY'
+				and (t.queue = any (p_queues)) is not false and t.queue <> all (p_paused) and (t.name = any (p_task_names)) is not false
+			order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+			limit 1
+		) w
+		limit 1;
+		if found then
+			return true;
+		end if;
+		exit when cardinality(v_keys) < 1000;
+	end loop;
+	return false;
+end
+$$;

@@ -1,0 +1,85 @@
+create or replace function pgqueue.drain_step(
+	lease_id uuid,
+	prune boolean default null,
+	namespace text default null)
+returns boolean
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('drain_step', drain_step.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_queues text[];
+	v_paused text[];
+	v_task_names text[];
+	v_queue text;
+	v_wake record;
+begin
+	select coalesce(l.queues, array['default']), l.task_names into v_queues, v_task_names
+	from pgqueue.lease l
+	where l.namespace = v_namespace and l.id = drain_step.lease_id and l.expires_at > v_now;
+	if not found then
+		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', drain_step.lease_id);
+	end if;
+	v_wake := pgqueue._wake_step(v_namespace, 'infinity');
+	perform pgqueue._notify(v_namespace, q) from unnest(v_wake.woken) q;
+	if v_wake.unfinished then
+		return true;
+	end if;
+
+	-- Blocked tasks are checked before claimable ones, so that a task that is woken concurrently is seen in one of the two states.
+	if '*' = any (v_queues) then
+		v_queues := null;
+	end if;
+	v_paused := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
+	if v_wake.pause is null then -- another session is waking tasks, possibly these
+		perform from pgqueue.task_live t
+		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
+			and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false
+		order by t.waits_for
+		limit 1;
+		if not found then
+			perform from pgqueue.step_check c
+			cross join lateral (
+				select o.queue, o.name, o.status from pgqueue.task_live o where o.namespace = v_namespace and o.id = c.task_id limit 1
+			) t
+			where c.namespace = v_namespace and t.status = 'READY'
+				and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false
+			limit 1;
+		end if;
+		if found then
+			return true;
+		end if;
+	end if;
+	if pgqueue._any_key_opening(v_namespace, v_queues, v_paused, v_task_names, v_now) then
+		return true;
+	end if;
+	v_now := pgqueue._now();
+	if v_queues is null then
+		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
+	end if;
+	foreach v_queue in array v_queues loop
+		continue when v_queue = any (v_paused);
+		if pgqueue._any_due(v_namespace, v_queue, v_task_names, v_now) then
+			perform set_config(pgqueue._position_setting(v_namespace, v_queue), '', false); -- the next claim starts at the front
+			return true;
+		end if;
+	end loop;
+
+	if drain_step.prune is false then
+		return pgqueue._archive_step(v_namespace, 'infinity', 10000);
+	end if;
+	return (pgqueue._prune_namespaces(v_namespace, null, null, true)).unfinished;
+end
+$$;
+comment on function pgqueue.drain_step is
+'For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and can find a task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing left, and then this. If it returns true, pause briefly and claim again.
+It wakes waiting tasks, and returns true if a task that the lease can run is due, or waits for a resource key that will have free capacity within a second. Otherwise it archives and prunes one batch, and returns true if more is left. Paused queues, other task types and tasks running on other workers do not count.
+prune: false only archives; default true. namespace: default ''default''. Errors: PQ009 the lease has expired or is unknown.';

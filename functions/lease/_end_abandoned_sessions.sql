@@ -1,0 +1,21 @@
+-- Terminates the sessions of list_abandoned_sessions, as far as the schema's owner may, and waits for their locks to be released.
+create or replace function pgqueue._end_abandoned_sessions(p_namespace text, p_now timestamptz)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_pid integer;
+begin
+	foreach v_pid in array coalesce(pgqueue._abandoned_sessions(p_namespace, p_now), '{}') loop
+		begin
+			if pg_terminate_backend(v_pid, 500) then
+				raise warning 'pgqueue.reap_lost: terminated session %, whose worker had lost its lease', v_pid;
+			end if;
+		exception when insufficient_privilege then
+			raise warning 'pgqueue.reap_lost: may not terminate session %, whose worker has lost its lease', v_pid
+				using hint = 'Grant pg_signal_backend to the owner of schema pgqueue.';
+		end;
+	end loop;
+end
+$$;
