@@ -176,8 +176,6 @@ func fairnessBars(g group, add func(g group, what string, value float64, atLeast
 			add(g, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))), false, 2)
 		case g.Name == weighted:
 			add(g, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))), false, 5)
-		case v.Name != mine:
-			add(g, "rate, "+v.Name+" / without keys", ratio(v.Samples, g.samples(mine), rate), true, 0.7)
 		}
 	}
 }

@@ -46,6 +46,7 @@ func TestCommandLine(t *testing.T) {
 		"killed command": cliTimeout,
 		"killed worker":  cliKilledWorker,
 		"life":           cliLife,
+		"listen flags":   cliListenFlags,
 		"migrate":        cliMigrate,
 		"outage":         cliOutage,
 		"prune":          cliPrune,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -290,5 +291,26 @@ func cliEnvironment(t *testing.T, bin string) {
 	s.run(t, "", "work", "--drain", "--env", "DATABASE_URL", "--exec", followUp)
 	if task := s.task(t, id); task.Status != "SUCCESSFUL" {
 		t.Errorf("the task is %+v", task)
+	}
+}
+
+// L31: work listens where --listen-url says, and with --no-listen it does not announce that it waits for notifications.
+func cliListenFlags(t *testing.T, bin string) {
+	s := onDatabase(t, bin)
+	if code := s.start(t, "", "work", "--exec", "true", "--no-listen", "--listen-url", "postgres://").wait(t); code != 2 {
+		t.Errorf("both flags give exit code %d", code)
+	}
+	if code := s.start(t, "", "work", "--exec", "true", "--listen-url", "postgres://%").wait(t); code != 2 {
+		t.Errorf("an invalid URL gives exit code %d", code)
+	}
+	s.run(t, "", "work", "--exec", "true", "--drain", "--no-listen")
+	if value[bool](t, s.connect(t), "select count(*) > 0 from pgqueue.queue where idle_until is not null") {
+		t.Error("a worker with --no-listen asked for notifications")
+	}
+	worker := s.start(t, "", "work", "--exec", "true", "--listen-url", pgtest.Empty(t).URL())
+	worker.stderr.await(t, noNotifications, 1)
+	worker.signal(t, syscall.SIGTERM)
+	if code := worker.wait(t); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &worker.stderr)
 	}
 }

@@ -20,3 +20,14 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 		}
 	})
 }
+
+func TestPrefetchFollowsTaskSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for size, want := range map[int]int{100: 1600, 10_000: 209, 500_000: 4} {
+			a := ahead{last: 1600, begun: time.Now(), returned: time.Now(), taskBytes: size}
+			if got := a.tasks(true); got != want {
+				t.Errorf("after tasks of %d bytes, it prefetches %d, want %d", size, got, want)
+			}
+		}
+	})
+}

@@ -17,9 +17,8 @@ type chore struct {
 }
 
 func (w *Worker) chores() []chore {
-	all := []chore{{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}, {"archive", archiveInterval, w.archive}}
-	if !w.config.ExitWhenEmpty { // else it wakes tasks before it ends
-		all = append(all, chore{"wake", wakeInterval, w.wake})
+	all := []chore{
+		{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}, {"wake", wakeInterval, w.wake}, {"archive", archiveInterval, w.archive},
 	}
 	if !w.config.NoPruning {
 		all = append(all, chore{"prune", pruneInterval, w.prune})
@@ -46,8 +45,10 @@ func (w *Worker) repeat(ctx context.Context, c chore) {
 	limit, pause := least, rand.N(c.every)
 	for sleep(ctx, pause) {
 		var err error
+		w.maintaining.RLock()
 		doing, cancel := context.WithTimeout(ctx, limit)
 		pause, err = c.do(doing)
+		w.maintaining.RUnlock()
 		if limit = min(2*limit, choreTimeout); doing.Err() == nil {
 			limit = least
 		}
@@ -79,7 +80,7 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 		w.log.Info("reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
 		w.look.ring()
 	}
-	return next(more, w.config.ReapInterval), err
+	return next(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
 }
 
 // wake lets tasks go on that wait for a resource key although it has room. The database knows when the next one will have some: a worker that came

@@ -3,7 +3,6 @@ package pgqueue
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -15,6 +14,7 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 // claimResult describes the tasks that a claim started.
 type claimResult struct {
 	tasks  int
+	bytes  int  // of their payloads and metadata
 	urgent bool // some are of a kind that cannot be prefetched
 }
 
@@ -25,9 +25,10 @@ func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Du
 		return claimResult{}, errNoLease
 	}
 	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.client.namespace}
-	// A claim that is broken off may be committed all the same, so it is not broken off at the end of ctx, and has more time than other calls.
-	ctx = context.WithoutCancel(ctx)
-	claiming, cancel := context.WithTimeout(ctx, 3*w.callLimit())
+	if prefetch > 0 {
+		p.PrefetchBytes = new(int64(maxPrefetchBytes))
+	}
+	claiming, cancel := context.WithTimeout(ctx, w.claimLimit())
 	defer cancel()
 	begun := time.Now()
 	sent := false
@@ -37,11 +38,14 @@ func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Du
 	})
 	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
 	runs := make([]*run, len(tasks))
+	result := claimResult{tasks: len(tasks)}
+	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
 		runs[i] = &run{ClaimedTask: task, lease: under}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
+		result.bytes += len(task.Payload) + len(task.Metadata)
+		result.urgent = result.urgent || runs[i].startsWhenClaimed()
 	}
-	result := claimResult{tasks: len(runs), urgent: slices.ContainsFunc(runs, (*run).startsWhenClaimed)}
 	w.leases.add(runs...)
 	w.slots.start(runs)
 	w.leases.endClaim()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -172,5 +173,60 @@ func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	stop()
 	if err := <-ended; err != nil || strings.Contains(r.log.String(), "lease lost") {
 		t.Errorf("Run returned %v and logged:\n%s", err, &r.log)
+	}
+}
+
+// L28: prefetched tasks return to the queue although one of them is locked, and the worker keeps its lease.
+func TestHandBackPassesALockedTask(t *testing.T) {
+	t.Parallel()
+	var r *claimRig
+	var holder pgx.Tx
+	var once sync.Once
+	r = newClaimRig(t, 150, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+		once.Do(func() {
+			if _, err := holder.Exec(ctx, "select pgqueue.guard(id, lease_number) from pgqueue.task where payload = '150'"); err != nil {
+				t.Error(err)
+			}
+		})
+	}})
+	holder, err := r.pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.PrefetchFirst(50)
+	r.hold.Add(1)
+	var observer sync.WaitGroup
+	observer.Go(func() {
+		defer r.hold.Done()
+		r.await(t, "pgqueue.task where status = 'READY' and lease_number > 0", 49)
+		if err := holder.Rollback(t.Context()); err != nil {
+			t.Error(err)
+		}
+		r.await(t, "pgqueue.task where status = 'READY' and lease_number > 0", 50)
+		if n := r.count(t, "pgqueue.lease"); n != 1 {
+			t.Errorf("the worker has had %d leases", n)
+		}
+	})
+	r.drain(t, 150)
+	observer.Wait()
+}
+
+// L17: the first claim asks for 1,600 tasks beyond its 100 slots, as it would after many small ones.
+func TestPrefetchIsBoundedInBytes(t *testing.T) {
+	t.Parallel()
+	for name, metadata := range map[string]string{
+		"compressed in the row": "repeat('x', 50000)",
+		"stored out of line":    "(select string_agg(md5(j::text), '') from generate_series(1, 1563) j)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newClaimRig(t, 300, pgqueue.Middleware{})
+			r.exec(t, "update pgqueue.task set metadata = to_jsonb("+metadata+")")
+			r.PrefetchFirst(1600)
+			r.drain(t, 300)
+			if want := 100 + (4<<20)/50_050; r.sizes[0] != want {
+				t.Errorf("the claims returned %v tasks, want %d in the first", r.sizes, want)
+			}
+		})
 	}
 }

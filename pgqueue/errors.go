@@ -46,10 +46,11 @@ var (
 )
 
 const (
-	codeUnknownTask = "PQ008"
-	codeRace        = "40001"
-	codeReadOnly    = "25006"
-	raceConstraint  = "unique_enqueue_race"
+	codeUnknownTask       = "PQ008"
+	codeRace              = "40001"
+	codeActiveTransaction = "25001"
+	codeReadOnly          = "25006"
+	raceConstraint        = "unique_enqueue_race"
 )
 
 var sentinels = map[string]error{
@@ -152,6 +153,12 @@ func serverError(err error) *pgconn.PgError {
 		return nil
 	}
 	return &pgconn.PgError{Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n')}
+}
+
+// lockedOut reports whether a call failed because it would have had to wait for a lock.
+func lockedOut(err error) bool {
+	server := serverError(err)
+	return server != nil && server.Code == "55P03"
 }
 
 // advise adds to the error of a program's first call what to run against it. grant is the function that gives the right to the call.

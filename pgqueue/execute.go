@@ -31,6 +31,8 @@ type run struct {
 	trace            string
 	// completed tells that the handler called CompleteTx: the task is SUCCESSFUL already if the handler has committed.
 	completed bool
+	// handedBack means that the task was prefetched, and returns to the queue without having started.
+	handedBack bool
 }
 
 // Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the slot.
@@ -114,5 +116,11 @@ func (w *Worker) conclude(r *run, cause error) {
 			r.err = fmt.Errorf("%w: %w", cause, r.err)
 		}
 	}
+	if w.observer == nil {
+		r.dropPayload()
+	}
 	w.outcomes.add(r)
 }
+
+// dropPayload keeps outcomes that wait to be written from holding their tasks' payloads.
+func (r *run) dropPayload() { r.Payload, r.Metadata = nil, nil }

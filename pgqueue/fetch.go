@@ -7,26 +7,37 @@ import (
 )
 
 // fetch claims tasks while there are free slots, until ctx ends. It claims what it can start at once, and short tasks ahead.
-func (w *Worker) fetch(ctx context.Context) {
+// With ExitWhenEmpty it also returns when no work is left, or with an error if it cannot find that out.
+func (w *Worker) fetch(ctx context.Context) error {
+	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
+	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
+	defer cancel()
 	var a ahead
+	d := drainer{w: w}
+	if w.config.ExitWhenEmpty {
+		d.start(ctx)
+	}
 	p := pace{wake: w.look, poll: w.config.PollInterval, pause: w.config.PollInterval, quiet: w.config.NoListen, timer: dueTimer{ask: w.nextDue}}
 	more := false    // the last claim filled all free slots
 	backlog := false // it got all that it asked for, and only tasks of a kind that can be prefetched
 	for failures := 0; ; {
 		if !w.awaitSlots(ctx, more) {
-			return
+			return nil
 		}
 		prefetch := min(w.prefetchSize(&a, backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
 		most := w.slots.take(prefetch)
 		busy := w.leases.busy()
 		w.look.reset()
 		begun := time.Now()
-		claimed, err := w.claim(ctx, most, prefetch, p.waitFor())
-		a.returned = time.Now()
+		w.vitals.claimingSince.CompareAndSwap(nil, &begun)
+		claimed, err := w.claim(claiming, most, prefetch, p.waitFor())
+		a.returned, a.taskBytes = time.Now(), claimed.bytes/max(claimed.tasks, 1)
+		w.recordClaim(err)
 		more = claimed.tasks >= most-prefetch
 		backlog = claimed.tasks == most && !claimed.urgent
 		if claimed.tasks > 0 || err != nil {
 			p.timer.forget()
+			d.idleSince = time.Time{}
 		}
 		w.slots.release(most - claimed.tasks)
 		if err == nil {
@@ -34,7 +45,7 @@ func (w *Worker) fetch(ctx context.Context) {
 		}
 		switch {
 		case ctx.Err() != nil:
-			return
+			return nil
 		case errors.Is(err, errNoLease):
 			// leases.keep opens one, and says why when it cannot.
 			sleep(ctx, min(w.config.Lease/10, 100*time.Millisecond))
@@ -51,25 +62,12 @@ func (w *Worker) fetch(ctx context.Context) {
 		case !w.config.ExitWhenEmpty:
 			p.next(ctx, begun, claimed.tasks)
 		case claimed.tasks > 0:
-		case !w.awaitMore(ctx, busy):
-			return
+		default:
+			if done, err := d.finished(ctx, busy); done || err != nil {
+				return err
+			}
 		}
 	}
-}
-
-// awaitMore is for a worker that ends when all is done. It waits a moment and returns true while tasks may become due: what runs may enqueue, or fail
-// and be tried again, and the resource key that keeps back a task may have room.
-func (w *Worker) awaitMore(ctx context.Context, busy bool) bool {
-	waking, cancel := context.WithTimeout(ctx, w.callLimit())
-	defer cancel()
-	next, err := w.wake(waking)
-	if err != nil && ctx.Err() == nil {
-		w.warn("wake", err)
-	}
-	if !busy && err == nil && next >= wakeInterval {
-		return false
-	}
-	return sleep(ctx, min(w.config.PollInterval, 20*time.Millisecond))
 }
 
 // gatherTime is how long a claim may be put off so that it can be larger.
@@ -94,13 +92,14 @@ func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	return true
 }
 
-// handBack returns tasks that were claimed ahead and have not begun, to their old places in the queue. That is what happens to the tasks of a retired lease
-// that the worker does not run.
-func (w *Worker) handBack() {
+// handBack returns the prefetched tasks that have not started to their old positions in the queue, and counts them.
+func (w *Worker) handBack() int {
 	runs := w.slots.withdraw()
-	w.leases.forget(runs...)
 	for _, r := range runs {
 		r.cancel(nil)
-		w.leases.retire(r.lease)
+		r.handedBack = true
+		r.dropPayload()
 	}
+	w.outcomes.addNow(runs)
+	return len(runs)
 }

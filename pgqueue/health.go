@@ -9,7 +9,7 @@ import (
 
 // Health is a snapshot of a worker's state.
 type Health struct {
-	// Healthy means that the worker is running, its lease is valid, and not every slot is stuck. Otherwise Problem says why not.
+	// Healthy means that the worker is running, its lease is valid, its claims succeed, and not every slot is stuck. Otherwise Problem says why not.
 	Healthy bool   `json:"healthy"`
 	Problem string `json:"problem,omitempty"`
 	// Running is true during Run. Draining means that it has stopped claiming and waits for its handlers.
@@ -28,6 +28,9 @@ type Health struct {
 // vitals are what Health reads.
 type vitals struct {
 	heartbeat       atomic.Pointer[time.Time]
+	claimingSince   atomic.Pointer[time.Time] // when the first claim after the last successful one began; nil if there is none
+	claimError      atomic.Pointer[string]
+	claimsReported  bool // their failure is in the log
 	draining        atomic.Bool
 	stuck, detached atomic.Int64
 }
@@ -35,6 +38,9 @@ type vitals struct {
 // reset prepares for a Run. Detached handlers outlive the previous one.
 func (v *vitals) reset() {
 	v.heartbeat.Store(nil)
+	v.claimingSince.Store(nil)
+	v.claimError.Store(nil)
+	v.claimsReported = false
 	v.draining.Store(false)
 	v.stuck.Store(0)
 }
@@ -52,12 +58,41 @@ func (w *Worker) Health() Health {
 		h.Problem = "the worker is not running"
 	case !h.LeaseValid:
 		h.Problem = "the worker has no valid lease"
+	case !h.Draining && w.cannotClaim():
+		h.Problem = "the worker cannot claim tasks" + value(w.vitals.claimError.Load())
 	case h.StuckHandlers >= w.config.Concurrency:
 		h.Problem = "all handlers are stuck"
 	default:
 		h.Healthy = true
 	}
 	return h
+}
+
+// cannotClaim reports whether claims have failed or hung for claimLimit.
+func (w *Worker) cannotClaim() bool {
+	since := w.vitals.claimingSince.Load()
+	return since != nil && time.Since(*since) >= w.claimLimit()
+}
+
+// recordClaim updates the worker's health after a claim, and logs a change that an outage does not explain.
+func (w *Worker) recordClaim(err error) {
+	v := &w.vitals
+	if err == nil {
+		if v.claimsReported {
+			w.log.Info("claims succeed again")
+		}
+		v.claimingSince.Store(nil)
+		v.claimError.Store(nil)
+		v.claimsReported = false
+		return
+	}
+	if server := serverError(err); server != nil { // only the code, because health endpoints are often public
+		v.claimError.Store(new(" (SQLSTATE " + server.Code + ")"))
+	}
+	if !v.claimsReported && w.cannotClaim() && !w.trouble.outage.Load() {
+		v.claimsReported = true
+		w.log.Error("the worker is unhealthy: it cannot claim tasks", "error", err)
+	}
 }
 
 // HealthHandler serves [Worker.Health] as JSON, with status 200 if the worker is healthy and 503 if not.

@@ -26,9 +26,10 @@ type lease struct {
 // the database may count tasks to the lease that the worker does not run. The lease then retires: no more claims under it, what is
 // known goes on, and the rest is handed back.
 type leases struct {
-	w       *Worker
-	missing signal          // a lease has retired, and there may be no current one
-	moved   context.Context // ends at the next failover
+	w        *Worker
+	instance string          // in the details of each, so that they are listed as one worker
+	missing  signal          // a lease has retired, and there may be no current one
+	moved    context.Context // ends at the next failover
 
 	// claiming is locked during a claim, so that reconcile can wait for its runs.
 	claiming sync.Mutex
@@ -41,14 +42,14 @@ type leases struct {
 }
 
 func newLeases(w *Worker) *leases {
-	return &leases{w: w, missing: newSignal(), moved: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
+	return &leases{w: w, instance: uuid.NewString(), missing: newSignal(), moved: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
 }
 
 func (l *leases) open(ctx context.Context) error {
 	asked := time.Now()
 	id, err := ownCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
 		return gen.OpenLease(ctx, db, gen.OpenLeaseParams{
-			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(),
+			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(l.instance),
 			Namespace: &l.w.client.namespace,
 		})
 	})
@@ -75,7 +76,7 @@ func (l *leases) left(asked time.Time) time.Duration {
 
 // closeAll hands back whatever is unfinished, and returns how much that was.
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	for _, one := range l.list() {
 		one.expiry.Stop()
@@ -111,12 +112,12 @@ func (l *leases) keep(ctx context.Context) {
 		}
 		begun := time.Now()
 		next = begun.Add(usual)
+		renewed := true
 		for _, one := range l.list() {
-			if !l.renew(ctx, one) {
-				next = begun.Add(soon)
-			}
+			renewed = l.renew(ctx, one) && renewed
 		}
-		if l.forClaims() == nil && !l.reopen(ctx) {
+		opened := l.forClaims() != nil || l.reopen(ctx)
+		if released := renewed && l.releaseRetired(ctx); !released || !opened {
 			next = begun.Add(soon)
 		}
 	}
@@ -141,7 +142,7 @@ func (l *leases) reopen(ctx context.Context) bool {
 	return err == nil
 }
 
-// renew renews one lease, and closes it when it has retired and nothing runs under it.
+// renew renews one lease.
 func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.w.callLimit())
 	defer cancel()
@@ -167,16 +168,28 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	l.w.vitals.heartbeat.Store(&asked)
 	one.expiry.Reset(l.left(asked))
 	l.cancel(ErrCancelled, func(r *run) bool { return slices.Contains(renewal.Cancelled, r.ID) })
-	if !l.retired(one) {
-		return true
-	}
-	keep := l.tasks(one)
-	if _, err := l.close(ctx, one, keep); err != nil {
-		l.w.warn("retired lease", err)
-		return false
-	}
-	if len(keep) == 0 {
-		l.remove(one)
+	return true
+}
+
+// releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It comes
+// after the heartbeats and has one time limit for all leases, because it can wait for a lock.
+func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
+	limited, cancel := context.WithTimeout(ctx, l.w.callLimit())
+	defer cancel()
+	for _, one := range l.list() {
+		if !l.retired(one) {
+			continue
+		}
+		keep := l.tasks(one)
+		if _, err := l.close(limited, one, keep); err != nil {
+			if ctx.Err() == nil {
+				l.w.warn("retired lease", err)
+			}
+			return false
+		}
+		if len(keep) == 0 {
+			l.remove(one)
+		}
 	}
 	return true
 }
@@ -298,14 +311,17 @@ func (l *leases) forget(runs ...*run) {
 	defer l.mu.Unlock()
 	for _, r := range runs {
 		delete(l.runs, r)
+		if r.lease != l.current {
+			l.missing.ring() // it may be ready to close
+		}
 	}
 }
 
-// busy tells whether a task runs or has an outcome that is not written yet.
+// busy reports whether a task runs, has an outcome that is not written yet, or may still be held by a retired lease.
 func (l *leases) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.runs) > 0
+	return len(l.runs) > 0 || len(l.all) > 1
 }
 
 // cancel ends the contexts of some runs.

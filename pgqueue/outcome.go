@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -15,136 +14,44 @@ import (
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
-// maxOutcomes is how many outcomes are written at once, and wait for it at most.
-const maxOutcomes = 1000
+// writeFunc writes one kind of outcome, without waiting long for a lock. It returns the tasks that the worker no longer holds.
+type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err error)
 
-// outcomes writes what came of runs, together: all that ended while the last write was under way.
-type outcomes struct {
-	w *Worker
-
-	mu      sync.Mutex
-	pending []*run
-	room    *sync.Cond // signals that pending was taken away
-	signal  signal     // the first is pending, or as many as are written at once, or the last
-	last    bool
-	over    bool
-}
-
-func newOutcomes(w *Worker) *outcomes {
-	o := &outcomes{w: w, signal: newSignal()}
-	o.room = sync.NewCond(&o.mu)
-	return o
-}
-
-func (o *outcomes) add(r *run) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for len(o.pending) >= maxOutcomes && !o.over {
-		o.room.Wait()
+// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key are kept apart, because its row may be locked.
+func (o *outcomes) byKind(runs []*run) []outcomeBatch {
+	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
+	batches := []outcomeBatch{
+		returned: {write: o.handBack}, done: {write: o.complete}, failed: {write: o.fail}, snoozed: {write: o.snooze},
+		failed + closing: {write: o.fail}, snoozed + closing: {write: o.snooze},
 	}
-	if o.over { // a run that was left behind
-		return
-	}
-	o.pending = append(o.pending, r)
-	if n := len(o.pending); n == 1 || n == maxOutcomes {
-		o.signal.ring()
-	}
-}
-
-// close makes write return when all that was added before is written.
-func (o *outcomes) close() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.last = true
-	o.signal.ring()
-}
-
-// write writes outcomes until close.
-func (o *outcomes) write(ctx context.Context) {
-	for end := false; !end; {
-		var batch, done, failed, snoozed []*run
-		batch, end = o.collect()
-		for _, r := range batch {
-			switch {
-			case r.err == nil:
-				done = append(done, r)
-			case errors.As(r.err, new(snooze)):
-				snoozed = append(snoozed, r)
-			default:
-				failed = append(failed, r)
-			}
+	for _, r := range runs {
+		kind := failed
+		switch {
+		case r.handedBack:
+			kind = returned
+		case r.err == nil:
+			kind = done
+		case IsSnooze(r.err):
+			kind = snoozed
 		}
-		o.persist(ctx, done, o.complete)
-		o.persist(ctx, failed, o.fail)
-		o.persist(ctx, snoozed, o.snooze)
-	}
-}
-
-// outcomeDelay is how long an outcome waits for others, to be written with them.
-const outcomeDelay = time.Millisecond
-
-// awaited tells whether other tasks may wait for what the pending outcomes give back.
-func (o *outcomes) awaited() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.pending, (*run).keyed)
-}
-
-// collect waits for an outcome and takes what else comes in a moment, if nobody waits. After the last batch nothing is taken any more.
-func (o *outcomes) collect() (batch []*run, end bool) {
-	<-o.signal
-	if !o.awaited() {
-		o.signal.wait(context.Background(), outcomeDelay) // or until pending is full, or has the last
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	batch, o.pending = o.pending, make([]*run, 0, len(o.pending))
-	o.over = o.last
-	o.room.Broadcast()
-	return batch, o.over
-}
-
-// persist repeats a write until it goes through, or could no longer count: after a lease's length without contact the tasks are
-// others'. A repeated write is harmless: it leaves alone what it finds settled. Each try has more time than the one before, for a server
-// that is slow.
-func (o *outcomes) persist(ctx context.Context, batch []*run, write func(ctx context.Context, batch []*run) (lost []uuid.UUID, err error)) {
-	if len(batch) == 0 {
-		return
-	}
-	began := time.Now()
-	for failures := 1; ; failures++ {
-		tried := time.Now()
-		trying, cancel := context.WithTimeout(ctx, time.Duration(min(failures, 3))*o.w.callLimit())
-		lost, err := write(trying, batch)
-		cancel()
-		o.w.onWritten(ctx, len(batch), time.Since(tried), err)
-		if err == nil {
-			if failures > 1 {
-				lost = nil // an earlier try may have gone through although its answer was lost, and the tasks have ended by it
-			}
-			if len(lost) > 0 {
-				o.w.log.Warn("outcomes not written: their tasks were reclaimed after the lease was lost, or were ended by force", "tasks", len(lost), "first", lost[0])
-			}
-			o.observeBatch(batch, lost)
-			break
+		if kind >= failed && errors.As(r.err, new(closes)) {
+			kind += closing
 		}
-		if errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || !o.w.db.Backoff(ctx, failures) {
-			o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(batch), "error", err)
-			for _, r := range batch {
-				o.w.leases.retire(r.lease)
-			}
-			break
-		}
-		o.w.warn("write outcomes", err)
+		batches[kind].runs = append(batches[kind].runs, r)
 	}
-	o.w.leases.forget(batch...)
-	if slices.ContainsFunc(batch, (*run).affectsClaims) {
-		o.w.look.ring()
-	}
+	return batches
+}
+
+func (o *outcomes) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID, err error) {
+	p := gen.HandBackParams{Wait: new(false), Namespace: &o.w.client.namespace}
+	p.TaskIDs, p.LeaseNumbers = named(runs)
+	// A task that never started and was reclaimed has lost no outcome.
+	_, err = ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) })
+	return nil, err
 }
 
 func (o *outcomes) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
-	p := gen.CompleteManyParams{Namespace: &o.w.client.namespace}
+	p := gen.CompleteManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(done)
 	if slices.ContainsFunc(done, func(r *run) bool { return r.result != nil }) {
 		for _, r := range done {
@@ -171,9 +78,9 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 			continue
 		}
 		_, err := ownCall(ctx, o.w, func(db gen.DB) (struct{}, error) {
-			return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &o.w.client.namespace})
+			return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Wait: new(false), Namespace: &o.w.client.namespace})
 		})
-		if conn.Unavailable(err) {
+		if conn.Unavailable(err) || lockedOut(err) {
 			return err
 		} else if err != nil {
 			o.w.log.Error("resource key not closed", "key", key, "error", err)
@@ -186,7 +93,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 	if err := o.closeKeys(ctx, failed); err != nil {
 		return nil, err
 	}
-	p := gen.FailManyParams{Namespace: &o.w.client.namespace}
+	p := gen.FailManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(failed)
 	for _, r := range failed {
 		var after *time.Duration
@@ -238,7 +145,7 @@ func (o *outcomes) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID
 	if err := o.closeKeys(ctx, snoozed); err != nil {
 		return nil, err
 	}
-	p := gen.SnoozeManyParams{Namespace: &o.w.client.namespace}
+	p := gen.SnoozeManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(snoozed)
 	for _, r := range snoozed {
 		var s snooze
@@ -263,7 +170,7 @@ func (o *outcomes) observeBatch(batch []*run, lost []uuid.UUID) {
 	}
 	for _, r := range batch {
 		switch {
-		case slices.Contains(lost, r.ID):
+		case r.handedBack || slices.Contains(lost, r.ID):
 		case r.err == nil:
 			o.observe(r, Successful)
 		case IsSnooze(r.err):

@@ -33,15 +33,23 @@ func (l *leases) reconcile(ctx context.Context) {
 		l.missing.ring()
 		l.w.look.ring()
 
-		for _, r := range runs {
-			l.verifyClaim(ctx, r)
+		for failures := 1; ; failures++ {
+			if runs = l.verifyClaims(ctx, runs); len(runs) == 0 || !l.w.db.Backoff(ctx, min(failures, 4)) || l.moved.Err() != nil {
+				break
+			}
 		}
 	}
 }
 
-// verifyClaim cancels r if its task is not running under its lease number. It retries while the database is unavailable.
-func (l *leases) verifyClaim(ctx context.Context, r *run) {
-	for failures := 1; r.ctx.Err() == nil; failures++ {
+// verifyClaims cancels the runs whose task is not running under their lease number. It returns those that it could not check, because the task is
+// locked or the database is unavailable.
+func (l *leases) verifyClaims(ctx context.Context, runs []*run) (unchecked []*run) {
+	runs = slices.DeleteFunc(runs, func(r *run) bool { return r.ctx.Err() != nil })
+	unchecked, free, err := l.w.splitLocked(ctx, runs)
+	if err != nil {
+		return runs
+	}
+	for i, r := range free {
 		checking, cancel := context.WithTimeout(ctx, l.w.callLimit())
 		_, err := ownCall(checking, l.w, func(db gen.DB) (struct{}, error) {
 			return struct{}{}, gen.Guard(checking, db, gen.GuardParams{TaskID: r.ID, LeaseNumber: r.LeaseNumber, Namespace: &l.w.client.namespace})
@@ -52,11 +60,11 @@ func (l *leases) verifyClaim(ctx context.Context, r *run) {
 		case errors.Is(err, ErrLeaseLost):
 			l.w.log.Warn("the new primary does not have this run, cancelling its handler", "task", r.ID, "name", r.Name)
 			r.cancel(ErrLeaseLost)
-		case !conn.Unavailable(err):
+		case conn.Unavailable(err):
+			return append(unchecked, free[i:]...)
+		default:
 			l.w.warn("verify claim", err)
-		case l.w.db.Backoff(ctx, failures):
-			continue
 		}
-		return
 	}
+	return unchecked
 }

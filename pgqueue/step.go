@@ -35,6 +35,7 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 
 // StepTx is like [Step], but commits the step together with f's writes to tx, which therefore happen exactly once. The transaction comes from the
 // client's pool, at its default isolation level, and is repeated after a serialization failure. f must not commit it or have other effects.
+// If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
 func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, tx pgx.Tx) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, name, func() (json.RawMessage, error) {

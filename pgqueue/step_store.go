@@ -47,14 +47,15 @@ func (s stepStore) Save(ctx context.Context, name string, result json.RawMessage
 }
 
 func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error) {
+	options := pgx.TxOptions{BeginQuery: s.run.lease.beginQuery()}
 	for try := 1; ; try++ {
 		var saved gen.SavedStep
-		err := s.client.db.Transact(ctx, pgx.TxOptions{}, func(tx pgx.Tx) error {
+		err := s.client.db.Transact(ctx, options, func(tx pgx.Tx) error {
 			result, err := f(tx)
 			if err != nil {
 				return err
 			}
-			if saved, err = s.save(ctx, tx, name, result); err == nil && !saved.Created {
+			if saved, err = s.save(ctx, s.run.worker.beforeCommit(s.run.lease.bind(tx)), name, result); err == nil && !saved.Created {
 				return errAlreadySaved
 			}
 			return wrap(err)
@@ -62,7 +63,12 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 		if err == nil || errors.Is(err, errAlreadySaved) {
 			return saved.Result, nil
 		}
-		if server := serverError(err); server == nil || server.Code != codeRace && !raceOnCitus(server) || try == maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
+		server := serverError(err)
+		if server != nil && server.Code == codeActiveTransaction && options.BeginQuery != "" {
+			options.BeginQuery = "" // f starts with SET TRANSACTION, which no query may precede
+			continue
+		}
+		if server == nil || server.Code != codeRace && !raceOnCitus(server) || try >= maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
 			return nil, err
 		}
 	}

@@ -2,13 +2,11 @@ package pgqueue
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -173,19 +171,22 @@ func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) erro
 	return nil
 }
 
-// force fails the attempt of a stuck handler. It bypasses the outcome writer, which must not wait behind the handler's guarded transaction.
+// force fails the attempt of a stuck handler. It bypasses the outcome writer, because the slot must stay taken until the attempt has ended.
 func (d *watchdog) force(ctx context.Context, r *run) error {
-	const lockNotAvailable = "55P03"
 	w, o := d.w, d.overdue[r]
-	// The handler can still write to r.
-	ended := &run{ClaimedTask: r.ClaimedTask, err: fmt.Errorf("%w: the handler did not return within %s", context.Cause(r.handlerCtx), w.config.ForceAfter)}
+	// The handler's goroutine can still write to r, and drops the payload if there is no observer.
+	task := gen.ClaimedTask{ID: r.ID, Name: r.Name, Attempt: r.Attempt, MaxAttempts: r.MaxAttempts}
+	if w.observer != nil {
+		task = r.ClaimedTask
+	}
+	ended := &run{ClaimedTask: task, err: fmt.Errorf("%w: the handler did not return within %s", context.Cause(r.handlerCtx), w.config.ForceAfter)}
 	failure, err := ownCall(ctx, w, func(db gen.DB) (gen.Failure, error) {
 		return gen.Fail(ctx, db, gen.FailParams{
 			TaskID: r.ID, LeaseNumber: r.LeaseNumber, Error: ended.err.Error(), ErrorType: new("pgqueue.StuckHandler"), ErrorTrace: new(cleanText(o.stack)),
 			Wait: new(false), Namespace: &w.client.namespace,
 		})
 	})
-	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == lockNotAvailable {
+	if lockedOut(err) {
 		if !o.deferred {
 			w.log.Warn("cannot end the stuck attempt while an open transaction locks its task", "task", r.ID, "name", r.Name)
 		}

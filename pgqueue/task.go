@@ -123,11 +123,12 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 // Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the
 // worker loses its lease. Call it in the writing transaction. If it returns ErrLeaseLost, roll back. Otherwise
 // the task cannot be reclaimed until the transaction ends, and SetProgress, Sleep, AwaitSignal and Client.Cancel block until then.
+// If the worker loses its lease, a transaction that has been open for longer than Lease is terminated.
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
 	}
-	if err := gen.Guard(ctx, tx, gen.GuardParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &t.client.namespace}); err != nil {
+	if err := gen.Guard(ctx, t.run.lease.bind(tx), gen.GuardParams{TaskID: t.ID, LeaseNumber: t.LeaseNumber, Namespace: &t.client.namespace}); err != nil {
 		return wrap(err)
 	}
 	return t.client.trackTx(ctx, tx)
@@ -136,7 +137,7 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 // CompleteTx marks the task SUCCESSFUL in the handler's transaction, with the value from SetResult, so the
 // handler's writes and the completion commit atomically. The handler must then commit and return nil; returning
 // nil without committing fails the attempt. If CompleteTx returns ErrLeaseLost, roll back. No separate Guard
-// call is needed.
+// call is needed, and the transaction is terminated in the same case.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		t.left().completed = true
@@ -147,7 +148,7 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 			return err
 		}
 	}
-	written, err := gen.Complete(ctx, tx, gen.CompleteParams{
+	written, err := gen.Complete(ctx, t.run.lease.bind(tx), gen.CompleteParams{
 		TaskID: t.ID, LeaseNumber: t.LeaseNumber, Result: t.run.result, Namespace: &t.client.namespace,
 	})
 	switch {

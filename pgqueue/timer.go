@@ -77,6 +77,6 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 	return left
 }
 
-// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, schedules another attempt,
+// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to the queue,
 // or may be the retry after a crash that others wait for.
-func (r *run) affectsClaims() bool { return r.keyed() || r.err != nil || r.Attempt > 1 }
+func (r *run) affectsClaims() bool { return r.keyed() || r.err != nil || r.handedBack || r.Attempt > 1 }

@@ -49,3 +49,16 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func jitter(d time.Duration) time.Duration {
 	return d - d/10 + time.Duration(rand.Int64N(int64(d/5)+1))
 }
+
+// endsAfter returns a child of ctx that also ends d after event has.
+func endsAfter(ctx, event context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(event, func() {
+		sleep(ctx, d)
+		cancel()
+	})
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}

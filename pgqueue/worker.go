@@ -28,7 +28,7 @@ type WorkerConfig struct {
 	Queues []string
 	// Concurrency is the maximum number of concurrent handlers, up to 10,000. Defaults to 10. If handlers use the
 	// client's pool, give it as many connections (pool_max_conns). When tasks are very short, the worker prefetches
-	// up to 1,600 more, which are RUNNING for a few milliseconds before their handlers start.
+	// more, which are RUNNING for a few milliseconds before their handlers start.
 	Concurrency int
 	// Name identifies the worker in leases and failed attempts. Defaults to the host name and process ID.
 	Name string
@@ -57,8 +57,9 @@ type WorkerConfig struct {
 	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but a crash then costs
 	// an attempt only of the tasks that were running.
 	NoPrefetch bool
-	// ExitWhenEmpty makes Run return when no task is due or running. A task blocked by a resource key counts as due
-	// if the key will have free capacity within a second.
+	// ExitWhenEmpty makes Run return when the worker runs no task and none that it can run is due. Before that it reclaims tasks from expired
+	// leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts as due if the key will have
+	// free capacity within a second.
 	ExitWhenEmpty bool
 	// Logger defaults to the client's.
 	Logger *slog.Logger
@@ -68,7 +69,11 @@ const (
 	defaultQueue   = "default"
 	everyQueue     = "*"
 	maxConcurrency = 10000
+	// After DrainTimeout, a shutdown gives this long to cancelled handlers, to the last outcomes and to closing the leases. With a second each
+	// for closing the listener and the pools, that stays within the documented 15 s.
 	abandonTimeout = 5 * time.Second
+	flushTimeout   = 3 * time.Second
+	closeTimeout   = 4 * time.Second
 )
 
 // Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] and start it with [Worker.Run].
@@ -102,6 +107,8 @@ type Worker struct {
 	observer    observe.Observer // nil outside pgqueuetest
 
 	loadingProgress sync.Mutex
+	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about to commit.
+	maintaining sync.RWMutex
 }
 
 // NewWorker creates a worker. Run validates the configuration.
@@ -159,9 +166,9 @@ func version() string {
 }
 
 // details are what people are told of the worker besides its name.
-func (w *Worker) details() json.RawMessage {
+func (w *Worker) details(instance string) json.RawMessage {
 	host, _ := os.Hostname() // a worker works without one
-	text, err := json.Marshal(map[string]any{"host": host, "pid": os.Getpid(), "concurrency": w.config.Concurrency, "version": version()})
+	text, err := json.Marshal(map[string]any{"host": host, "pid": os.Getpid(), "concurrency": w.config.Concurrency, "version": version(), "pgqueue_instance": instance})
 	if err != nil {
 		panic(err) // texts and numbers always marshal
 	}
@@ -173,7 +180,7 @@ func (w *Worker) Abandon() { w.abandon() }
 
 // Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for
 // running tasks, writes their outcomes, returns the rest to the queue and closes its lease. It returns nil after
-// a shutdown, or an error if it could not start.
+// a shutdown, or an error if it could not start, close its lease, or do the maintenance of ExitWhenEmpty.
 func (w *Worker) Run(ctx context.Context) error { return w.work(ctx, false) }
 
 func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
@@ -216,13 +223,15 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	// What must go on while the worker drains lives under its own context.
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	var helpers, writer sync.WaitGroup
+	var helpers sync.WaitGroup
 	helpers.Go(func() { w.leases.keep(background) })
 	helpers.Go(func() { w.watch(background) })
 	helpers.Go(func() { w.trouble.watch(background) })
-	writer.Go(func() { w.outcomes.write(background) })
+	helpers.Go(func() { w.outcomes.write(background) })
 	fetching, stopFetching := context.WithCancel(ctx)
 	defer stopFetching()
+	draining, stopDraining := endsAfter(w.abandoned, fetching, w.config.DrainTimeout)
+	defer stopDraining()
 	for _, c := range w.chores() {
 		helpers.Go(func() { w.repeat(fetching, c) })
 	}
@@ -234,18 +243,18 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		})
 	}
 
-	w.fetch(fetching)
+	err = w.fetch(fetching)
 	stopFetching()
 	w.vitals.draining.Store(true)
-	w.drain()
-	w.outcomes.close()
-	writer.Wait()
+	prefetched := w.handBack()
+	w.drain(draining)
+	w.outcomes.flush(draining)
 	stop()
 	helpers.Wait()
-	handedBack, err := w.leases.closeAll(ctx)
-	w.log.Info("worker ended", "tasks", w.ran.Load(), "failed", w.failed.Load(), "handed_back", handedBack,
+	handedBack, closeErr := w.leases.closeAll(ctx)
+	w.log.Info("worker ended", "tasks", w.ran.Load(), "failed", w.failed.Load(), "handed_back", handedBack+int64(prefetched),
 		"after", time.Since(begun).Round(time.Millisecond).String())
-	return err
+	return errors.Join(err, closeErr)
 }
 
 // RunUntilEmpty is Run with ExitWhenEmpty set for this call, for tests and batch jobs.
@@ -281,11 +290,8 @@ func (w *Worker) queues() []string {
 }
 
 // drain waits for what runs, cancels it when the time is up, and leaves behind what does not end even then.
-func (w *Worker) drain() {
-	w.handBack()
+func (w *Worker) drain(draining context.Context) {
 	w.log.Debug("draining", "running", w.slots.taken())
-	draining, cancel := context.WithTimeout(w.abandoned, w.config.DrainTimeout)
-	defer cancel()
 	if w.slots.await(draining, w.config.Concurrency) {
 		return
 	}
@@ -300,3 +306,6 @@ func (w *Worker) drain() {
 // callLimit is how long the worker waits for an answer before it tries again: a connection may be dead and not say so, and however long
 // the lease is, the worker must not stand still for as long.
 func (w *Worker) callLimit() time.Duration { return min(w.config.Lease/3, 10*time.Second) }
+
+// claimLimit is how long a claim may take, and how long claims may fail before the worker is unhealthy.
+func (w *Worker) claimLimit() time.Duration { return 3 * w.callLimit() }

@@ -10,17 +10,19 @@ import (
 	"os/signal"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 type workOptions struct {
-	queues, env                      []string
-	command                          string
-	concurrency                      int
-	drain, result, noPrefetch        bool
-	lease, poll, reap, drainInterval duration
+	queues, env                         []string
+	command, listenURL                  string
+	concurrency                         int
+	drain, result, noPrefetch, noListen bool
+	lease, poll, reap, drainInterval    duration
 }
 
 func newWorkCommand(a *app) *cobra.Command {
@@ -57,6 +59,9 @@ SIGKILL 4 s later. Processes left in the group after it exits are also killed.
 If the worker is killed, so are its commands. Other workers reclaim its tasks
 when its lease expires.
 
+With --drain, the worker also reclaims the tasks of dead workers, runs due
+schedules, archives and prunes, so it can be a queue's only worker.
+
 Delivery is at least once, so commands must be idempotent. PGQUEUE_LEASE_NUMBER
 increases with every run of a task.`,
 		Example: `  pgqueue work --exec 'jq .'
@@ -68,11 +73,15 @@ increases with every run of a task.`,
 			if err := o.check(); err != nil {
 				return err
 			}
+			listen, err := o.listenConfig()
+			if err != nil {
+				return err
+			}
 			if _, err := exec.LookPath("sh"); err != nil {
 				return fmt.Errorf("commands run through sh: %w", err)
 			}
 			a.concurrency = o.concurrency
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o) })
+			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o, listen) })
 		},
 	}
 	flags := cmd.Flags()
@@ -81,11 +90,13 @@ increases with every run of a task.`,
 	flags.StringArrayVar(&o.queues, "queue", []string{"default"}, "`queue` to process, or * for all; repeatable, in priority order")
 	flags.StringArrayVar(&o.env, "env", nil, "database or web UI environment `variable` to pass to commands; repeatable")
 	flags.IntVar(&o.concurrency, "concurrency", 1, "maximum number of concurrent commands")
-	flags.BoolVar(&o.drain, "drain", false, "exit when no task is due or running")
+	flags.BoolVar(&o.drain, "drain", false, "do maintenance, and exit when no task is due or running")
 	flags.BoolVar(&o.result, "result", false, "store the command's stdout with the task, if it is JSON")
 	flags.Var(&o.lease, "lease", "how long the worker keeps its tasks without a heartbeat")
 	flags.BoolVar(&o.noPrefetch, "no-prefetch", false, "claim only tasks that can start immediately")
 	flags.Var(&o.poll, "poll", "how often to poll for tasks, in addition to notifications")
+	flags.StringVar(&o.listenURL, "listen-url", "", "a direct connection `URL` for notifications, if the database is behind a transaction pooler")
+	flags.BoolVar(&o.noListen, "no-listen", false, "do not use notifications, only poll")
 	flags.Var(&o.reap, "reap", "how often to reclaim tasks from expired leases")
 	complete(cmd, "queue", a.queueNames)
 	flags.Var(&o.drainInterval, "drain-timeout", "how long running commands have to finish after the first signal")
@@ -98,6 +109,8 @@ func (o workOptions) check() error {
 		return usagef("--exec is required: the shell command to run for each task")
 	case o.concurrency < 1 || o.concurrency > 1000:
 		return usagef("--concurrency is %d, it must be from 1 to 1000", o.concurrency)
+	case o.noListen && o.listenURL != "":
+		return usagef("--listen-url and --no-listen cannot be used together")
 	}
 	for _, queue := range o.queues {
 		if queue == "" {
@@ -120,10 +133,24 @@ func (o workOptions) check() error {
 	return nil
 }
 
-func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions) error {
+// listenConfig returns nil without --listen-url.
+func (o workOptions) listenConfig() (*pgx.ConnConfig, error) {
+	if o.listenURL == "" {
+		return nil, nil
+	}
+	config, err := pgxpool.ParseConfig(o.listenURL) // accepts a copy of the database's URL with its pool settings
+	if err != nil {
+		return nil, usagef("--listen-url: %v", err)
+	}
+	tune(config.ConnConfig)
+	return config.ConnConfig, nil
+}
+
+func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen *pgx.ConnConfig) error {
 	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{
 		Queues: o.queues, Concurrency: o.concurrency, Lease: time.Duration(o.lease), PollInterval: time.Duration(o.poll), NoPrefetch: o.noPrefetch,
 		ReapInterval: time.Duration(o.reap), DrainTimeout: time.Duration(o.drainInterval), ExitWhenEmpty: o.drain, Logger: a.log,
+		ListenConfig: listen, NoListen: o.noListen,
 	})
 	g, err := newGuard()
 	if err != nil {

@@ -1,0 +1,149 @@
+package integration_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func drainWith(t *testing.T, w *pgqueue.Worker) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := w.RunUntilEmpty(ctx); err != nil || ctx.Err() != nil {
+		t.Fatalf("the drain returned %v, and its context %v", err, ctx.Err())
+	}
+}
+
+// noopWorker completes jobs. It reclaims only when it drains.
+func (h *house) noopWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
+	w := h.quick(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
+	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+	return w
+}
+
+func (h *house) wantStatus(t *testing.T, id pgqueue.TaskID, want pgqueue.TaskStatus) {
+	t.Helper()
+	if task, err := h.Task(t.Context(), id); err != nil || task.Status != want {
+		t.Errorf("task is %s, %v; want %s", show(task), err, want)
+	}
+}
+
+func (h *house) wantCount(t *testing.T, from string, want int) {
+	t.Helper()
+	if n := value[int](t, h.conn(t), "select count(*) from "+from); n != want {
+		t.Errorf("%d rows in %s, want %d", n, from, want)
+	}
+}
+
+func TestL30_DrainRecoversAndRunsSchedules(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := newHouse(t)
+	reclaimed := h.enqueue(t, 1)
+	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
+	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
+	h.exec(t, `select pgqueue.declare_schedule('s' || i, '{"task_name": "job", "payload": {}}', every => '1 hour') from generate_series(1, 120) i`)
+	h.exec(t, "update pgqueue.schedule set due_at = $1::timestamptz, next_at = $1::timestamptz", time.Now().Add(-time.Hour))
+	drainWith(t, h.noopWorker())
+	h.wantStatus(t, reclaimed, pgqueue.Successful)
+	h.wantCount(t, "pgqueue.schedule where last_task_id is null", 0)
+	h.wantCount(t, "pgqueue.task where status <> 'SUCCESSFUL'", 0)
+}
+
+func TestL30_DrainArchivesAndPrunes(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, "select pgqueue.set_retention('1 millisecond')")
+	h.enqueue(t, 1)
+	drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
+	h.wantCount(t, "pgqueue.task_history", 1)
+	h.exec(t, "select pgqueue.prune_step()") // so the next periodic step is not due
+	h.enqueue(t, 2)
+	drainWith(t, h.noopWorker())
+	h.wantCount(t, "pgqueue.task", 0)
+}
+
+// Beside an old snapshot, claims skip the front of the queue, where released tasks reappear.
+func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, key := range map[string]string{"without fairness keys": "null", "with fairness keys": "'k' || i % 3"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			exec(t, h.db.Conn(t), "begin isolation level repeatable read; select from pgqueue.task")
+			h.exec(t, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'job', 'payload', '{}'::jsonb,
+				'run_after', now() - interval '1 hour', 'fairness_key', `+key+`,
+				'after', case when i > 2500 then jsonb_build_array(i - 1) end)) from generate_series(1, 2503) i))`)
+			drainWith(t, h.noopWorker())
+			h.wantCount(t, "pgqueue.task where status = 'SUCCESSFUL'", 2503)
+		})
+	}
+}
+
+func TestL30_DrainWaitsForLockedDueTask(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h, log := newHouse(t), &watched{}
+	id := h.enqueue(t, 1)
+	tx := h.openTx(t)
+	exec(t, tx, "select pgqueue.cancel($1::uuid)", id.String())
+	ended := make(chan error, 1)
+	go func() { ended <- h.noopWorker(logTo(t, log)).RunUntilEmpty(t.Context()) }()
+	log.await(t, "the drain is not finished", 1)
+	rollBack(t, tx)
+	if err := receive(t, ended, "the end of the drain"); err != nil {
+		t.Fatal(err)
+	}
+	h.wantStatus(t, id, pgqueue.Successful)
+}
+
+func TestL30_DrainWaitsOnlyForItsOwnTasks(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, "select pgqueue.declare_scope('api:*', rate => 1, per => '300 ms')")
+	h.exec(t, "select count(pgqueue.enqueue('other', queue => 'elsewhere', resource_keys => '{api:other}')) from generate_series(1, 1000)")
+	other := h.quick(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"elsewhere"} })
+	pgqueue.Handle(other, pgqueue.Define("other", pgqueue.TaskOptions[*job]{Queue: "elsewhere"}), func(context.Context, *pgqueue.Task[*job]) error { return nil })
+	start(t, other)
+	h.awaitRow(t, "select from pgqueue.task where waits_for is not null limit 1")
+
+	h.exec(t, "select pgqueue.enqueue('unknown'), pgqueue.enqueue('job', queue => 'paused'), pgqueue.pause_queue('paused')")
+	h.enqueue(t, 0, pgqueue.WithDelay(time.Hour))
+	h.enqueue(t, 0, pgqueue.WithResourceKeys("held"))
+	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('alive', '1 hour', task_names => '{job}'))")
+	h.enqueue(t, 0, pgqueue.WithResourceKeys("held"))
+	for _, queues := range [][]string{{"default", "paused"}, {"*"}} {
+		var last pgqueue.TaskID
+		for n := range 3 {
+			last = h.enqueue(t, n, pgqueue.WithResourceKeys("api:mine"))
+		}
+		drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.Queues = queues }))
+		h.wantStatus(t, last, pgqueue.Successful)
+	}
+	h.wantCount(t, "pgqueue.task where name = 'job' and status = 'SUCCESSFUL'", 6)
+}
+
+func TestL30_DrainReportsFailingMaintenance(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "it uses a trigger")
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, `create function public.reject() returns trigger language plpgsql as $$ begin raise exception 'injected fault'; end $$;
+		create trigger reject before update on pgqueue.chore for each row execute function public.reject()`)
+	id := h.enqueue(t, 1)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := h.noopWorker().RunUntilEmpty(ctx); err == nil || !strings.Contains(err.Error(), "injected fault") {
+		t.Errorf("the drain returned %v", err)
+	}
+	h.wantStatus(t, id, pgqueue.Successful)
+	h.mustHaveNoLease(t)
+}

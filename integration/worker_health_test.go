@@ -1,0 +1,134 @@
+package integration_test
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// The server replies throughout, so none of these is an outage.
+func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "it changes functions and limits on one node")
+	t.Parallel()
+	for name, fault := range map[string]func(t *testing.T, h *house, role string) (repair func()){
+		"error": func(t *testing.T, h *house, role string) func() {
+			h.exec(t, "revoke execute on function pgqueue.claim from "+quoted(role))
+			return func() { h.exec(t, "select pgqueue.grant_worker($1::text)", role) }
+		},
+		"lock": func(t *testing.T, h *house, _ string) func() {
+			tx := h.openTx(t)
+			exec(t, tx, "lock table pgqueue.queue")
+			return func() { rollBack(t, tx) }
+		},
+		"connection limit": func(t *testing.T, h *house, role string) func() {
+			h.exec(t, "alter role "+quoted(role)+" connection limit 1")
+			h.awaitRow(t, `select from pg_catalog.pg_stat_activity
+				where datname = current_database() and case when query like '%pgqueue.' || 'claim(%' then pg_catalog.pg_terminate_backend(pid) end`)
+			return func() { h.exec(t, "alter role "+quoted(role)+" connection limit -1") }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h, log := newHouse(t), &watched{}
+			role := (&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "worker")
+			h.exec(t, "select pgqueue.grant_worker($1::text)", role)
+			w := (&house{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+			start(t, w)
+			h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+			repair := fault(t, h, role)
+			log.await(t, "it cannot claim tasks", 1)
+			if health := w.Health(); health.Healthy || health.LeaseValid && !strings.Contains(health.Problem, "cannot claim") {
+				t.Errorf("health: %s", show(health))
+			}
+			repair()
+			log.await(t, "claims succeed again", 1)
+			awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Healthy })
+			if strings.Contains(log.String(), "database unavailable") {
+				t.Error("the log reports an outage")
+			}
+		})
+	}
+}
+
+const noNotifications = "notifications do not arrive"
+
+func TestL31_WarningWhenNotificationsDoNotArrive(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h, working, misdirected := newHouse(t), &watched{}, &watched{}
+	elsewhere, err := pgx.ParseConfig(pgtest.Empty(t).URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	start(t, h.noopWorker(logTo(t, working)))
+	h.awaitWaiting(t)
+	start(t, h.noopWorker(logTo(t, misdirected), func(c *pgqueue.WorkerConfig) { c.ListenConfig = elsewhere }))
+	misdirected.await(t, noNotifications, 1)
+	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	if strings.Contains(working.String(), noNotifications) || strings.Count(misdirected.String(), noNotifications) != 1 {
+		t.Error("want one warning, from the worker that listens on another database")
+	}
+}
+
+func TestL31_NoListenInAPoolersSession(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(pgtest.PoolerURLEnv) == "" {
+		t.Skip("needs a pooler: run .ci/pooler")
+	}
+	h, log := newHouse(t), &watched{}
+	stop := start(t, h.noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.ListenConfig = nil }))
+	log.await(t, "LISTEN does not work through a transaction pooler", 1)
+	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
+	stop()
+	pool := h.db.Pool(t)
+	for range 2 { // all of the pooler's sessions, because each transaction keeps one
+		tx, err := pool.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer rollBack(t, tx)
+		if n := value[int](t, tx, "select count(*) from pg_catalog.pg_listening_channels()"); n != 0 {
+			t.Errorf("a pooled session listens on %d channels", n)
+		}
+	}
+}
+
+// A worker that loses a claim's reply keeps its old lease for the task that is running.
+func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h, finish := newHouse(t), make(chan struct{})
+	defer close(finish)
+	w := (&house{Client: h.directClient(t), db: h.db}).quick()
+	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
+		ignoreContext(t, finish)
+		return nil
+	})
+	start(t, w)
+	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Running)
+	before, err := h.Workers(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	db := h.conn(t)
+	eventually(t, func() bool {
+		exec(t, db, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+			where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
+		return value[int](t, db, "select count(*) from pgqueue.lease where expires_at is not null") > 1
+	}, func() string { return "the worker keeps its lease" })
+	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Running)
+	h.exec(t, "select pgqueue.open_lease('quick')") // another worker with the same name
+	workers, err := h.Workers(t.Context())
+	if err != nil || len(workers) != 2 || workers[0].Running != 2 || !workers[0].OpenedAt.Equal(before[0].OpenedAt) {
+		t.Errorf("workers: %s, %v", show(workers), err)
+	}
+}

@@ -1,0 +1,118 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
+)
+
+const (
+	// drainPause is the pause between a drain's claims while it expects more work.
+	drainPause = 20 * time.Millisecond
+	// slowDrainAfter is how long a drain may claim nothing before it says so, and pauses for slowDrainPause instead.
+	slowDrainAfter = 5 * time.Second
+	slowDrainPause = 250 * time.Millisecond
+	// maxDrainErrors is how often in a row the database may reject a drain's maintenance before the drain fails.
+	maxDrainErrors = 5
+)
+
+// drainer decides when a worker with ExitWhenEmpty is finished. An empty claim does not prove that: see pgqueue.drain_step.
+type drainer struct {
+	w         *Worker
+	idleSince time.Time // since when it has run no task; zero after a claim that returned some
+	slow      bool
+	failures  int // consecutive
+	rejected  int // those of them that the database returned
+}
+
+// start recovers tasks before the first claim, so that they run in their turn. finished repeats that, and deals with lasting errors.
+func (d *drainer) start(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, d.limit())
+	defer cancel()
+	if _, err := d.recover(limited); err != nil && ctx.Err() == nil {
+		d.w.warn("drain", err)
+	}
+}
+
+// finished is called after an empty claim, and pauses if it returns false. busy says that the worker had unfinished tasks when that claim began.
+func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
+	w := d.w
+	if busy {
+		w.look.wait(ctx, min(w.config.PollInterval, drainPause))
+		return false, nil
+	}
+	more, err := d.step(ctx)
+	switch {
+	case ctx.Err() != nil:
+	case err == nil:
+		d.failures, d.rejected = 0, 0
+		if !more {
+			return true, nil
+		}
+		d.pause(ctx)
+	case errors.Is(err, errNoLease) || errors.Is(err, ErrInvalidState): // the next claim deals with the lease
+		d.pause(ctx)
+	default:
+		if d.failures++; !conn.Unavailable(err) {
+			d.rejected++
+		}
+		if d.rejected == maxDrainErrors {
+			return false, fmt.Errorf("pgqueue: maintenance at the end of the drain: %w", err)
+		}
+		w.warn("drain", err)
+		w.db.Backoff(ctx, d.failures)
+	}
+	return false, nil
+}
+
+// limit is how long maintenance may take. It grows after failures, in case the server is slow.
+func (d *drainer) limit() time.Duration {
+	return min(max(d.w.callLimit(), time.Second)<<min(d.failures, 6), choreTimeout)
+}
+
+// step does a round of maintenance, and reports whether the drain has work left.
+func (d *drainer) step(ctx context.Context) (more bool, err error) {
+	w := d.w
+	w.maintaining.Lock()
+	defer w.maintaining.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, d.limit())
+	defer cancel()
+	if more, err = d.recover(ctx); more || err != nil {
+		return more, err
+	}
+	under := w.leases.forClaims()
+	if under == nil || w.leases.busy() {
+		return false, errNoLease
+	}
+	// On a claim's connection, whose position in the queue it resets.
+	return callFor(ctx, w.db, conn.Claim, func(db gen.DB) (bool, error) {
+		return gen.DrainStep(ctx, db, gen.DrainStepParams{LeaseID: under.id, Prune: new(!w.config.NoPruning), Namespace: &w.client.namespace})
+	})
+}
+
+// recover reclaims tasks and runs due schedules, one batch of each. It reports whether either did something.
+func (d *drainer) recover(ctx context.Context) (more bool, err error) {
+	afterReaping, reapErr := d.w.reap(ctx)
+	afterSchedules, err := d.w.runSchedules(ctx)
+	return afterReaping <= 0 || afterSchedules <= 0, errors.Join(reapErr, err)
+}
+
+func (d *drainer) pause(ctx context.Context) {
+	if d.idleSince.IsZero() {
+		d.idleSince, d.slow = time.Now(), false
+		return // usually the maintenance has just made a task due
+	}
+	if !d.slow && time.Since(d.idleSince) > slowDrainAfter {
+		d.slow = true
+		d.w.log.Info("the drain is not finished: due tasks are locked or wait for a resource key, or old tasks are being pruned")
+	}
+	if d.slow {
+		d.w.look.wait(ctx, slowDrainPause)
+	} else {
+		d.w.look.wait(ctx, drainPause)
+	}
+}

@@ -1,0 +1,271 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+const (
+	// maxOutcomes is how many outcomes may wait for the next write before handlers do.
+	maxOutcomes = 1000
+	// outcomeDelay is how long an outcome waits for others, to be written with them.
+	outcomeDelay = time.Millisecond
+	// lockWarning is how long an outcome waits for a lock before that is logged.
+	lockWarning = 5 * time.Second
+)
+
+// outcomes writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock are set
+// aside and retried between batches, so they delay no others.
+type outcomes struct {
+	w       *Worker
+	delayed []*outcomeBatch // used only by write
+	written chan struct{}   // closed when write returns
+
+	mu      sync.Mutex
+	pending []*run
+	room    *sync.Cond // signals that pending was taken
+	signal  signal     // the first outcome is pending, or maxOutcomes are, or the last
+	last    bool       // outcomes of handlers that the shutdown left behind are ignored
+}
+
+// outcomeBatch is outcomes of one kind.
+type outcomeBatch struct {
+	runs  []*run
+	write writeFunc
+
+	locked    bool // their tasks were locked, so check that before writing
+	uncertain bool // an earlier write may have committed without a reply
+	logged    bool
+	since     time.Time // when they were first delayed
+	due       time.Time
+}
+
+func newOutcomes(w *Worker) *outcomes {
+	o := &outcomes{w: w, signal: newSignal(), written: make(chan struct{})}
+	o.room = sync.NewCond(&o.mu)
+	return o
+}
+
+// add queues a handler's outcome, and waits if too many are pending.
+func (o *outcomes) add(r *run) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for len(o.pending) >= maxOutcomes && !o.last {
+		o.room.Wait()
+	}
+	if o.last {
+		return
+	}
+	o.pending = append(o.pending, r)
+	if n := len(o.pending); n == 1 || n == maxOutcomes {
+		o.signal.ring()
+	}
+}
+
+// addNow queues runs without waiting.
+func (o *outcomes) addNow(runs []*run) {
+	if len(runs) == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.pending = append(o.pending, runs...)
+	o.signal.ring()
+}
+
+// flush waits for the queued outcomes to be written, until draining ends but for at least flushTimeout.
+func (o *outcomes) flush(draining context.Context) {
+	o.mu.Lock()
+	o.last = true
+	o.room.Broadcast()
+	o.signal.ring()
+	o.mu.Unlock()
+	least, cancel := context.WithTimeout(context.Background(), flushTimeout)
+	defer cancel()
+	for _, ctx := range []context.Context{least, draining} {
+		select {
+		case <-o.written:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// write writes outcomes until flush has been called and none is left, or ctx ends.
+func (o *outcomes) write(ctx context.Context) {
+	defer close(o.written)
+	for last := false; !last || len(o.delayed) > 0; {
+		var runs []*run
+		runs, last = o.collect(ctx)
+		for _, b := range o.byKind(runs) {
+			o.persist(ctx, &b)
+		}
+		if len(o.delayed) > 0 && (time.Until(o.delayed[0].due) <= 0 || ctx.Err() != nil) {
+			b := o.delayed[0]
+			o.delayed = slices.Delete(o.delayed, 0, 1)
+			o.persist(ctx, b)
+		}
+		last = last || ctx.Err() != nil
+	}
+}
+
+// collect waits for an outcome, or for a delayed batch to be due. It then waits briefly for more, unless other tasks may be waiting for these.
+func (o *outcomes) collect(ctx context.Context) (runs []*run, last bool) {
+	limit := time.Hour
+	if len(o.delayed) > 0 {
+		limit = time.Until(o.delayed[0].due)
+	}
+	if o.signal.wait(ctx, limit) && !o.urgent() {
+		o.signal.wait(ctx, outcomeDelay) // or until pending is full
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	runs, o.pending = o.pending, make([]*run, 0, len(o.pending))
+	o.room.Broadcast()
+	return runs, o.last
+}
+
+func (o *outcomes) urgent() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.pending, (*run).keyed)
+}
+
+// persist writes a batch, except for the parts that it sets aside. It repeats a failed write for a lease's length, after which the tasks may belong
+// to other workers. That is harmless, because a write ignores tasks that have ended. Each try has more time than the last, in case the server is slow.
+func (o *outcomes) persist(ctx context.Context, b *outcomeBatch) {
+	began := time.Now()
+	for failures := 1; len(b.runs) > 0; failures++ {
+		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callLimit())
+		switch {
+		case err == nil:
+		case lockedOut(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
+			// The cause is another row, such as a resource key's, or one bad outcome. Halving the batch isolates it.
+			half := len(b.runs) / 2
+			o.delay(b, b.runs[:half], false)
+			o.delay(b, b.runs[half:], false)
+		case errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || ctx.Err() != nil:
+			o.giveUp(b.runs, err)
+		default:
+			b.uncertain = true
+			o.w.warn("write outcomes", err)
+			o.w.db.Backoff(ctx, failures)
+			continue
+		}
+		return
+	}
+}
+
+// try writes a batch. If that meets a lock, it sets the locked tasks aside and writes the rest. It returns a lock error only if no task explains it.
+func (o *outcomes) try(ctx context.Context, b *outcomeBatch, limit time.Duration) (err error) {
+	for ctx.Err() == nil {
+		if b.locked {
+			locked, free, checkErr := o.w.splitLocked(ctx, b.runs)
+			if checkErr != nil {
+				return checkErr
+			}
+			o.delay(b, locked, true)
+			if b.runs = free; len(free) == 0 {
+				return nil
+			} else if err != nil && len(locked) == 0 {
+				return err
+			}
+		}
+		if err = o.writeOnce(ctx, b, limit); !lockedOut(err) {
+			return err
+		}
+		b.locked = true
+	}
+	return ctx.Err()
+}
+
+func (o *outcomes) writeOnce(ctx context.Context, b *outcomeBatch, limit time.Duration) error {
+	begun := time.Now()
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	lost, err := b.write(limited, b.runs)
+	if !b.runs[0].handedBack {
+		o.w.onWritten(ctx, len(b.runs), time.Since(begun), err)
+	}
+	if err != nil {
+		return err
+	}
+	if b.uncertain {
+		lost = nil
+	}
+	if len(lost) > 0 {
+		o.w.log.Warn("outcomes not written: their tasks were reclaimed after the lease was lost, or were ended by force", "tasks", len(lost), "first", lost[0])
+	}
+	o.observeBatch(b.runs, lost)
+	o.finish(b.runs)
+	return nil
+}
+
+// delay sets some runs of a batch aside. The pause grows with the time that they have waited, up to a second.
+func (o *outcomes) delay(from *outcomeBatch, runs []*run, locked bool) {
+	if len(runs) == 0 {
+		return
+	}
+	b := *from
+	b.runs, b.locked, b.due = runs, locked, time.Now()
+	if b.since.IsZero() {
+		b.since = time.Now()
+	}
+	if locked || len(from.runs) == 1 {
+		waited := time.Since(b.since)
+		b.due = b.due.Add(min(max(waited/4, 20*time.Millisecond), time.Second))
+		if waited > lockWarning && !b.logged {
+			b.logged = true
+			o.w.log.Warn("outcomes are waiting for a lock that an open transaction holds", "tasks", len(runs), "first", runs[0].ID)
+		}
+	}
+	at, _ := slices.BinarySearchFunc(o.delayed, b.due, func(other *outcomeBatch, due time.Time) int { return other.due.Compare(due) })
+	o.delayed = slices.Insert(o.delayed, at, &b)
+}
+
+// giveUp retires the leases of runs whose outcomes cannot be written, which returns their tasks to the queue.
+func (o *outcomes) giveUp(runs []*run, err error) {
+	if !runs[0].handedBack {
+		o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(runs), "first", runs[0].ID, "error", err)
+	}
+	for _, r := range runs {
+		o.w.leases.retire(r.lease)
+	}
+	o.finish(runs)
+}
+
+func (o *outcomes) finish(runs []*run) {
+	o.w.leases.forget(runs...)
+	if slices.ContainsFunc(runs, (*run).affectsClaims) {
+		o.w.look.ring()
+	}
+}
+
+// splitLocked divides runs by whether another transaction has locked their task.
+func (w *Worker) splitLocked(ctx context.Context, runs []*run) (locked, free []*run, err error) {
+	if len(runs) == 0 {
+		return nil, nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	defer cancel()
+	p := gen.ListLockedParams{Namespace: &w.client.namespace}
+	p.TaskIDs, p.LeaseNumbers = named(runs)
+	ids, err := ownCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ListLocked(ctx, db, p) })
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, r := range runs {
+		if slices.Contains(ids, r.ID) {
+			locked = append(locked, r)
+		} else {
+			free = append(free, r)
+		}
+	}
+	return locked, free, nil
+}
