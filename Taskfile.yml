@@ -34,6 +34,10 @@ tasks:
     desc: Run the integration tests through pgbouncer in transaction mode, on Debian's PostgreSQL 15
     cmd: bash .ci/pooler {{.CLI_ARGS}}
 
+  test:containers:
+    desc: Run the isolation tests in a container, on a Docker daemon of their own; on Debian, as root (task test:containers -- ./integration/...)
+    cmd: bash .ci/containers {{.CLI_ARGS}}
+
   test:citus:
     desc: Run the tests on Citus clusters started from the binaries in PGQUEUE_TEST_CITUS_BIN (task test:citus -- -run N2)
     cmd: bash .ci/citus {{.CLI_ARGS}}

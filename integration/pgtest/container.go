@@ -2,42 +2,180 @@ package pgtest
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"maps"
+	"net"
+	"net/netip"
+	"os"
 	"slices"
+	"time"
 
+	"github.com/containerd/errdefs"
+	"github.com/jackc/pgx/v5"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
+	"github.com/testcontainers/testcontainers-go/log"
 	"github.com/testcontainers/testcontainers-go/wait"
 
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// dataMount is where no version of the image has a volume.
-const dataMount = "/pgqueue-test"
+const (
+	// dataMount is where no version of the image has a volume.
+	dataMount = "/pgqueue-test"
+	port      = "5432/tcp"
 
-// startContainer returns the URL of a server in a new container, and what removes it.
-func startContainer(ctx context.Context, image string) (url string, remove func() error, err error) {
+	// answerTimeout limits the wait for a daemon or a published port that accepts connections but does not respond.
+	answerTimeout = 5 * time.Second
+	startTimeout  = 5 * time.Minute // an image that ImageEnv names may have to be pulled
+
+	ryukEnv = "TESTCONTAINERS_RYUK_DISABLED"
+)
+
+// docker is a daemon that has answered.
+type docker struct{ *client.Client }
+
+func connectDocker(ctx context.Context) (d docker, err error) {
+	log.SetDefault(log.NewNoopLogger())
+	// Ryuk is one more image to pull, and tether does its job.
+	if os.Getenv(ryukEnv) == "" {
+		if err := os.Setenv(ryukEnv, "true"); err != nil {
+			return docker{}, err
+		}
+	}
+	defer func() {
+		if cause := recover(); cause != nil { // testcontainers panics if the daemon stops answering during discovery
+			err = fmt.Errorf("no Docker daemon answers: %v", cause)
+		}
+	}()
+	found, err := testcontainers.NewDockerClientWithOpts(ctx)
+	if err != nil {
+		return docker{}, fmt.Errorf("no Docker daemon answers: %w", err)
+	}
+	return docker{found.Client}, nil
+}
+
+// startIfPresent is startContainer for an image that the daemon already has. It never contacts a registry.
+func startIfPresent(ctx context.Context, image string) (_ server, err error) {
+	quick, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	d, err := connectDocker(quick)
+	if err != nil {
+		return server{}, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if _, err := d.ImageInspect(quick, image); errdefs.IsNotFound(err) {
+		return server{}, fmt.Errorf("the image is missing: run docker pull %s", image)
+	} else if err != nil {
+		return server{}, err
+	}
+	return startContainer(ctx, image)
+}
+
+// startContainer starts a server in a new container, which does not outlive this process.
+func startContainer(ctx context.Context, image string) (_ server, err error) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	d, err := connectDocker(ctx)
+	if err != nil {
+		return server{}, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	host, binding, err := publishedAt(ctx)
+	if err != nil {
+		return server{}, err
+	}
+	password, untether := rand.Text(), func() {}
+	started, err := testcontainers.Run(ctx, image,
+		testcontainers.WithCmd(serverCommand()...),
+		testcontainers.WithEnv(map[string]string{
+			"POSTGRES_PASSWORD": password, "PGDATA": dataMount + "/data",
+			"POSTGRES_INITDB_ARGS": "--encoding=UTF8 --locale=C --no-sync", // like the local server
+		}),
+		testcontainers.WithTmpfs(map[string]string{dataMount: "rw"}), // in memory, for speed
+		testcontainers.WithExposedPorts(port),
+		testcontainers.WithHostConfigModifier(func(c *container.HostConfig) {
+			c.AutoRemove = true
+			c.ShmSize = 1 << 30 // parallel queries need more than Docker's 64 MB
+			c.PortBindings = network.PortMap{network.MustParsePort(port): {binding}}
+		}),
+		testcontainers.WithAdditionalLifecycleHooks(testcontainers.ContainerLifecycleHooks{PostStarts: []testcontainers.ContainerHook{
+			func(ctx context.Context, c testcontainers.Container) error {
+				conn, err := d.tether(ctx, c.GetContainerID())
+				if err == nil {
+					untether = conn.Close
+				}
+				return err
+			},
+		}}),
+		// By TCP, because the image first starts a server that has only a socket.
+		testcontainers.WithWaitStrategyAndDeadline(Patience,
+			wait.ForExec([]string{"pg_isready", "-h", "127.0.0.1"}).WithStartupTimeout(Patience)),
+	)
+	s := server{name: "a container of " + image, stop: func() error {
+		defer untether()
+		return testcontainers.TerminateContainer(started, testcontainers.StopTimeout(0))
+	}}
+	var mapped network.Port
+	if err == nil {
+		mapped, err = started.MappedPort(ctx, port)
+	}
+	if err == nil {
+		s.url = "postgres://postgres:" + password + "@" + net.JoinHostPort(host, mapped.Port()) + "/postgres?sslmode=disable"
+		err = reachable(ctx, s.url)
+	}
+	if err != nil {
+		return server{}, errors.Join(err, s.stop())
+	}
+	return s, nil
+}
+
+func serverCommand() []string {
 	settings := pgqueuetest.Settings()
 	command := []string{"postgres"}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		command = append(command, "-c", name+"="+settings[name])
 	}
-	container, err := testcontainers.Run(ctx, image,
-		testcontainers.WithCmd(command...),
-		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": "postgres", "PGDATA": dataMount + "/data"}),
-		testcontainers.WithTmpfs(map[string]string{dataMount: "rw"}), // in memory, for speed
-		testcontainers.WithExposedPorts("5432/tcp"),
-		// By TCP, because the image first starts a server that has only a socket.
-		testcontainers.WithWaitStrategyAndDeadline(startTimeout,
-			wait.ForExec([]string{"pg_isready", "-h", "127.0.0.1"}).WithStartupTimeout(startTimeout)),
-	)
-	remove = func() error { return testcontainers.TerminateContainer(container, testcontainers.StopTimeout(0)) }
+	return command
+}
+
+// publishedAt returns the host at which published ports are found. If that is this machine, the binding keeps them on loopback.
+func publishedAt(ctx context.Context) (host string, binding network.PortBinding, err error) {
+	provider, err := testcontainers.NewDockerProvider()
 	if err != nil {
-		return "", nil, errors.Join(err, remove())
+		return "", binding, err
 	}
-	address, err := container.PortEndpoint(ctx, "5432/tcp", "")
+	if host, err = provider.DaemonHost(ctx); host == "localhost" || host == "127.0.0.1" {
+		host = "127.0.0.1"
+		binding.HostIP = netip.MustParseAddr(host)
+	}
+	return host, binding, errors.Join(err, provider.Close())
+}
+
+// tether stops the container when the returned connection closes. The operating system closes it if the tests panic, time out or are killed.
+func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult, error) {
+	watchdog, err := d.ExecCreate(ctx, id, client.ExecCreateOptions{
+		AttachStdin: true, AttachStdout: true,
+		// Process 1 ignores the signal until the entry point has become the server.
+		Cmd: []string{"sh", "-c", "cat; while kill -QUIT 1; do sleep 1; done"},
+	})
 	if err != nil {
-		return "", nil, errors.Join(err, remove())
+		return client.ExecAttachResult{}, err
 	}
-	return "postgres://postgres:postgres@" + address + "/postgres?sslmode=disable", remove, nil
+	return d.ExecAttach(ctx, watchdog.ID, client.ExecAttachOptions{})
+}
+
+// reachable fails if the daemon publishes ports where this process cannot connect, as it may when the tests themselves run in a container.
+func reachable(ctx context.Context, url string) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		return fmt.Errorf("the container's port is unreachable: %w", err)
+	}
+	return conn.Close(ctx)
 }

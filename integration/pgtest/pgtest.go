@@ -1,14 +1,22 @@
-// Package pgtest is package pgqueuetest for the tests of this repository, with more surroundings to run them in. Variables of the
-// environment choose them:
+// Package pgtest is package pgqueuetest for the tests of this repository, with more servers and settings to run them on.
 //
-//   - PGQUEUE_TEST_IMAGE: a container of that image serves the tests, unless PGQUEUE_TEST_DATABASE_URL names a server;
-//   - PGQUEUE_TEST_ISOLATION: default_transaction_isolation of every database;
-//   - PGQUEUE_TEST_EXEC_MODE: pgx's default_query_exec_mode of all pools and connections made here;
-//   - PGQUEUE_TEST_CITUS_URL: a database of the coordinator of a Citus cluster, which knows its nodes. Each test gets a cluster of databases
-//     there, with the tables distributed;
-//   - PGQUEUE_TEST_CITUS_BIN: the same on a temporary cluster, started from this bin directory;
-//   - PGQUEUE_TEST_POOLER_URL: a transaction pooler before the server of PGQUEUE_TEST_DATABASE_URL, through which all pools go. It must
-//     set search_path to nothing and statement_timeout to 5min on its connections, and the server needs client_connection_check_interval.
+// Each test binary prints which server it uses. That is the first of these:
+//
+//  1. PGQUEUE_TEST_CITUS_URL: a database on the coordinator of a Citus cluster. Each test gets a database on every node, with the
+//     tables distributed.
+//  2. PGQUEUE_TEST_CITUS_BIN: the same on a temporary cluster, started from this bin directory.
+//  3. PGQUEUE_TEST_DATABASE_URL: a running server.
+//  4. PGQUEUE_TEST_IMAGE: a container of that image, which is pulled if necessary.
+//  5. PGBIN: a temporary server, started from this bin directory.
+//  6. A container of postgres:N, if a Docker daemon answers and already has that image. N is the major version of the local binaries.
+//  7. A temporary server, started from the local binaries.
+//
+// A server that a variable names must work: only 6 falls back. These variables change the databases and connections:
+//
+//   - PGQUEUE_TEST_ISOLATION: default_transaction_isolation of every database.
+//   - PGQUEUE_TEST_EXEC_MODE: pgx's default_query_exec_mode of all pools and connections made here.
+//   - PGQUEUE_TEST_POOLER_URL: a transaction pooler in front of PGQUEUE_TEST_DATABASE_URL, through which all pools go. It must set
+//     an empty search_path and a statement_timeout of 5min on its connections, and the server needs client_connection_check_interval.
 package pgtest
 
 import (
@@ -21,9 +29,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgqueue/pgqueue/internal/cluster"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
-	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
 // The variables of the environment that pgtest reads, besides that of pgqueuetest.
@@ -42,8 +48,6 @@ const (
 	Patience = time.Minute
 	// StatementTimeout is a statement_timeout for sessions that nothing else would end.
 	StatementTimeout = "5min"
-
-	startTimeout = 5 * time.Minute // the image may have to be pulled
 )
 
 // Options belong to a test binary.
@@ -70,42 +74,27 @@ func Main(m *testing.M, options Options) {
 }
 
 func run(m *testing.M, options Options) (code int, err error) {
-	if cluster.Available() && os.Getenv(CitusURLEnv) == "" {
-		c, failed := cluster.Start(context.Background(), 2, pgqueuetest.Settings())
-		if failed != nil {
-			return 1, failed
-		}
-		defer func() { err = errors.Join(err, c.Stop(context.Background())) }()
-		if err := os.Setenv(CitusURLEnv, c.URL()); err != nil {
+	ctx := context.Background()
+	s, err := chooseServer(ctx)
+	if err != nil {
+		return 1, err
+	}
+	if s.stop != nil {
+		defer func() { err = errors.Join(err, s.stop()) }()
+	}
+	chosen = s
+	if err := errors.Join(s.announce(), os.Setenv(pgqueuetest.ServerEnv, s.url)); err != nil {
+		return 1, err
+	}
+	var nodes []string
+	if s.citus {
+		if err := os.Setenv(CitusURLEnv, s.url); err != nil {
 			return 1, err
 		}
-	}
-	image, coordinator := os.Getenv(ImageEnv), os.Getenv(CitusURLEnv)
-	var nodes []string
-	switch {
-	case coordinator != "":
-		if nodes, err = citusNodes(context.Background(), coordinator); err != nil {
+		if nodes, err = citusNodes(ctx, s.url); err != nil {
 			return 1, fmt.Errorf("%s: %w", CitusURLEnv, err)
 		}
-		if err := os.Setenv(pgqueuetest.ServerEnv, coordinator); err != nil {
-			return 1, err
-		}
 		options.Migrate = onCitus(nodes, options.Migrate)
-	case os.Getenv(pgqueuetest.ServerEnv) != "":
-	case image != "":
-		url, remove, failed := startContainer(context.Background(), image)
-		if failed != nil {
-			return 1, fmt.Errorf("container of %s=%s: %w", ImageEnv, image, failed)
-		}
-		defer func() { err = errors.Join(err, remove()) }()
-		if err := os.Setenv(pgqueuetest.ServerEnv, url); err != nil {
-			return 1, err
-		}
-	default:
-		// Tests start servers in several ways. Where there are no programs, one error here stands for one in each test.
-		if _, err := devserver.FindPrograms(context.Background()); err != nil {
-			return 1, err
-		}
 	}
 	return pgqueuetest.Main(m, pgqueuetest.Options{Migrate: options.Migrate, Nodes: nodes}), nil
 }

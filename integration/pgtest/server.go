@@ -1,0 +1,88 @@
+package pgtest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"golang.org/x/term"
+
+	"github.com/pgqueue/pgqueue/internal/cluster"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
+	"github.com/pgqueue/pgqueue/sql/devserver"
+)
+
+// server is where the tests of a package create their databases.
+type server struct {
+	name      string
+	url       string       // empty for a local server, which pgqueuetest starts
+	stop      func() error // nil unless this package started it
+	citus     bool
+	automatic bool // no variable chose it
+}
+
+// chosen is the server of this test binary.
+var chosen server
+
+// chooseServer implements the order of precedence in the package's documentation.
+func chooseServer(ctx context.Context) (server, error) {
+	if url := os.Getenv(CitusURLEnv); url != "" {
+		return server{name: "the Citus cluster at " + CitusURLEnv, url: url, citus: true}, nil
+	}
+	if cluster.Available() {
+		return startCitus(ctx)
+	}
+	if url := os.Getenv(pgqueuetest.ServerEnv); url != "" {
+		return server{name: "the server at " + pgqueuetest.ServerEnv, url: url}, nil
+	}
+	if image := os.Getenv(ImageEnv); image != "" {
+		s, err := startContainer(ctx, image)
+		if err != nil {
+			return server{}, fmt.Errorf("container of %s=%s: %w", ImageEnv, image, err)
+		}
+		return s, nil
+	}
+	// Even beside a container, tests run psql and start servers of their own. One error here stands for one in each of them.
+	programs, err := devserver.FindPrograms(ctx)
+	if err != nil {
+		return server{}, err
+	}
+	local := server{name: fmt.Sprintf("a local PostgreSQL %s from %s", programs.Version, programs.Dir)}
+	if os.Getenv("PGBIN") != "" {
+		return local, nil
+	}
+	// The same major version, because pg_dump rejects a newer server, and an older server rejects some of its output.
+	s, err := startIfPresent(ctx, fmt.Sprintf("postgres:%d", programs.Major))
+	if err != nil {
+		s = local
+		s.name += fmt.Sprintf(" instead of a container (%s)", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	s.automatic = true
+	return s, nil
+}
+
+func startCitus(ctx context.Context) (server, error) {
+	c, err := cluster.Start(ctx, 2, pgqueuetest.Settings())
+	if err != nil {
+		return server{}, err
+	}
+	return server{name: "a Citus cluster from " + cluster.BinEnv, url: c.URL(), citus: true, stop: func() error { return c.Stop(ctx) }}, nil
+}
+
+// announce names the server. Without -v, go test hides the output of a package that passes, so an automatic choice also goes to the terminal.
+func (s server) announce() error {
+	line := "pgtest: using " + s.name
+	fmt.Fprintln(os.Stderr, line)
+	flag.Parse()
+	if !s.automatic || testing.Verbose() || term.IsTerminal(int(os.Stderr.Fd())) {
+		return nil
+	}
+	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil { // CI has none
+		fmt.Fprintln(terminal, line)
+		return terminal.Close()
+	}
+	return nil
+}
