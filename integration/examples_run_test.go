@@ -254,8 +254,8 @@ func exampleLostLease(t *testing.T, s shop, l language) {
 	locked := s.lockedOrder(t, 201)
 	wantCreated(t, enqueue(t, s.pool, invoiceOf(201)))
 	s.awaitBlocked(t, locked.PgConn().PID(), w)
-	exec(t, s.pool, "update pgqueue.lease set closed_at = now()") // close_lease would wait for the task, which is under guard
-	awaitEnd(t, strconv.Itoa(w.cmd.Process.Pid))                  // while the task still waits for its order
+	exec(t, s.pool, "update pgqueue.lease set closed_at = now(), expires_at = null") // close_lease would wait for the task, which is under guard
+	awaitEnd(t, strconv.Itoa(w.cmd.Process.Pid))                                     // while the task still waits for its order
 	exec(t, locked, "rollback")
 	if code := w.wait(t); code != l.lost || !strings.Contains(w.stderr.String(), "the lease is lost") {
 		t.Errorf("exit code %d, want %d\n%s%s", code, l.lost, &w.stdout, &w.stderr)
