@@ -106,6 +106,10 @@ tasks:
     desc: Fail if the Go API, SQL functions, CLI or web routes are incompatible with a release
     cmd: bash .ci/compat
 
+  compat:behavior:
+    desc: Run the newest release's model test, examples and docs against the working tree (task compat:behavior -- -only model)
+    cmd: bash .ci/behavior {{.CLI_ARGS}}
+
   release:record:
     desc: Record HEAD as a release, which later versions must be compatible with
     cmd: bash .ci/record-release

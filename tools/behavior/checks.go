@@ -1,0 +1,120 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var allChecks = []string{"examples", "model", "pages", "reference"}
+
+const (
+	referencePage     = "docs/sql.md"
+	referenceExamples = "docs/sql/"
+)
+
+// checkOf names the smallest check that a file belongs to.
+func checkOf(file string) string {
+	switch {
+	case file == referencePage || strings.HasPrefix(file, referenceExamples):
+		return "reference"
+	case isPage(file):
+		return file
+	case strings.HasPrefix(file, "integration/documents/"):
+		return "pages"
+	case strings.HasPrefix(file, "integration/model/"):
+		return "model"
+	}
+	return "examples"
+}
+
+func isPage(name string) bool { return strings.HasSuffix(name, ".md") }
+
+func (t tree) check(name string) error {
+	switch name {
+	case "model":
+		return t.test("./integration/model")
+	case "examples":
+		if _, err := output(t.path("examples/node"), "npm", "ci", "--omit=dev", "--no-audit", "--no-fund"); err != nil {
+			return err
+		}
+		return t.test("./integration", "-run=^TestExample", "-parallel=8")
+	case "pages":
+		return t.test("./integration/documents", "-run=^TestPages$")
+	case "reference":
+		return t.checkReference()
+	}
+	return t.test("./integration/documents", "-run=^TestPages$/^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+}
+
+var progressLine = regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`)
+
+// test runs go test. It also fails if a test is skipped or none runs, which would hide a difference.
+func (t tree) test(args ...string) error {
+	cmd := exec.Command("go", append([]string{"test", "-count=1", "-v", "-vet=off", "-timeout=30m"}, args...)...)
+	// With -mod=mod, examples that are modules of their own can follow the working tree's dependencies.
+	cmd.Dir, cmd.Env = string(t), append(os.Environ(), "GOFLAGS=-mod=mod -buildvcs=false", "PGQUEUE_TEST_LANGUAGES=all")
+	out, err := cmd.CombinedOutput()
+	switch text := string(out); {
+	case err != nil:
+	case strings.Contains(text, "--- SKIP"):
+		err = errors.New("a test was skipped")
+	case !strings.Contains(text, "--- PASS") || strings.Contains(text, "no tests to run"):
+		err = errors.New("no test ran")
+	default:
+		return nil
+	}
+	return fmt.Errorf("%sgo test %s: %w", progressLine.ReplaceAll(out, nil), strings.Join(args, " "), err)
+}
+
+// checkReference has the release regenerate the SQL reference, and compares the examples' output. The rest of that page is
+// signatures, which tools/compat checks, and descriptions, which may change.
+func (t tree) checkReference() (err error) {
+	released, err := os.ReadFile(t.path(referencePage))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.write(referencePage, released, 0o644)) }()
+	if err := t.write(referencePage, nil, 0o644); err != nil {
+		return err
+	}
+	if err := t.test("./integration/documents", "-run=^TestDocumentsSQL$", "-update"); err != nil {
+		return err
+	}
+	current, err := os.ReadFile(t.path(referencePage))
+	if err != nil {
+		return err
+	}
+	return compareExamples(string(released), string(current))
+}
+
+func compareExamples(releasedPage, currentPage string) (err error) {
+	released, current := examples(releasedPage), examples(currentPage)
+	delete(released, "schema_version") // every migration changes it
+	if len(released) == 0 {
+		return errors.New("found no examples in the release's " + referencePage)
+	}
+	for _, name := range slices.Sorted(maps.Keys(released)) {
+		if current[name] != released[name] {
+			err = errors.Join(err, fmt.Errorf("%s, %s: the release has\n%s\nand the working tree\n%s", referencePage, name, released[name], current[name]))
+		}
+	}
+	return err
+}
+
+// examples returns the SQL and output that end each function's section.
+func examples(page string) map[string]string {
+	found := map[string]string{}
+	for _, section := range strings.Split(page, "\n### ")[1:] {
+		name, _, _ := strings.Cut(section, "\n")
+		if start := strings.Index(section, "```sql\n"); start >= 0 {
+			found[name] = section[start : strings.LastIndex(section, "```")+len("```")]
+		}
+	}
+	return found
+}

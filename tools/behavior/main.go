@@ -1,0 +1,146 @@
+// Command behavior fails if the working tree behaves differently from the newest release.
+//
+//	behavior [-only CHECK] [-keep DIR] ROOT
+//
+// It takes the release's model test, examples and executable documentation from the git history of ROOT, and runs them against
+// the working tree's SQL, Go packages and CLI. differences.go lists the exceptions.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A difference replaces text in one file of a release's checks, so that everything else in that check is still enforced.
+type difference struct {
+	Release  string // as in tools/compat/releases.txt
+	Kind     kind
+	Reason   string
+	File     string
+	Old, New string // Old must occur exactly once
+}
+
+type kind int
+
+const (
+	// corrected is a wrong result that the release expects. The check must fail without the entry.
+	corrected kind = iota + 1
+	// internal is a check's use of a table, a name that starts with _ or an internal package. The entry must not change what it expects.
+	internal
+)
+
+func main() {
+	only := flag.String("only", "", "run one check: model, examples, pages, reference, or the path of a page")
+	keep := flag.String("keep", "", "assemble the tree in this new directory, and keep it")
+	flag.Parse()
+	if flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: behavior [-only CHECK] [-keep DIR] ROOT")
+		os.Exit(2)
+	}
+	if err := run(flag.Arg(0), *only, *keep); err != nil {
+		fmt.Fprintln(os.Stderr, "behavior:", err)
+		os.Exit(1)
+	}
+}
+
+func run(root, only, dir string) (err error) {
+	names := allChecks
+	if only != "" {
+		if !slices.Contains(allChecks, only) && !strings.HasSuffix(only, ".md") {
+			return fmt.Errorf("no check %q: there are %s, and the path of a page", only, strings.Join(allChecks, ", "))
+		}
+		names = []string{only}
+	}
+	release, err := newestRelease(root)
+	if err != nil {
+		return err
+	}
+	if dir == "" {
+		if dir, err = os.MkdirTemp("", "pgqueue-behavior-"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	} else if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	t := tree(dir)
+	if err := t.assemble(root, release); err != nil {
+		return fmt.Errorf("combine release %s with the working tree: %w", release, err)
+	}
+	listed := slices.DeleteFunc(slices.Clone(differences), func(d difference) bool { return d.Release != release })
+	fmt.Printf("the checks of release %s against the working tree, with %d listed differences\n", release, len(listed))
+	if err := judge(t, listed, names, t.check); err != nil {
+		return fmt.Errorf("%w\nsee \"Behavior\" in CONTRIBUTING.md", err)
+	}
+	return nil
+}
+
+func newestRelease(root string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, "tools/compat/releases.txt"))
+	if err != nil {
+		return "", err
+	}
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return lines[len(lines)-1], nil
+}
+
+// judge requires that the named checks pass with all listed differences, and fail without any single corrected result.
+func judge(t tree, listed []difference, names []string, check func(name string) error) error {
+	originals, err := t.originals(listed)
+	if err != nil {
+		return err
+	}
+	if err := t.apply(originals, listed); err != nil {
+		return err
+	}
+	if failed := runAll(names, check); len(failed) > 0 {
+		return fmt.Errorf("behavior differs from the release in: %s", strings.Join(failed, ", "))
+	}
+	var stale error
+	for i, d := range listed {
+		name := checkOf(d.File)
+		selected := slices.Contains(names, name) || isPage(name) && slices.Contains(names, "pages")
+		if d.Kind != corrected || !selected {
+			continue
+		}
+		if err := t.apply(originals, slices.Delete(slices.Clone(listed), i, i+1)); err != nil {
+			return err
+		}
+		if check(name) == nil {
+			stale = errors.Join(stale, fmt.Errorf("a listed difference no longer occurs, so remove it: %s: %s", d.File, d.Reason))
+		} else {
+			fmt.Printf("corrected in %s: %s\n", d.File, d.Reason)
+		}
+	}
+	return errors.Join(stale, t.apply(originals, listed))
+}
+
+// runAll runs checks concurrently, since they mostly wait, and returns the names of those that fail.
+func runAll(names []string, check func(name string) error) (failed []string) {
+	var all sync.WaitGroup
+	var mu sync.Mutex
+	start := time.Now()
+	for _, name := range names {
+		all.Go(func() {
+			err := check(name)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed = append(failed, name)
+				fmt.Printf("%s: FAILED\n%v\n", name, err)
+			} else {
+				fmt.Printf("%s: ok after %.0f s\n", name, time.Since(start).Seconds())
+			}
+		})
+	}
+	all.Wait()
+	slices.Sort(failed)
+	return failed
+}
