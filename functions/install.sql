@@ -184,7 +184,7 @@
 {{ template "outcome/_backoff.sql" . }}
 {{ template "outcome/_gives_back.sql" . }}
 {{ template "outcome/_ended.sql" . }}
-{{ template "outcome/_stop_waiting.sql" . }}
+{{ template "outcome/_swap_lock_timeout.sql" . }}
 {{ template "outcome/_complete_away.sql" . }}
 {{ template "outcome/complete.sql" . }}
 {{ template "outcome/complete_many.sql" . }}

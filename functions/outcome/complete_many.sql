@@ -31,7 +31,7 @@ begin
 			cardinality(complete_many.task_ids), cardinality(complete_many.lease_numbers), cardinality(complete_many.results));
 	end if;
 	if not complete_many.wait then
-		v_lock_timeout := pgqueue._stop_waiting();
+		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
 	if found then
@@ -40,7 +40,7 @@ begin
 		v_done := v_away.done;
 		if cardinality(v_done) = cardinality(complete_many.task_ids) then
 			if v_lock_timeout is not null then
-				perform pgqueue._limit_waits(v_lock_timeout);
+				v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
 			return;
 		end if;
@@ -80,7 +80,7 @@ begin
 		end loop;
 	end if;
 	if v_lock_timeout is not null then
-		perform pgqueue._limit_waits(v_lock_timeout);
+		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 end
 $$;

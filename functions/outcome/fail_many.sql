@@ -42,7 +42,7 @@ begin
 			(select min(r.delay) from unnest(fail_many.retry_after) r (delay)));
 	end if;
 	if not fail_many.wait then
-		v_lock_timeout := pgqueue._stop_waiting();
+		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, fail_many.task_ids, fail_many.lease_numbers);
 	for v_lost in
@@ -86,7 +86,7 @@ begin
 		error_trace = excluded.error_trace;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
 	if v_lock_timeout is not null then
-		perform pgqueue._limit_waits(v_lock_timeout);
+		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 	return query
 	select f.id, case when f.status is null then 'LEASE_LOST' else 'OK' end::pgqueue.write_result, f.status, case when f.status = 'READY' then f.run_after end

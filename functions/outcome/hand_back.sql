@@ -27,7 +27,7 @@ begin
 			coalesce(cardinality(hand_back.task_ids), 0), coalesce(cardinality(hand_back.lease_numbers), 0));
 	end if;
 	if not hand_back.wait then
-		v_lock_timeout := pgqueue._stop_waiting();
+		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, hand_back.task_ids, hand_back.lease_numbers);
 	select array_agg(distinct i.id), array_agg(distinct t.queue) into v_ids, v_queues
@@ -44,7 +44,7 @@ begin
 		perform pgqueue._notify(v_namespace, q) from unnest(v_back.woken || v_queues || array['*']) q;
 	end if;
 	if v_lock_timeout is not null then
-		perform pgqueue._limit_waits(v_lock_timeout);
+		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 	return query select unnest(hand_back.task_ids) except select unnest(v_ids);
 end

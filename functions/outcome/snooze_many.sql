@@ -36,7 +36,7 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	if not snooze_many.wait then
-		v_lock_timeout := pgqueue._stop_waiting();
+		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
 	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days'))),
@@ -52,7 +52,7 @@ begin
 		perform pgqueue._notify(v_namespace, q) from unnest(v_suspended) s (id), pgqueue._resume(v_namespace, s.id, v_now) q;
 	end if;
 	if v_lock_timeout is not null then
-		perform pgqueue._limit_waits(v_lock_timeout);
+		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 	return query select unnest(snooze_many.task_ids) except select unnest(v_done);
 end

@@ -25,7 +25,7 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	if not close_scope.wait then
-		v_lock_timeout := pgqueue._stop_waiting();
+		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	insert into pgqueue.scope as s (namespace, key, closed_until)
 	values (v_namespace, close_scope.key, case when v_until > v_now then v_until end)
@@ -34,7 +34,7 @@ begin
 	delete from pgqueue.scope s
 	where s.namespace = v_namespace and s.key = close_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
 	if v_lock_timeout is not null then
-		perform pgqueue._limit_waits(v_lock_timeout);
+		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 end
 $$;

@@ -25,23 +25,18 @@ const (
 )
 
 func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: tracerOf(a.conn)}
+	config := configOf(a.conn)
+	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: config.Tracer}
 	if rows.tracer != nil {
 		rows.ctx = rows.tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
 	}
-	var params pgx.ExtendedQueryBuilder
-	if rows.err = params.Build(a.conn.TypeMap(), nil, args); rows.err != nil {
+	batch, err := a.batch(rows.ctx, sql, args, config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement)
+	if err != nil {
+		rows.err = err
 		rows.Close()
-		return rows, rows.err
+		return rows, err
 	}
-	label := " -- " + sql // for pg_stat_activity and the server's log
-	var batch pgconn.Batch
-	batch.ExecParams(beginCall, nil, nil, nil, nil)
-	batch.ExecParams(declareCall+sql, params.ParamValues, nil, params.ParamFormats, nil)
-	batch.ExecParams(commitCall+label, nil, nil, nil, nil)
-	batch.ExecParams(fetchCall+label, nil, nil, nil, []int16{pgx.BinaryFormatCode})
-	batch.ExecParams(closeCall+label, nil, nil, nil, nil)
-	rows.results = a.conn.PgConn().ExecBatch(rows.ctx, &batch)
+	rows.results = a.conn.PgConn().ExecBatch(rows.ctx, batch)
 	for rows.results.NextResult() {
 		if result := rows.results.ResultReader(); len(result.FieldDescriptions()) > 0 {
 			a.readEnumsAsText(result.FieldDescriptions())
@@ -51,6 +46,37 @@ func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	}
 	rows.Close()
 	return rows, rows.err
+}
+
+func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare bool) (*pgconn.Batch, error) {
+	var params pgx.ExtendedQueryBuilder
+	if err := params.Build(a.conn.TypeMap(), nil, args); err != nil {
+		return nil, err
+	}
+	label := " -- " + sql // for pg_stat_activity and the server's log
+	batch := &pgconn.Batch{}
+	for _, s := range []struct {
+		sql              string
+		values           [][]byte
+		formats, results []int16
+	}{
+		{sql: beginCall},
+		{sql: declareCall + sql, values: params.ParamValues, formats: params.ParamFormats},
+		{sql: commitCall + label},
+		{sql: fetchCall + label, results: []int16{pgx.BinaryFormatCode}},
+		{sql: closeCall + label},
+	} {
+		if !prepare {
+			batch.ExecParams(s.sql, s.values, nil, s.formats, s.results)
+			continue
+		}
+		prepared, err := a.conn.Prepare(ctx, s.sql, s.sql) // once per connection
+		if err != nil {
+			return nil, err
+		}
+		batch.ExecPrepared(prepared.Name, s.values, s.formats, s.results)
+	}
+	return batch, nil
 }
 
 // readEnumsAsText lets pgx scan columns of types that it does not know. Those are enums and void, whose binary form is their text.
@@ -71,15 +97,15 @@ func (a autonomous) Exec(ctx context.Context, sql string, args ...any) (pgconn.C
 	return rows.CommandTag(), rows.Err()
 }
 
-// tracerOf caches a connection's tracer, because Config makes a deep copy.
-func tracerOf(conn *pgx.Conn) pgx.QueryTracer {
-	const key = "pgqueue.tracer"
-	data := conn.PgConn().CustomData()
-	if _, cached := data[key]; !cached {
-		data[key] = conn.Config().Tracer
+// configOf caches a connection's configuration, because Config makes a deep copy.
+func configOf(conn *pgx.Conn) *pgx.ConnConfig {
+	const key = "pgqueue.config"
+	config, cached := conn.PgConn().CustomData()[key].(*pgx.ConnConfig)
+	if !cached {
+		config = conn.Config()
+		conn.PgConn().CustomData()[key] = config
 	}
-	tracer, _ := data[key].(pgx.QueryTracer)
-	return tracer
+	return config
 }
 
 // heldRows are the rows of the FETCH. Closing them finishes the batch.
