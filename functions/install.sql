@@ -24,9 +24,13 @@
 -- common
 {{ template "common/_now.sql" . }}
 {{ template "common/_later.sql" . }}
+{{ template "common/_nominal.sql" . }}
 {{ template "common/_new_id.sql" . }}
 {{ template "common/_first_id.sql" . }}
 {{ template "common/_limit_waits.sql" . }}
+{{ template "common/_claim_mark.sql" . }}
+{{ template "common/_unchanged.sql" . }}
+{{ template "common/_lockable.sql" . }}
 {{ template "common/_sha256.sql" . }}
 {{ template "common/_milliseconds.sql" . }}
 {{ template "common/_length_error.sql" . }}
@@ -47,9 +51,6 @@
 {{ template "common/_excerpt.sql" . }}
 {{ template "common/_listened.sql" . }}
 {{ template "common/_notify.sql" . }}
-{{ template "common/_claim_mark.sql" . }}
-{{ template "common/_unchanged.sql" . }}
-{{ template "common/_lockable.sql" . }}
 {{ template "common/_take_chore.sql" . }}
 
 -- role
@@ -160,7 +161,6 @@
 {{ template "group/_with_groups.sql" . }}
 {{ template "group/_add_earlier.sql" . }}
 {{ template "group/_pending_members.sql" . }}
-{{ template "group/_sweep_groups.sql" . }}
 {{ template "group/_never_joined.sql" . }}
 {{ template "group/seal_group.sql" . }}
 {{ template "group/group_results.sql" . }}
@@ -246,6 +246,7 @@
 {{ template "fairness/_release_rotations.sql" . }}
 {{ template "fairness/_promote.sql" . }}
 {{ template "fairness/_lane_heads.sql" . }}
+{{ template "claim/_mark_claim.sql" . }}
 {{ template "claim/_claim_lap.sql" . }}
 {{ template "claim/_claim_plain_lap.sql" . }}
 {{ template "claim/_claim_turns.sql" . }}
@@ -378,7 +379,11 @@
 {{ template "history/_mark_finished.sql" . }}
 
 -- maintenance
+{{ template "maintenance/_run_job.sql" . }}
+{{ template "maintenance/_run_batch.sql" . }}
 {{ template "maintenance/_end_superseded.sql" . }}
+{{ template "maintenance/_sweep_groups.sql" . }}
+{{ template "maintenance/_sweep_steps.sql" . }}
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
@@ -445,7 +450,6 @@
 {{ template "step/_lock_suspended.sql" . }}
 {{ template "step/_time_out.sql" . }}
 {{ template "step/_await.sql" . }}
-{{ template "step/_sweep_steps.sql" . }}
 {{ template "step/_signalled_holder.sql" . }}
 {{ template "step/save_step.sql" . }}
 {{ template "step/list_steps.sql" . }}

@@ -4293,7 +4293,7 @@ type WakeStepParams struct {
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in
-// a namespace; for others it returns immediately.
+// a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 //
 // max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due.
 // namespace: default 'default'. Errors: 22023 bad argument.

@@ -206,3 +206,35 @@ func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 	e.wantAttempt(t, kept.ID, gen.TaskStatusRunning, 1)
 	e.wantRenewal(t, lease, true)
 }
+
+// A21: SKIP LOCKED queries keep away from the rows of an open claim, which may commit at any moment, but not from rows that are only pinned.
+func TestA21_RowsOfAnOpenClaim(t *testing.T) {
+	notOnCitus(t, "the test reads system columns")
+	t.Parallel()
+	database := newEnv(t)
+	for name, c := range map[string]struct {
+		fairnessKey *string
+		weighted    bool
+	}{"plain": {}, "fair": {fairnessKey: ptr("a")}, "weighted": {ptr("a"), true}} {
+		t.Run(name, func(t *testing.T) {
+			e := database.scope()
+			if c.weighted {
+				exec(t, e.pool, "select pgqueue.set_fairness_weight('a', 2, $1::text)", e.ns)
+			}
+			id, other := e.add(t, gen.EnqueueParams{FairnessKey: c.fairnessKey}), e.openTransaction(t, readCommitted)
+			wantLockable := func(want bool) {
+				t.Helper()
+				if got := value[bool](t, e.pool, "select pgqueue._lockable(xmin, xmax, tableoid, ctid) from pgqueue.task_live where id = $1::uuid", id); got != want {
+					t.Errorf("_lockable is %t, want %t", got, want)
+				}
+			}
+			exec(t, other, "savepoint claim")
+			e.claim(t, other, e.lease(t, time.Hour), id)
+			wantLockable(false)
+			exec(t, other, "rollback to savepoint claim")
+			wantLockable(true)
+			exec(t, other, "select pgqueue._pin_tasks($1::text, array[$2::uuid])", e.ns, id)
+			wantLockable(true)
+		})
+	}
+}

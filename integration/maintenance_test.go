@@ -121,12 +121,12 @@ func TestMaintainAll(t *testing.T) {
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 30) offset 0) s", e.ns)
 	conn := e.session(t, readCommitted)
-	// The third batch meets a row that cannot be deleted.
+	// The third batch is cancelled.
 	exec(t, e.pool, `create function public.stop() returns trigger language plpgsql as $$
-		begin if (select count(*) from pgqueue.task) <= 10 then raise exception 'stop'; end if; return old; end $$`)
+		begin if (select count(*) from pgqueue.task) <= 10 then raise query_canceled; end if; return old; end $$`)
 	exec(t, e.pool, "create trigger stop before delete on pgqueue.task for each row execute function public.stop()")
 	_, err := conn.Exec(t.Context(), "call pgqueue.maintain_all(failed_retention => '0', batch => 10, namespace => '"+e.ns+"')")
-	wantError(t, err, "P0001")
+	wantError(t, err, "57014")
 	if n := e.tasks(t); n != 10 {
 		t.Errorf("%d tasks are left, want those of the batch that failed", n)
 	}

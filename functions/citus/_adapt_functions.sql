@@ -32,6 +32,9 @@ begin
 		elsif v_routine.proname = '_authorized' then
 			-- Citus does not copy privileges on types, and a new node opens every function to PUBLIC. So other nodes always check the caller.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
+		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
+			-- In a statement that writes, Citus passes columns only to immutable functions. It runs those on the node that has the row.
+			v_text := replace(replace(v_text, E'\n STABLE', ''), 'LANGUAGE sql', 'LANGUAGE sql IMMUTABLE');
 		elsif v_routine.proname = '_pin_shard' then
 			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
 		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then

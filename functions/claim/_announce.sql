@@ -9,16 +9,28 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_until timestamptz := pgqueue._later(v_now, p_wait_for);
 	v_queue text;
+	v_announced boolean;
+	v_lock_timeout text;
 begin
 	foreach v_queue in array p_queues loop
-		perform from pgqueue.queue q
-		where q.namespace = p_namespace and q.name = v_queue and q.waiting_until > v_now + (v_until - v_now) / 2;
-		continue when found;
-		insert into pgqueue.queue (namespace, name) values (p_namespace, v_queue) on conflict do nothing;
+		select q.waiting_until > v_now + (v_until - v_now) / 2 into v_announced
+		from pgqueue.queue q
+		where q.namespace = p_namespace and q.name = v_queue;
+		continue when v_announced;
+		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so it runs only for a new queue, and not for long
+			v_lock_timeout := current_setting('lock_timeout');
+			begin
+				perform pgqueue._limit_waits('50ms');
+				insert into pgqueue.queue (namespace, name) values (p_namespace, v_queue) on conflict do nothing;
+				perform pgqueue._limit_waits(v_lock_timeout);
+			exception when lock_not_available then
+				continue;
+			end;
+		end if;
 		with free as materialized (
 			select q.name
 			from pgqueue.queue q
-			where q.namespace = p_namespace and q.name = v_queue
+			where q.namespace = p_namespace and q.name = v_queue and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
 			for no key update skip locked
 		)
 		update pgqueue.queue q

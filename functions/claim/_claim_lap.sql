@@ -67,7 +67,7 @@ begin
 				select t.ctid as place, t.run_after, t.id
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.ctid = v.place and t.status = 'READY' and t.waits_for is null and t.run_after <= p_now
-					and (t.crash_limit > p_floor) is not false
+					and (t.crash_limit > p_floor) is not false and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				for no key update skip locked
 			) h
 			union all
@@ -78,6 +78,7 @@ begin
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = v.lane and t.run_after <= p_now
 					and (t.run_after, t.id) >= (v.run_after, v.id) and t.ctid is distinct from v.place
 					and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				order by t.run_after, t.id
 				limit p_limit
 				for no key update skip locked
@@ -99,7 +100,8 @@ begin
 		where t.namespace = p_namespace and t.ctid = c.place
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
-			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.run_after, t.id, c.step, c.lane, c.weight, c.served
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.run_after, t.id, c.step, c.lane, c.weight, c.served,
+			pgqueue._mark_claim(t.xmin)
 	)
 	select coalesce(array_agg(c.task), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
 		(array_agg(c.lane))[count(*)], (array_agg((c.served - 1) % c.weight + 1))[count(*)], (sum(c.weight) filter (where c.served = c.weight * p_turns))::integer,

@@ -22,6 +22,7 @@ begin
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = 'u' and t.run_after <= p_now
 					and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				order by t.run_after, t.id
 				limit 1
 				for no key update skip locked))
@@ -32,6 +33,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane > s.lane and t.lane <= s.last_lane
 				and (t.run_after <= p_now) is true and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.lane, t.run_after, t.id
 			limit 1
 			for no key update skip locked
@@ -47,7 +49,8 @@ begin
 		where t.namespace = p_namespace and t.ctid = any (array(table candidate))
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
-			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.lane, t.run_after, t.id
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.lane, t.run_after, t.id,
+			pgqueue._mark_claim(t.xmin)
 	)
 	select coalesce(array_agg(c.task order by c.lane <= v_start, c.lane), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
 		coalesce(max(c.lane) filter (where c.lane <= v_start), max(c.lane)), 1, nullif(count(*), 0)::integer,

@@ -40,6 +40,7 @@ begin
 				and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
 				and (t.run_after, t.id) > (case when l.priority = p_priority then p_after when l.priority > p_priority then p_seen else '-infinity' end,
 					case when l.priority = p_priority then p_after_id else '00000000-0000-0000-0000-000000000000' end)
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.run_after, t.id
 			limit p_limit
 			for no key update skip locked
@@ -55,7 +56,8 @@ begin
 		where t.namespace = p_namespace and t.ctid = c.place
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 			(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null)::pgqueue.claimed_task as task,
-			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.priority, t.run_after, t.id
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt, t.priority, t.run_after, t.id,
+			pgqueue._mark_claim(t.xmin)
 	)
 	select coalesce(array_agg(c.task order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
 		case when count(*) < p_limit then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean

@@ -18,6 +18,7 @@ begin
 				select from pgqueue.lease l
 				where l.namespace = p_namespace and l.closed_at is null and l.expires_at > v_now
 					and (l.queues && array[q.name, '*']) is not false and (l.task_names <@ p_task_names) is not true))
+			and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
 		for no key update skip locked
 	), changed as (
 		update pgqueue.queue q

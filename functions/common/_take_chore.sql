@@ -1,30 +1,43 @@
--- Takes a chore of a namespace until the transaction ends; null when it is not due, or when another session has it. Whoever gets it does it, and says
--- in the row when it is due again. A session that dies loses its lock on the row, so the next that asks gets the chore.
--- The first call ever in a namespace makes the row; a concurrent one skips the chore.
-create or replace function pgqueue._take_chore(p_namespace text, p_name text, p_now timestamptz)
+-- Takes a maintenance job of a namespace until the transaction ends; null if it is not due by p_due_by, or another session has it.
+-- The caller does the work and writes the next due time to the row that is returned.
+--
+-- If the job is locked and p_overdue late, its session counts as stalled. The caller then gets the row of a substitute, named "p_name 2"
+-- and so on, and must do the work in a way that is safe while the other session continues.
+create or replace function pgqueue._take_chore(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
 returns pgqueue.chore
 language plpgsql
 volatile
 as $$
 declare
+	v_now constant timestamptz := pgqueue._now();
+	v_first_due constant timestamptz := least(p_due_by, v_now);
+	v_name text := p_name;
+	v_due timestamptz;
 	v_chore pgqueue.chore;
 	v_lock_timeout text;
 begin
-	perform from pgqueue.chore c where c.namespace = p_namespace and c.name = p_name;
-	if not found then
-		v_lock_timeout := current_setting('lock_timeout');
-		begin
-			perform pgqueue._limit_waits('50ms');
-			insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, p_name, p_now) on conflict do nothing;
-			perform pgqueue._limit_waits(v_lock_timeout);
-		exception when lock_not_available then
+	for v_next in 2 .. 5 loop
+		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name = v_name;
+		if v_due > p_due_by then
 			return null;
-		end;
-	end if;
-	select c.* into v_chore
-	from pgqueue.chore c
-	where c.namespace = p_namespace and c.name = p_name and c.due_at <= p_now
-	for update skip locked;
+		elsif not found then
+			v_lock_timeout := current_setting('lock_timeout');
+			begin
+				perform pgqueue._limit_waits('50ms');
+				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
+				perform pgqueue._limit_waits(v_lock_timeout);
+			exception when lock_not_available then
+				v_due := '-infinity'; -- the first session ever has not committed, and nothing tells for how long
+			end;
+		end if;
+		select c.* into v_chore
+		from pgqueue.chore c
+		where c.namespace = p_namespace and c.name = v_name and c.due_at <= p_due_by
+			and pgqueue._lockable(c.xmin, c.xmax, c.tableoid, c.ctid)
+		for update skip locked;
+		exit when found or (v_due < v_now - p_overdue) is not true;
+		v_name := p_name || ' ' || v_next;
+	end loop;
 	return v_chore;
 end
 $$;

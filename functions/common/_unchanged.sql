@@ -1,6 +1,6 @@
 -- The slow path of _lockable: false if an open claim holds this version of a row (see _mark_claim), or if a newer version has been committed.
 -- Above READ COMMITTED it is always true, because locking a changed row fails there.
--- It is declared stable because Citus allows no volatile function in a statement that writes. It runs on the node that has the row.
+-- It is declared stable, because a volatile condition would change the plans of its callers.
 create or replace function pgqueue._unchanged(p_xmax xid, p_table oid, p_place tid)
 returns boolean
 language plpgsql

@@ -14,6 +14,7 @@ declare
 	r alias for p_request;
 	v_now timestamptz;
 	v_start timestamptz;
+	v_at_most interval;
 	v_dependent boolean;
 	v_waits text[];
 	v_runs integer;
@@ -29,19 +30,27 @@ begin
 	select not pgqueue._is_wait(t.waits_for, 'key') into v_dependent
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
-	if v_dependent then
-		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
-	end if;
 	if not found then
 		return null;
 	end if;
 	select pgqueue._waits(t.waits_for, t.also_waits_for), t.lease_number into v_waits, v_runs
 	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
+	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 	for no key update skip locked;
+	if not found and v_dependent then
+		begin
+			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
+			raise no_data_found; -- releases the lock: the holder may have been released and claimed during the wait
+		exception when no_data_found then
+			return null;
+		end;
+	end if;
 	if found then
 		v_now := pgqueue._now();
 		v_start := coalesce(r.run_after, pgqueue._later(v_now, r.delay));
+		if r.delay_at_most is not null then -- it has no upper limit
+			v_at_most := least(r.delay_at_most, interval '10000 years');
+		end if;
 		if v_runs > 0 then -- the new payload inherits neither steps nor a wait
 			perform pgqueue._delete_steps(p_namespace, array[p_holder_id]);
 			update pgqueue.task_live t
@@ -51,7 +60,7 @@ begin
 		update pgqueue.task_live t
 		set payload = coalesce(r.payload, 'null'), metadata = nullif(r.metadata, 'null'), resource_keys = r.resource_keys, policy = v_policy,
 			max_attempts = t.attempt + coalesce(r.max_attempts, 10), generation = p_id, progress = null,
-			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, r.delay_at_most)) end, t.run_after),
+			run_after = coalesce(case when v_start is not null then least(v_start, pgqueue._later(t.created_at, v_at_most)) end, t.run_after),
 			scheduled_at = coalesce(r.scheduled_at, v_start, t.scheduled_at),
 			queue = coalesce(r.queue, t.queue), priority = coalesce(r.priority, t.priority), grouped = t.grouped or r.grouped,
 			fairness_key = coalesce(r.fairness_key, t.fairness_key),

@@ -41,6 +41,7 @@ begin
 			from unnest(k.places) o (place)
 			cross join lateral (
 				select t.ctid as place from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't'
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				limit 1 for no key update skip locked
 			) x
 			limit k.quota
@@ -50,6 +51,7 @@ begin
 		from (select k.place from ranked k where k.rank > p_limit and k.place not in (table in_turn) order by k.rank offset 0) o
 		cross join lateral (
 			select t.ctid as place from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't'
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1 for no key update skip locked
 		) l
 		limit p_limit - (select count(*) from in_turn)
@@ -63,6 +65,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
 				and (t.run_after, t.id) >= (e.run_after, e.id) and (p_task_names is null or t.name = any (p_task_names))
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.run_after, t.id
 			limit greatest(1000, p_limit)
 			for no key update skip locked
@@ -74,7 +77,7 @@ begin
 			select t.ctid as place
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
-				and t.run_after > e.run_after
+				and t.run_after > e.run_after and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.run_after desc, t.id desc
 			limit 100
 			for no key update skip locked

@@ -6,7 +6,12 @@ volatile
 as $$
 declare
 	v_before timestamptz := pgqueue._now() - interval '30 days';
-	v_places tid[] := array(select o.ctid from pgqueue.rotation o where o.namespace = p_namespace and o.used_at < v_before limit p_max for update skip locked);
+	v_places tid[] := array(
+		select o.ctid
+		from pgqueue.rotation o
+		where o.namespace = p_namespace and o.used_at < v_before and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		limit p_max
+		for update skip locked);
 begin
 	delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (v_places);
 end

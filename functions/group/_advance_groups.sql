@@ -3,7 +3,7 @@
 -- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The check that is
 -- committed last sees every change. Only one session runs maintenance at a time, so that needs no such check itself.
 --
--- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids) or MAINTENANCE.
+-- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids), MAINTENANCE, or its SUBSTITUTE (see _take_chore), which does need checks.
 -- p_budget: how many memberships to process before leaving the rest to maintenance. A level costs 4 more.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
@@ -25,7 +25,7 @@ declare
 	v_decision record;
 	v_later uuid[];
 begin
-	if p_caller <> 'MAINTENANCE' and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE') and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
 		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance runs.
 		v_later := p_group_ids;

@@ -6,20 +6,23 @@ language plpgsql
 volatile
 as $$
 declare
-	v_locked boolean;
 	v_lock_timeout constant text := current_setting('lock_timeout');
 begin
-	perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' for no key update skip locked;
+	perform from pgqueue.task_live t
+	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+	for no key update skip locked;
 	if found or p_patience = '0' then
 		return found;
 	end if;
 	begin
 		perform pgqueue._limit_waits(coalesce(p_patience, v_lock_timeout));
-		-- No condition on the status: the caller needs the lock whatever the other transaction did.
-		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id for no key update;
-		v_locked := found; -- it may have been archived
+		-- The caller also needs the lock if the other transaction has ended the task.
+		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
+		if not found then
+			raise lock_not_available; -- it was archived, or claimed, and then this releases a worker's task
+		end if;
 		perform pgqueue._limit_waits(v_lock_timeout);
-		return v_locked;
+		return true;
 	exception when lock_not_available then
 		return false;
 	end;

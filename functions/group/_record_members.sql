@@ -20,15 +20,30 @@ declare
 	v_left uuid[];
 begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers, count(t.superseded_by) as superseded,
-		-- Null for a task that is locked or superseded.
+		-- Null for a task that is locked, running or superseded.
 		array_agg(case when e.id is null or t.status is not null and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
 	into v
 	from unnest(p_task_ids) i (id)
 	cross join lateral (select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1) m
-	left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) e on true
 	left join lateral (
-		select o.status, o.grouped, o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = e.id limit 1 for no key update skip locked
+		-- A lock on a running task would delay its outcome. It is left until it ends, unless a group still counts it as failed.
+		select o.id, case when o.status = 'RUNNING' then (
+			select true from pgqueue.group_member f
+			where f.namespace = p_namespace and f.task_id between i.id and i.id and f.state = 'FAILED'
+			order by f.task_id
+			limit 1) end as revived
+		from pgqueue.task o
+		where o.namespace = p_namespace and o.id = i.id
+		limit 1
+	) e on true
+	left join lateral (
+		select o.status, o.grouped, o.superseded_by
+		from pgqueue.task o
+		where o.namespace = p_namespace and o.id = e.id and (o.status <> 'RUNNING' or e.revived)
+			and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		limit 1
+		for no key update skip locked
 	) t on true;
 	if v.ids is null then
 		return null;

@@ -22,6 +22,7 @@ begin
 		where t.namespace = p_namespace and t.ctid = any (array(
 			select o.ctid from pgqueue.task_live o
 			where o.namespace = p_namespace and o.ctid = any (v_places) and o.lease_id is null and o.status not in ('READY', 'RUNNING')
+				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			for no key update skip locked));
 		marked := found;
 	end if;

@@ -50,6 +50,7 @@ begin
 			select u.key
 			from pgqueue.unique_lock u
 			where u.namespace = v_namespace and u.key = f.key and u.task_id = f.task_id
+				and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
 			limit 1
 			for update skip locked
 		) l;

@@ -15,9 +15,10 @@ declare
 	v_search record;
 	v_places tid[];
 	v_more boolean;
+	v_batch record;
 begin
 	if not pgqueue._never_finished(p_namespace) then
-		v_chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by);
+		v_chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by, '30 seconds');
 	end if;
 	if v_chore.name is null then
 		return false;
@@ -33,15 +34,19 @@ begin
 				from pgqueue.lease l
 				where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length and 'pgqueue.ForcedCancel' = (
 					select a.error_type from pgqueue.attempt a where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
+			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		order by t.lease_id
 		limit p_max
 		for update skip locked
 	)
 	select array_agg(f.place) filter (where f.earlier < v_max_bytes), count(*) = p_max or coalesce(max(f.earlier) >= v_max_bytes, false) into v_places, v_more
 	from (select o.place, sum(o.bytes) over (rows unbounded preceding) - o.bytes as earlier from finished o) f;
-	perform pgqueue._count(p_namespace, pgqueue._archive(p_namespace, v_places), v_now);
-	v_more := true = any (array[v_more, v_search.marked and v_search.last_id is not null,
-		pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
+	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_places::text[], v_now, v_chore.name <> 'archive');
+	v_more := v_more and cardinality(v_batch.failed) < cardinality(v_places) or v_search.marked and v_search.last_id is not null;
+	if v_chore.name = 'archive' then -- a substitute only logs its counts
+		v_more := true = any (array[v_more,
+			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
+	end if;
 	v_chore.position := v_search.last_id::text;
 	v_chore.due_at := v_now + case when v_more then interval '0' else interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;

@@ -8,7 +8,6 @@ as $$
 declare
 	v_settled uuid[];
 	v_ready uuid[];
-	v_end record;
 begin
 	select array_agg(f.predecessor) filter (where (p.status in ('READY', 'RUNNING')) is not true), array_agg(r.id) filter (where r.id is not null)
 	into v_settled, v_ready
@@ -24,16 +23,12 @@ begin
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
 			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = f.lock_key)
+			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		limit 1
 		for no key update skip locked
 	) r on true;
 	freed := coalesce(v_settled, v_ready) is not null;
-	if v_settled is not null then
-		woken := pgqueue._release_followers(p_namespace, v_settled);
-	end if;
-	if v_ready is not null then
-		v_end := pgqueue._end_tasks(p_namespace, v_ready, array_fill('READY'::pgqueue.task_status, array[cardinality(v_ready)]), p_now);
-		woken := woken || array(select q from pgqueue._ended(p_namespace, v_end.ended) q);
-	end if;
+	woken := (pgqueue._run_batch(p_namespace, 'release followers', v_settled::text[], p_now)).woken;
+	woken := woken || (pgqueue._run_batch(p_namespace, 'supersede', v_ready::text[], p_now)).woken;
 end
 $$;

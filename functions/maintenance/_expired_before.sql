@@ -5,7 +5,7 @@ language sql
 stable
 parallel safe
 as $$
-select pgqueue._first_id(pgqueue._later(p_now, interval '1 millisecond' - least(
+select pgqueue._first_id(pgqueue._later(p_now, interval '1 millisecond' - pgqueue._nominal(least(
 	coalesce(p_retention, pgqueue._shortest_retention(p_namespace, 'SUCCESSFUL')),
-	coalesce(p_failed_retention, pgqueue._shortest_retention(p_namespace, 'FAILED')))))
+	coalesce(p_failed_retention, pgqueue._shortest_retention(p_namespace, 'FAILED'))))))
 $$;

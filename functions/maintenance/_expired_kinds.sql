@@ -27,9 +27,7 @@ begin
 		queue := v_queue;
 		name := v_name;
 		status := v_status;
-		-- As in the comparison of intervals, a month has 30 days.
-		cutoff := pgqueue._later(p_now, -(v_length - date_trunc('month', v_length)
-			+ (date_part('year', v_length) * 12 + date_part('month', v_length)) * interval '30 days'));
+		cutoff := p_now - pgqueue._nominal(v_length);
 		return next;
 	end loop;
 end

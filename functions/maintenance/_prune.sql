@@ -31,14 +31,15 @@ begin
 		cross join lateral (
 			select o.ctid as place from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id and o.status not in ('READY', 'RUNNING')
+				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			limit 1 for update skip locked
 		) t;
-		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, v_places));
+		perform pgqueue._run_batch(p_namespace, 'archive', v_places::text[], p_now, p_substitute => true);
 	end loop;
 	delete from pgqueue.unique_window w
 	where w.namespace = p_namespace and w.ctid = any (array(
 		select o.ctid from pgqueue.unique_window o
-		where o.namespace = p_namespace and o.expires_at <= p_now
+		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 		order by o.expires_at limit p_max for update skip locked));
 	get diagnostics windows = row_count;
 	unfinished := unfinished or windows = p_max;

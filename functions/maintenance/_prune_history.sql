@@ -14,6 +14,8 @@ declare
 	v_left bigint := p_max;
 	v_kind record;
 	v_places tid[];
+	v_batch record;
+	v_failed tid[] := array[]::tid[];
 	v_ids uuid[];
 	v_tallies pgqueue._tally[];
 begin
@@ -25,16 +27,18 @@ begin
 				select t.ctid
 				from pgqueue.task_history t
 				where t.namespace = p_namespace and t.kept_for is null and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status
-					and t.finished_at between v_kind.oldest and v_kind.cutoff
+					and t.finished_at between v_kind.oldest and v_kind.cutoff and (t.ctid = any (v_failed)) is not true
 				order by t.finished_at
 				limit v_left
 				for update skip locked);
 			exit when v_places = '{}';
-			v_ids := coalesce(pgqueue._delete_archived(p_namespace, v_places), '{}');
+			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_places::text[], p_now);
+			v_ids := coalesce(v_batch.deleted, '{}');
+			v_failed := v_failed || v_batch.failed::tid[];
 			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null, null)::pgqueue._tally;
 			tasks := tasks + cardinality(v_ids);
 			last_id := coalesce(v_ids[cardinality(v_ids)], last_id);
-			v_left := v_left - case when p_exhaustive then cardinality(v_ids) else cardinality(v_places) end;
+			v_left := v_left - case when p_exhaustive then cardinality(v_ids) else cardinality(v_places) - cardinality(v_batch.failed) end;
 			exit when cardinality(v_ids) = cardinality(v_places);
 		end loop;
 	end loop;

@@ -8,34 +8,30 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'wake', p_due_by);
+	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'wake', p_due_by, '2 seconds');
+	v_substitute boolean := v_chore.name <> 'wake';
 	v_followers record;
 	v_groups record;
 	v_steps record;
 	v_keys text[];
-	v_free text[];
-	v_places integer[];
-	v_opens_at timestamptz;
+	v_freed record;
 begin
 	if v_chore.name is null then
 		return;
 	end if;
 	v_followers := pgqueue._end_superseded(p_namespace, v_now);
-	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position);
-	v_steps := pgqueue._sweep_steps(p_namespace, v_now);
+	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position, v_substitute);
+	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
 	woken := v_followers.woken || v_groups.woken || v_steps.woken;
 	unfinished := v_groups.unfinished or v_steps.unfinished;
 	v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
-	if v_keys <> '{}' then
-		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at) into v_free, v_places, v_opens_at
-		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), v_now) r;
-		woken := woken || array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places) q);
-	end if;
+	v_freed := pgqueue._run_batch(p_namespace, 'wake', v_keys, v_now);
+	woken := woken || v_freed.woken;
 	v_chore.position := v_keys[1000];
 	more_keys := v_chore.position is not null;
 	-- Where it found work, calls are racing and may miss each other again.
-	pause := least(v_opens_at - v_now, case when unfinished then interval '0' when v_followers.freed or v_steps.woken is not null then interval '0.1 seconds'
-		when more_keys then interval '0.5 seconds' when v_free is not null then interval '0.1 seconds' else interval '1 second' end);
+	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers.freed or v_steps.woken is not null then interval '0.1 seconds'
+		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c
 	set position = v_chore.position, group_position = v_groups.last_member, due_at = v_chore.due_at

@@ -10,7 +10,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('prune_step', prune_step.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(v_namespace, 'prune', v_now);
+	v_chore pgqueue.chore := pgqueue._take_chore(v_namespace, 'prune', v_now, '30 seconds');
 	v_part record;
 	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
 begin

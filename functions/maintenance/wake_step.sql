@@ -47,5 +47,5 @@ end
 $$;
 comment on function pgqueue.wake_step is
 'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards.
-Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately.
+Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -9,6 +9,7 @@ begin
 		return pgqueue._next_tick(p_schedule.cron, p_schedule.zone, p_after);
 	end if;
 	return pgqueue._later(p_schedule.next_at,
-		p_schedule.every * (floor(extract(epoch from p_after - p_schedule.next_at) / extract(epoch from p_schedule.every)) + 1)::double precision);
+		pgqueue._nominal(p_schedule.every)
+			* (floor(extract(epoch from p_after - p_schedule.next_at) / extract(epoch from p_schedule.every)) + 1)::double precision);
 end
 $$;

@@ -7,29 +7,31 @@ volatile
 as $$
 declare
 	s pgqueue.schedule := p_schedule;
-	v_oldest timestamptz := p_now - greatest(s.catch_up, interval '1 minute');
+	v_oldest timestamptz := p_now - pgqueue._nominal(least(greatest(s.catch_up, interval '1 minute'), interval '1000 years'));
+	v_next timestamptz;
 	v_receipt pgqueue.receipt;
 begin
-	if s.catch_up is null then
-		s.next_at := pgqueue._latest_at(s, p_now);
-	elsif s.next_at < v_oldest then
-		s.next_at := pgqueue._next_at(s, v_oldest);
-	end if;
 	s.error := null;
-	if s.next_at <= p_now then
-		begin
+	begin
+		if s.catch_up is null then
+			s.next_at := pgqueue._latest_at(s, p_now);
+		elsif s.next_at < v_oldest then
+			s.next_at := pgqueue._next_at(s, v_oldest);
+		end if;
+		if s.next_at <= p_now then
+			v_next := pgqueue._next_at(s, s.next_at);
 			v_receipt := pgqueue._gate(s.namespace, pgqueue._item(s.task || jsonb_build_object('scheduled_at', s.next_at), 1), false);
 			s.error := v_receipt.error_message;
-		exception when others then -- an error must not hold up other schedules
-			s.error := sqlerrm;
-		end;
-		if s.error is null then
-			s.last_at := s.next_at;
-			s.last_task_id := v_receipt.task_id;
-			s.last_disposition := v_receipt.disposition;
-			s.next_at := pgqueue._next_at(s, s.next_at);
+			if s.error is null then
+				s.last_at := s.next_at;
+				s.last_task_id := v_receipt.task_id;
+				s.last_disposition := v_receipt.disposition;
+				s.next_at := v_next;
+			end if;
 		end if;
-	end if;
+	exception when others then -- an error must not hold up other schedules
+		s.error := sqlerrm;
+	end;
 	s.errors := case when s.error is null then 0 else s.errors + 1 end;
 	s.due_at := case when s.error is null then s.next_at else p_now + least(s.errors, 60) * interval '1 second' end;
 	update pgqueue.schedule c

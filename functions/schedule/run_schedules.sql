@@ -26,7 +26,7 @@ begin
 	for v_schedule in
 		select s.*
 		from pgqueue.schedule s
-		where s.namespace = v_namespace and s.due_at <= v_now
+		where s.namespace = v_namespace and s.due_at <= v_now and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
 		order by s.due_at
 		limit v_max
 		for update skip locked

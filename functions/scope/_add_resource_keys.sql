@@ -1,15 +1,17 @@
 -- Makes rows for resource keys that have none, and returns these keys. It notes the tasks as started already: most often they are, and one that is not takes
--- up no place. A claim that has just made the same row and is not committed holds this up, but not for long: then none is made.
-create or replace function pgqueue._add_resource_keys(p_namespace text, p_asking pgqueue._asking[], p_fence bigint)
+-- up no place. A claim that has just made the same row and is not committed holds this up, but not for long: that key is left out.
+create or replace function pgqueue._add_resource_keys(p_namespace text, p_asking pgqueue._asking[], p_fence bigint,
+	p_patience text default '50ms')
 returns pgqueue._asking[]
 language plpgsql
 volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
+	v_half constant integer := cardinality(p_asking) / 2;
 	v_added pgqueue._asking[];
 begin
-	perform pgqueue._limit_waits('50ms');
+	perform pgqueue._limit_waits(p_patience);
 	with added as (
 		insert into pgqueue.resource_key (namespace, key, holders, fence)
 		select p_namespace, a.key, a.tasks, p_fence from unnest(p_asking) a
@@ -20,6 +22,10 @@ begin
 	perform pgqueue._limit_waits(v_lock_timeout);
 	return v_added;
 exception when lock_not_available then
-	return null;
+	if v_half = 0 then
+		return null;
+	end if;
+	return pgqueue._add_resource_keys(p_namespace, p_asking[:v_half], p_fence, '1ms')
+		|| pgqueue._add_resource_keys(p_namespace, p_asking[v_half + 1:], p_fence, '1ms');
 end
 $$;

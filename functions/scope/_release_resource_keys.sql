@@ -30,7 +30,7 @@ begin
 		cross join lateral (
 			select s.key, s.holders
 			from pgqueue.resource_key s
-			where s.namespace = p_namespace and s.key = k.key and s.fence < k.fence
+			where s.namespace = p_namespace and s.key = k.key and s.fence < k.fence and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
 			limit 1
 			for update skip locked
 		) u

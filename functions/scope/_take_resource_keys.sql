@@ -15,7 +15,11 @@ begin
 	from unnest(p_asking) a
 	left join lateral (select true as found from pgqueue.resource_key o where o.namespace = p_namespace and o.key = a.key limit 1) k on true
 	left join lateral (
-		select o.fence from pgqueue.resource_key o where o.namespace = p_namespace and o.key = a.key and k.found limit 1 for no key update skip locked
+		select o.fence
+		from pgqueue.resource_key o
+		where o.namespace = p_namespace and o.key = a.key and k.found and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		limit 1
+		for no key update skip locked
 	) l on true;
 	if v_new is not null then
 		taken := taken || pgqueue._add_resource_keys(p_namespace, v_new, fence);

@@ -13,8 +13,11 @@ begin
 		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,
 			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks, sum(e.kept) as kept,
-			sum(greatest(e.started_at - e.run_after, '0')) as waited_sum, sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
+			-- Days are summed apart, because an interval holds those of only 2,900 tasks that were due in the year 1.
+			sum(date_part('day', w.waited)) as waited_days, sum(w.waited - date_trunc('day', w.waited)) as waited_sum,
+			sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
 		from unnest(p_tallies) e
+		cross join lateral (select greatest(e.started_at - e.run_after, '0') as waited) w
 		group by 1, 2, 3, 4, 5, 6, 7
 	), event as (
 		select e.queue, e.name, e.finished_at as at, e.status, e.tasks, e.waited, e.ran from entry e
@@ -23,7 +26,8 @@ begin
 	)
 	select array(
 		select row(p_namespace, e.queue, e.name, e.status, sum(e.kept), coalesce(sum(e.tasks) filter (where e.finished_at is not null), 0),
-			coalesce(sum(e.tasks) filter (where e.ran is not null), 0), sum(extract(epoch from e.waited_sum)), sum(extract(epoch from e.ran_sum)), p_now)::pgqueue.task_count
+			coalesce(sum(e.tasks) filter (where e.ran is not null), 0),
+			sum(e.waited_days::numeric * 86400 + extract(epoch from e.waited_sum)), sum(extract(epoch from e.ran_sum)), p_now)::pgqueue.task_count
 		from entry e
 		group by e.queue, e.name, e.status
 	), array(

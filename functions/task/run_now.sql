@@ -42,7 +42,7 @@ begin
 		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number
 		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended
 		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY'
+		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		for no key update skip locked;
 		v_signal := case when v_suspended then (
 			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w where w.kind = 'SIGNAL' and not w.decided) end;

@@ -27,6 +27,7 @@ begin
 		select t.ctid as place
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.waits_for = l.reason and t.queue = l.queue and t.status = 'READY'
+			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		order by t.priority desc, t.run_after, t.id
 		limit l.places
 		for no key update skip locked

@@ -198,7 +198,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "chore that two sessions do at once",
-		Edits: []Edit{{"_take_chore", "\n\tfor update skip locked", ""}},
+		Edits: []Edit{{"_take_chore", "\n\t\tfor update skip locked", ""}},
 		Tests: "TestM1_OneAtATime",
 	},
 	{
@@ -397,7 +397,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "task put off without end",
-		Edits: []Edit{{"_supersede", "least(v_start, pgqueue._later(t.created_at, r.delay_at_most))", "v_start"}},
+		Edits: []Edit{{"_supersede", "least(v_start, pgqueue._later(t.created_at, v_at_most))", "v_start"}},
 		Tests: "TestF4_",
 	},
 	{

@@ -1,6 +1,7 @@
 -- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and a search for pending members
 -- that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work is ready.
-create or replace function pgqueue._sweep_groups(p_namespace text, p_after text, out woken text[], out unfinished boolean, out last_member text)
+create or replace function pgqueue._sweep_groups(
+	p_namespace text, p_after text, p_substitute boolean, out woken text[], out unfinished boolean, out last_member text)
 returns record
 language plpgsql
 volatile
@@ -9,12 +10,14 @@ declare
 	v_after pgqueue._membership := jsonb_populate_record(
 		row('00000000-0000-0000-0000-000000000000', '-infinity', '00000000-0000-0000-0000-000000000000')::pgqueue._membership,
 		case when p_after like '{%' then p_after::jsonb else '{}' end);
-	v_first_id uuid := pgqueue._first_id(pgqueue._now());
+	v_now timestamptz := pgqueue._now();
+	v_first_id uuid := pgqueue._first_id(v_now);
 	v_checks record;
 	v_untracked uuid[];
 	v_deleted uuid[];
 	v_last pgqueue._membership;
 	v_members uuid[];
+	v_batch record;
 begin
 	with taken as (
 		delete from pgqueue.group_check c
@@ -44,8 +47,14 @@ begin
 	last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
 	-- In random order, so that a member of very many groups does not use up every step's budget.
 	select array_agg(m.id order by random()) into v_members from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
-	select a.woken, a.unfinished into woken, unfinished
-	from pgqueue._advance_groups(p_namespace, v_members, v_checks.groups, 'MAINTENANCE', 1000) a;
+	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,
+		array(select 1 from unnest(v_members)) || array(select 0 from unnest(v_checks.groups)));
+	woken := v_batch.woken;
+	unfinished := v_batch.more;
+	if v_batch.failed <> '{}' then
+		perform pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)), true),
+			pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)), false);
+	end if;
 	if v_checks.taken = 1000 and not unfinished then
 		-- Checks that met a lock were put back. If all did, repeating the step immediately would spin.
 		select count(*) < 1000 into unfinished

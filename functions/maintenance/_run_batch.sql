@@ -1,0 +1,46 @@
+-- Runs a job of _run_job on all items together. If their data causes an error, it narrows the batch down and leaves out the items that
+-- fail, with a warning, so that one bad row does not stop maintenance. failed: those items. Other errors reach the caller.
+create or replace function pgqueue._run_batch(
+	p_namespace text, p_job text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
+	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out failed text[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_count constant integer := coalesce(cardinality(p_items), 0);
+	v_first integer := 1;
+	v_last integer := v_count;
+	v_size integer;
+	v_part record;
+	v_error text;
+begin
+	more := false;
+	failed := array[]::text[];
+	while v_first <= v_count loop
+		v_size := v_last - v_first + 1;
+		begin
+			v_part := pgqueue._run_job(p_namespace, p_job, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now, p_substitute);
+			woken := woken || v_part.woken;
+			more := more or v_part.more is true;
+			deleted := deleted || v_part.deleted;
+			opens_at := least(opens_at, v_part.opens_at);
+			v_first := v_last + 1;
+			v_size := v_size * 2;
+		exception
+			when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
+				if v_size = 1 then
+					v_error := coalesce(v_error, format('%s: %s (%s)', p_items[v_first], sqlerrm, sqlstate));
+					failed := failed || p_items[v_first];
+					v_first := v_first + 1;
+				end if;
+				v_size := (v_size + 1) / 2;
+		end;
+		v_last := least(v_first + v_size - 1, v_count);
+	end loop;
+	if v_error is not null then
+		raise warning 'pgqueue: maintenance job "%" skipped % of % items in namespace %, first %',
+			p_job, cardinality(failed), v_count, to_jsonb(p_namespace), v_error;
+	end if;
+end
+$$;

@@ -1,0 +1,54 @@
+-- Applies one maintenance job to a batch of items, for _run_batch. p_numbers has a number for each item, where the job needs one.
+-- woken: the queues to notify. more: the job has more work. deleted: task IDs. opens_at: when the next resource key opens.
+create or replace function pgqueue._run_job(
+	p_namespace text, p_job text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
+	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_ids uuid[];
+	v_groups uuid[];
+	v_id uuid;
+	v_end record;
+	v_free text[];
+	v_places integer[];
+begin
+	if p_job = 'archive' and p_substitute then -- items: places of locked tasks
+		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]));
+	elsif p_job = 'archive' then
+		perform pgqueue._count(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]), p_now);
+	elsif p_job = 'prune' then
+		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
+	elsif p_job = 'release followers' then -- items: IDs of their settled predecessors
+		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
+	elsif p_job = 'supersede' then -- items: IDs of locked tasks
+		v_end := pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),
+			p_now);
+		woken := array(select q from pgqueue._ended(p_namespace, v_end.ended) q);
+	elsif p_job = 'advance groups' then -- items: IDs of members (number 1) and groups (0)
+		select array_agg(i.id::uuid) filter (where i.number = 1), array_agg(i.id::uuid) filter (where i.number = 0) into v_ids, v_groups
+		from unnest(p_items, p_numbers) i (id, number);
+		select a.woken, a.unfinished into woken, more
+		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
+	elsif p_job = 'resume' then -- items: IDs of locked tasks
+		foreach v_id in array p_items::uuid[] loop
+			-- A new row version keeps transactions whose snapshot lacks the signal from claiming the task.
+			-- Its generation tells _complete_away to look for signals.
+			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
+			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
+		end loop;
+	elsif p_job = 'delete steps' then -- items: IDs of deleted tasks
+		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
+	elsif p_job = 'wake' then -- items: resource keys
+		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)
+		into v_free, v_places, opens_at
+		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(p_items), p_now) r;
+		woken := array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places) q);
+		more := v_free is not null;
+	else
+		raise exception using errcode = '42704', message = format('unknown maintenance job %s', p_job);
+	end if;
+end
+$$;

@@ -1,0 +1,44 @@
+-- Works through step_check: resumes tasks whose snooze missed a signal, and deletes the steps and signals that a deletion missed. Running and locked tasks
+-- are left for later. woken: the queues to notify; null if it found no READY task. unfinished: more work is ready.
+-- A substitute leaves deleted tasks alone, because they have no row that would keep two sessions apart.
+create or replace function pgqueue._sweep_steps(
+	p_namespace text, p_now timestamptz, p_substitute boolean, out woken text[], out unfinished boolean)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_checks tid[];
+	v_ready uuid[];
+	v_deleted uuid[];
+	v_batch record;
+	v_failed uuid[];
+begin
+	select array_agg(k.place), array_agg(distinct k.task_id) filter (where k.status = 'READY'), array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
+	into v_checks, v_ready, v_deleted, unfinished
+	from (
+		select c.ctid as place, c.task_id, t.status
+		from pgqueue.step_check c
+		left join lateral (
+			select o.status
+			from pgqueue.task o
+			where o.namespace = p_namespace and o.id = c.task_id and o.status <> 'RUNNING'
+				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+			limit 1
+			for no key update skip locked
+		) t on true
+		where c.namespace = p_namespace
+			and (t.status is not null
+				or not p_substitute and (select true from pgqueue.task o where o.namespace = p_namespace and o.id = c.task_id limit 1) is null)
+		limit 500
+	) k;
+	if v_checks is null then
+		return;
+	end if;
+	v_batch := pgqueue._run_batch(p_namespace, 'resume', v_ready::text[], p_now);
+	woken := v_batch.woken;
+	v_failed := (v_batch.failed || (pgqueue._run_batch(p_namespace, 'delete steps', v_deleted::text[], p_now)).failed)::uuid[];
+	delete from pgqueue.step_check c where c.namespace = p_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
+	unfinished := unfinished and found;
+end
+$$;
