@@ -137,6 +137,10 @@ tasks:
     dir: bench
     cmd: go run . {{.CLI_ARGS}}
 
+  test:stalls:
+    desc: Run every generated case of open transactions and frozen workers, not only a sample
+    cmd: go test -count=1 ./integration/stall -all {{.CLI_ARGS}}
+
   chaos:
     desc: Kill, stop and cut all there is under load, and look that no task is lost or settled twice (task chaos -- --short, --long --duration 30m, --seed 7)
     dir: integration/chaos

@@ -1,0 +1,201 @@
+package stall_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// L29: wherever a Go worker freezes, other workers' tasks run once, and it holds nothing once its lease has expired.
+func TestL29_FrozenWorker(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, level := range []string{readCommitted, repeatableRead} {
+		t.Run(level, func(t *testing.T) {
+			t.Parallel()
+			pool := newDatabase(t, level).DirectPool(t, atLevel(readCommitted))
+			for name, bytes := range map[string]int{"small": 10, "large": 1_000_000} {
+				t.Run(name, func(t *testing.T) {
+					points := (&frozenCase{pool: pool, bytes: bytes}).run(t, "")
+					// Payloads matter only to statements with a large message, and neither they nor the level matter to preparing one.
+					seen := slices.Clone(points)
+					points = slices.DeleteFunc(points, func(point string) bool {
+						return bytes > largeMessage && !hasLargeMessage(seen, point) ||
+							strings.HasPrefix(point, "prepare ") && (bytes > largeMessage || level != readCommitted)
+					})
+					slices.Sort(points)
+					var reached atomic.Int64
+					t.Cleanup(func() {
+						if reached.Load() == 0 && *all {
+							t.Errorf("no worker froze at any of %d points", len(points))
+						}
+					})
+					for _, point := range sample(points, 2) {
+						t.Run(point, func(t *testing.T) {
+							t.Parallel()
+							if !slices.Contains((&frozenCase{pool: pool, bytes: bytes}).run(t, point), point) {
+								t.Skip("the worker did not send this message again")
+							}
+							reached.Add(1)
+						})
+					}
+				})
+			}
+		})
+	}
+}
+
+// hasLargeMessage reports whether the statement of a point has one.
+func hasLargeMessage(points []string, point string) bool {
+	statement := point[:strings.IndexAny(point, "<>")]
+	return slices.ContainsFunc(points, func(other string) bool {
+		return other[:strings.IndexAny(other, "<>")] == statement && strings.HasSuffix(other, " large")
+	})
+}
+
+type frozenCase struct {
+	pool  *pgxpool.Pool // past the proxy
+	bytes int           // of each payload and result
+
+	namespace string
+}
+
+// run lets a worker do one task of each kind and shut down, unless it freezes at the point first. It returns the points that it passed.
+func (c *frozenCase) run(t *testing.T, point string) []string {
+	t.Helper()
+	c.namespace = newNamespace()
+	p := newProxy(point)
+	victim := c.startVictim(t, p)
+	defer func() {
+		p.close()
+		if victim := <-victim; victim != nil {
+			victim.shutDown(t)
+		}
+	}()
+	until := func(what, query string) {
+		eventually(t, what, func() []string {
+			if p.isFrozen() {
+				return nil
+			}
+			return values[string](t, c.pool, query, c.namespace)
+		})
+	}
+	exec(t, c.pool, `select pgqueue.enqueue('endless', resource_keys => '{endless}', namespace => $1::text)`, c.namespace)
+	until("the first claim", `select name from pgqueue.task_view where namespace = $1::text and status = 'READY'`)
+	exec(t, c.pool, `select pgqueue.enqueue(n, to_jsonb(repeat('x', $2::integer)), resource_keys => array[n], namespace => $1::text)
+		from unnest('{plain,result,fail,snooze,progress,step,guard}'::text[]) n`, c.namespace, c.bytes)
+	until("the worker's tasks", `select name from pgqueue.task_view where namespace = $1::text and name <> 'endless' and status <> 'SUCCESSFUL'`)
+	until("a heartbeat", `select 'one' where not exists (select from pgqueue.lease where namespace = $1::text and renewed_at > opened_at)`)
+	if !p.isFrozen() {
+		w := <-victim
+		victim <- w
+		w.stop()
+		select {
+		case <-w.ended:
+		case <-p.frozen:
+		}
+	}
+	if p.isFrozen() {
+		c.check(t)
+	}
+	return p.seen()
+}
+
+// startVictim starts the worker behind the proxy, where even creating its client can freeze. The channel gets nil in that case.
+func (c *frozenCase) startVictim(t *testing.T, p *proxy) chan *worker {
+	t.Helper()
+	poolConfig := c.pool.Config()
+	conn := poolConfig.ConnConfig
+	conn.RuntimeParams = map[string]string{"application_name": c.namespace} // and the database's isolation level
+	conn.TLSConfig, conn.Fallbacks, conn.DialFunc = nil, nil, p.wrap(conn.DialFunc)
+	pool, err := pgxpool.NewWithConfig(t.Context(), poolConfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(pool.Close)
+	started := make(chan *worker, 1)
+	go func() {
+		config := pgqueue.WorkerConfig{Name: "victim", Queues: []string{"default"}, Lease: 12 * time.Second}
+		w, err := newWorker(t.Context(), pool, c.namespace, config, handler(pool))
+		if err != nil && !p.isFrozen() {
+			t.Error(err)
+		}
+		started <- w
+	}()
+	return started
+}
+
+// handler makes each kind of call that a handler can cause.
+func handler(pool *pgxpool.Pool) pgqueue.HandlerFunc {
+	var snoozed atomic.Bool
+	return func(ctx context.Context, task *task) error {
+		switch task.Name {
+		case "endless":
+			<-ctx.Done()
+			return context.Cause(ctx)
+		case "result":
+			return task.SetResult(task.Args)
+		case "fail":
+			if task.Attempt == 1 {
+				return pgqueue.RetryAfter(time.Millisecond, errors.New("boom"))
+			}
+		case "snooze":
+			if !snoozed.Swap(true) {
+				return pgqueue.Snooze(time.Millisecond)
+			}
+		case "progress":
+			return task.SetProgress(ctx, task.Args)
+		case "step":
+			_, err := pgqueue.StepTx(ctx, task, "step", func(context.Context, pgx.Tx) (int, error) { return 1, nil })
+			return err
+		case "guard":
+			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+				if err := task.Guard(ctx, tx); err != nil {
+					return err
+				}
+				return task.CompleteTx(ctx, tx)
+			})
+		}
+		return nil
+	}
+}
+
+// check starts a healthy worker, with tasks that need claims, outcomes and maintenance. It must also take over the frozen worker's.
+func (c *frozenCase) check(t *testing.T) {
+	t.Helper()
+	exec(t, c.pool, `select pgqueue.declare_scope('rated', rate => 1, per => '100 ms', namespace => $1::text)`, c.namespace)
+	ids := values[string](t, c.pool, `select task_id::text from pgqueue.enqueue_many('[
+		{"task_name": "other", "queue": "other"},
+		{"task_name": "other", "queue": "other", "resource_keys": ["rated"]},
+		{"task_name": "other", "queue": "other", "resource_keys": ["rated"]},
+		{"task_name": "other", "queue": "other", "after": [1, 2, 3]}]', namespace => $1::text)`, c.namespace)
+	healthy, err := newWorker(t.Context(), c.pool, c.namespace, pgqueue.WorkerConfig{Queues: []string{"other", "default"}, Lease: time.Hour},
+		func(context.Context, *task) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer healthy.shutDown(t)
+	healthy.wantOnce(t, c.pool, c.namespace, ids)
+	eventually(t, "what the frozen worker holds", func() []string {
+		// A lease that is long enough for a busy machine would make the test slow, so it ends early.
+		exec(t, c.pool, `update pgqueue.lease set length = '100 ms', expires_at = renewed_at + '100 ms' where ctid = any (array(
+			select ctid from pgqueue.lease where namespace = $1::text and worker = 'victim' and expires_at > now()
+			for no key update skip locked))`, c.namespace)
+		return values[string](t, c.pool, `
+			select concat_ws(' ', 'task', name, status) from pgqueue.task_view where namespace = $1::text and status <> 'SUCCESSFUL'
+			union all
+			select concat_ws(' ', 'session', state, wait_event, left(query, 60)) from pg_stat_activity
+			where datname = current_database() and application_name = $1::text and backend_xid is not null`, c.namespace)
+	})
+	checkInvariants(t, c.pool, c.namespace)
+}

@@ -1,0 +1,246 @@
+package stall_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// A21: an open transaction holds up nothing but what its call is about, also if the call raced with a concurrent commit.
+func TestA21_OpenTransaction(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	r := newRig(t)
+	for _, s := range sample(scenarios(t, r.other), 8) {
+		t.Run(s.name, func(t *testing.T) {
+			var sites []string
+			t.Run("alone", func(t *testing.T) {
+				c := r.begin(t, s, readCommitted)
+				exec(t, r.stalled, "set local stall.site = '*'")
+				exec(t, r.stalled, c.fill(s.call))
+				sites = r.sites
+				c.check(t)
+			})
+			for _, site := range sites {
+				t.Run("race in "+site, func(t *testing.T) {
+					c := r.begin(t, s, readCommitted)
+					c.check(t, c.raceAt(t, site))
+				})
+			}
+			t.Run("old snapshot", func(t *testing.T) {
+				c := r.begin(t, s, repeatableRead)
+				c.rival(t)
+				_, err := r.stalled.Exec(t.Context(), c.fill(s.call))
+				c.check(t, err)
+			})
+			t.Run("beside a worker", func(t *testing.T) { r.begin(t, s, readCommitted).besideWorker(t) })
+		})
+	}
+}
+
+// rig is a database with the sessions that all cases share. Each case has a namespace of its own.
+type rig struct {
+	db      *pgtest.DB
+	stalled *pgx.Conn
+	other   *pgx.Conn // any wait for a row ends in an error
+	pool    *pgxpool.Pool
+	sites   []string // that the stalled session has reported
+}
+
+func newRig(t *testing.T) *rig {
+	t.Helper()
+	r := &rig{db: newDatabase(t, readCommitted)}
+	exec(t, r.db.Conn(t), fixtureSQL)
+	r.pool = r.db.DirectPool(t)
+	// A paused call waits for the rival, whose brief waits for that call are no deadlock.
+	patient := pgtest.RuntimeParam("deadlock_timeout", "1h")
+	r.other = r.db.Conn(t, patient, pgtest.RuntimeParam("lock_timeout", "2s"))
+	r.stalled = r.db.Conn(t, patient, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout), pgtest.Configure(func(config *pgxpool.Config) {
+		config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+			if site, ok := strings.CutPrefix(notice.Message, "site "); ok && !slices.Contains(r.sites, site) {
+				r.sites = append(r.sites, site)
+			}
+		}
+	}))
+	return r
+}
+
+// openCase is a scenario in its namespace, with the stalled session's transaction begun.
+type openCase struct {
+	*rig
+	scenario
+
+	names map[string]string
+}
+
+func (r *rig) begin(t *testing.T, s scenario, level string) *openCase {
+	t.Helper()
+	r.sites = nil
+	c := &openCase{r, s, values[map[string]string](t, r.other, "select stall.fixture($1::text, $2::boolean)", newNamespace(), s.tuned)[0]}
+	exec(t, r.stalled, "begin isolation level "+level+"; select 1")
+	t.Cleanup(func() {
+		ctx := context.WithoutCancel(t.Context())
+		_, other := r.other.Exec(ctx, "reset stall.ahead; select pg_advisory_unlock_all()")
+		_, stalled := r.stalled.Exec(ctx, "rollback; reset stall.site")
+		if err := errors.Join(other, stalled); err != nil {
+			t.Error(err)
+		}
+	})
+	return c
+}
+
+func (c *openCase) fill(text string) string {
+	for name, value := range c.names {
+		text = strings.ReplaceAll(text, "{"+name+"}", value)
+	}
+	return text
+}
+
+func hasCode(err error, codes ...string) bool {
+	var failed *pgconn.PgError
+	return errors.As(err, &failed) && slices.Contains(codes, failed.Code)
+}
+
+// raceAt makes the call, and lets the rival commit after a statement has taken its snapshot and before it locks a row.
+func (c *openCase) raceAt(t *testing.T, site string) error {
+	t.Helper()
+	exec(t, c.other, "select pg_advisory_lock(1)")
+	exec(t, c.stalled, "select set_config('stall.site', $1::text, false)", site)
+	done := make(chan error, 1)
+	go func() {
+		_, err := c.stalled.Exec(context.WithoutCancel(t.Context()), c.fill(c.call))
+		done <- err
+	}()
+	func() {
+		defer exec(t, c.other, "select pg_advisory_unlock(1)")
+		pgtest.WaitBlocked(t, c.other, c.stalled.PgConn().PID())
+		c.rival(t)
+	}()
+	return <-done
+}
+
+// rival moves everything on that healthy sessions can, and leaves every claimable task running under the healthy lease.
+func (c *openCase) rival(t *testing.T) {
+	t.Helper()
+	for _, step := range []string{
+		`select pgqueue.renew_lease('{late}', '{ns}')`,
+		`select pgqueue.claim('{lease}', '{spare}', namespace => '{ns}')`,
+		`select pgqueue.complete(id, lease_number, namespace => '{ns}') from pgqueue.task_view
+			where namespace = '{ns}' and lease_id = '{healthy}' and status = 'RUNNING'`,
+		`select pgqueue.retry('{failed}', namespace => '{ns}')`,
+		`select pgqueue.run_schedules(namespace => '{ns}')`,
+		`select pgqueue.wake_step('{ns}', 1)`,
+		`select pgqueue.claim('{healthy}', '{*}', 100, namespace => '{ns}')`,
+	} {
+		// The stalled call may already hold what a step needs, or have made it pointless.
+		_, err := c.other.Exec(t.Context(), "set local lock_timeout = '20ms'; "+c.fill(step))
+		if err != nil && !hasCode(err, "55P03", "PQ008", "PQ009") {
+			t.Fatalf("%s: %v", step, err)
+		}
+	}
+}
+
+// check runs while the stalled transaction is open, and then ends it. A call that lost a race may have failed.
+func (c *openCase) check(t *testing.T, raced ...error) {
+	t.Helper()
+	if err := errors.Join(raced...); hasCode(err, "40001", "PQ008", "PQ009") {
+		return // the failure has released its locks
+	} else if err != nil {
+		t.Fatalf("%s: %v", c.call, err)
+	}
+	c.checkHealthyWorker(t)
+	c.checkNewWork(t)
+	c.checkMaintenance(t)
+	exec(t, c.stalled, c.end())
+	exec(t, c.other, c.fill("select pgqueue.wake_step('{ns}', 10)"))
+	checkInvariants(t, c.other, c.names["ns"])
+}
+
+// want runs a query in the other session, which must return true without waiting for the stalled one.
+func (c *openCase) want(t *testing.T, what, query string) {
+	t.Helper()
+	var ok *bool
+	if err := c.other.QueryRow(t.Context(), c.fill(query), pgx.QueryExecModeSimpleProtocol).Scan(&ok); err != nil {
+		t.Errorf("%s: %v", what, err)
+	} else if ok == nil || !*ok {
+		t.Errorf("%s: did not happen", what)
+	}
+}
+
+// checkHealthyWorker writes the outcome of each task of the healthy lease, except for one that the call names and has changed.
+func (c *openCase) checkHealthyWorker(t *testing.T) {
+	t.Helper()
+	c.want(t, "heartbeat", `select (pgqueue.renew_lease('{healthy}', '{ns}')).renewed`)
+	c.want(t, "heartbeat of a lease that was renewed late", `select count(pgqueue.renew_lease(id, '{ns}')) <= 1
+		from pgqueue.lease where namespace = '{ns}' and id = '{late}' and expires_at > now()`)
+	versions := c.fill(`select id || ' ' || ctid from pgqueue.task_live where namespace = '{ns}' and lease_id = '{healthy}' and status = 'RUNNING'`)
+	unchanged := values[string](t, c.stalled, versions)
+	for _, version := range values[string](t, c.other, versions) {
+		id, _, _ := strings.Cut(version, " ")
+		if slices.Contains(unchanged, version) || !strings.Contains(c.fill(c.call), id) {
+			c.want(t, "outcome of a healthy worker", fmt.Sprintf(
+				`select pgqueue.complete(id, lease_number, namespace => '{ns}') = 'OK' from pgqueue.get_task('%s', '{ns}')`, id))
+		}
+	}
+}
+
+// checkNewWork takes unrelated tasks through the queues that the stalled call may have used.
+func (c *openCase) checkNewWork(t *testing.T) {
+	t.Helper()
+	c.want(t, "idle claim", `select count(*) = 0
+		from pgqueue.claim(pgqueue.open_lease('idle', task_names => '{none}', namespace => '{ns}'), '{idle,unknown,paused}', 1, '1 day', '{ns}')`)
+	c.want(t, "enqueue", `select count(*) = 4 from pgqueue.enqueue_many('[
+		{"task_name": "other", "queue": "shared"},
+		{"task_name": "other", "queue": "shared", "active_key": "k", "window_key": "k", "window_length": "1 hour"},
+		{"task_name": "other", "queue": "shared", "resource_keys": ["other"]},
+		{"task_name": "other", "queue": "fair", "fairness_key": "a"}]', namespace => '{ns}')`)
+	c.want(t, "enqueue for a contended key", `select stall.add('{ns}', '{"resource_keys": ["new"]}') is not null`)
+	c.want(t, "claim", `select count(*) filter (where name = 'other') = 4 from pgqueue.claim('{healthy}', '{shared,fair}', 100, '0', '{ns}')`)
+	c.want(t, "outcomes", `select bool_and(pgqueue.complete(id, lease_number, namespace => '{ns}') = 'OK')
+		from pgqueue.task_view where namespace = '{ns}' and name = 'other'`)
+}
+
+// checkMaintenance creates work for each kind of maintenance, and moves the clock past the stalled session's lease.
+func (c *openCase) checkMaintenance(t *testing.T) {
+	t.Helper()
+	for _, step := range []string{
+		`select stall.start('{ns}', pgqueue.open_lease('crashed', namespace => '{ns}'), '{"task_name": "crashed"}')`,
+		`select pgqueue.declare_scope('hourly', rate => 1, per => '30 minutes', namespace => '{ns}')`,
+		`select stall.start('{ns}', '{healthy}', '{"task_name": "limited", "resource_keys": ["hourly"]}') from generate_series(1, 2)`,
+		`select pgqueue.declare_schedule('other', '{"task_name": "scheduled"}', every => '30 minutes', namespace => '{ns}')`,
+		`select pgqueue.set_retention('1 minute', task_name => 'other', namespace => '{ns}')`,
+		`select pgqueue.open_group('{"task_name": "sealed"}', '{ns}')`,
+		`select stall.add('{ns}', '{"task_name": "member", "active_key": "k"}')`,
+		`select stall.add('{ns}', jsonb_build_object('task_name', 'member', 'active_key', 'k', 'group_id', id)),
+			pgqueue.seal_group(id, namespace => '{ns}') from pgqueue.task_view where namespace = '{ns}' and name = 'sealed'`,
+		`select pgqueue.discard(id, '{ns}') from pgqueue.task_view where namespace = '{ns}' and name = 'member'`,
+		`set stall.ahead = '1 hour'`,
+		`select pgqueue.reap_lost(namespace => '{ns}')`,
+		`select pgqueue.wake_step('{ns}')`,
+		`select pgqueue.run_schedules(namespace => '{ns}')`,
+		`select pgqueue.archive_step('{ns}')`,
+		`select pgqueue.prune_step('{ns}')`,
+	} {
+		exec(t, c.other, c.fill(step))
+	}
+	const of = ` from pgqueue.task_view where namespace = '{ns}' and `
+	c.want(t, "reclaiming", `select status = 'READY'`+of+`name = 'crashed'`)
+	c.want(t, "waking", `select count(waits_for) = 0 and count(*) = 2`+of+`name = 'limited'`)
+	c.want(t, "release of a group", `select waits_for is null`+of+`name = 'sealed'`)
+	c.want(t, "schedule", `select count(*) = 1`+of+`name = 'scheduled'`)
+	c.want(t, "archiving and pruning", `select count(*) = 0`+of+`name = 'other'`)
+	spare := c.fill(`select status::text` + of + `metadata = '"spare"'`)
+	if values[string](t, c.stalled, spare)[0] == "RUNNING" && !strings.HasPrefix(c.name, "close_lease") {
+		c.want(t, "reclaiming another task of the stalled lease", `select status = 'READY'`+of+`metadata = '"spare"'`)
+	}
+}

@@ -1,0 +1,116 @@
+package stall_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+type task = pgqueue.Task[json.RawMessage]
+
+// worker is a running Go worker that counts its executions.
+type worker struct {
+	stop  context.CancelFunc
+	ended chan struct{}
+	err   error // set before ended is closed
+
+	mu   sync.Mutex
+	runs map[string]int // by task ID
+}
+
+func newWorker(ctx context.Context, pool *pgxpool.Pool, namespace string, config pgqueue.WorkerConfig, handle pgqueue.HandlerFunc) (*worker, error) {
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Namespace: namespace, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return nil, err
+	}
+	config.PollInterval, config.ReapInterval, config.DrainTimeout = 200*time.Millisecond, 200*time.Millisecond, 100*time.Millisecond
+	ctx, stop := context.WithCancel(ctx)
+	w := &worker{stop: stop, ended: make(chan struct{}), runs: map[string]int{}}
+	runner := pgqueue.NewWorker(client, config)
+	pgqueue.HandleOther(runner, func(ctx context.Context, task *task) error {
+		w.mu.Lock()
+		w.runs[task.ID.String()]++
+		w.mu.Unlock()
+		return handle(ctx, task)
+	})
+	go func() {
+		defer close(w.ended)
+		w.err = runner.Run(ctx)
+	}()
+	return w, nil
+}
+
+func (w *worker) shutDown(t *testing.T) {
+	t.Helper()
+	w.stop()
+	select {
+	case <-w.ended:
+		if w.err != nil && t.Failed() {
+			t.Logf("the worker ended with: %v", w.err)
+		}
+	case <-time.After(*patience):
+		t.Error("the worker does not shut down")
+	}
+}
+
+// wantOnce waits until the tasks have succeeded, each in one execution of this worker.
+func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []string) {
+	t.Helper()
+	eventually(t, "tasks of a healthy worker", func() []string {
+		return values[string](t, db, `select concat_ws(' ', name, status, waits_for) from pgqueue.task_view
+			where namespace = $1::text and id::text = any ($2::text[]) and status <> 'SUCCESSFUL'`, namespace, ids)
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range ids {
+		if w.runs[id] != 1 {
+			t.Errorf("task %s ran %d times", id, w.runs[id])
+		}
+	}
+}
+
+// besideWorker makes the call while a Go worker runs a batch of tasks. If the call is about running tasks, they are that worker's.
+func (c *openCase) besideWorker(t *testing.T) {
+	t.Helper()
+	const batch = 6
+	namespace := c.names["ns"]
+	enqueue := func() []string {
+		return values[string](t, c.other,
+			`select stall.add($1::text, '{"task_name": "go", "queue": "go"}')::text from generate_series(1, $2::integer)`, namespace, batch)
+	}
+	ids, proceed := enqueue(), make(chan struct{})
+	w, err := newWorker(t.Context(), c.pool, namespace, pgqueue.WorkerConfig{Queues: []string{"go"}, Lease: time.Hour},
+		func(ctx context.Context, _ *task) error {
+			select {
+			case <-proceed:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.shutDown(t)
+	eventually(t, "start of the batch", func() []string {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if len(w.runs) < batch {
+			return []string{fmt.Sprint(batch-len(w.runs), " tasks")}
+		}
+		return nil
+	})
+	c.names["running"], c.names["running2"] = ids[0], ids[1]
+	exec(t, c.stalled, c.fill(c.call))
+	close(proceed)
+	w.wantOnce(t, c.other, namespace, append(ids[2:], enqueue()...))
+}
