@@ -1,5 +1,17 @@
+{{- $insert := `insert into pgqueue.task_history (
+				namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
+				started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key,
+				payload, metadata, resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
+				lease_id, worker)
+			select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status,
+				t.attempt, t.lease_number, t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for,
+				t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata, t.resource_keys, t.grouped, t.policy, t.generation,
+				t.superseded_by, t.large_group, t.crash_limit, t.fairness_key,
+				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
+{{- $tally := `pgqueue._uncounted(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
 -- Moves finished tasks, which the caller has locked, to task_history. The caller counts the entries that it returns.
--- It inserts and deletes, because moving a row by an update fails the transactions that wait for it.
+-- It deletes and inserts, because moving a row by an update fails the transactions that wait for it. The delete comes first, or a
+-- consumer of logical decoding that applies changes by ID would lose the task.
 create or replace function pgqueue._archive(p_namespace text, p_places tid[])
 returns pgqueue._tally[]
 language plpgsql
@@ -16,21 +28,26 @@ begin
 	select jsonb_object_agg(t.lease_id, l.worker) into v_workers
 	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_places)) t
 	cross join lateral (select o.worker from pgqueue.lease o where o.namespace = p_namespace and o.id = t.lease_id limit 1) l;
-	insert into pgqueue.task_history (
-		namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
-		started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload, metadata,
-		resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
-		lease_id, worker)
-	select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status, t.attempt, t.lease_number,
-		t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for, t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata,
-		t.resource_keys, t.grouped, t.policy, t.generation, t.superseded_by, t.large_group, t.crash_limit, t.fairness_key,
-		nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)
+	if not pgqueue._distributed() then
+		with moved as (
+			delete from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = any (p_places) returning t.*
+		), archived as (
+			{{ $insert }}
+			from moved t
+		)
+		select array_agg({{ $tally }})
+		into v_tallies
+		from moved t;
+		return v_tallies;
+	end if;
+	-- Citus would send the rows of that statement to every node.
+	{{ $insert }}
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.ctid = any (p_places);
 	with moved as (
 		delete from pgqueue.task_live t
 		where t.namespace = p_namespace and t.ctid = any (p_places)
-		returning pgqueue._uncounted(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at) as tally
+		returning {{ $tally }} as tally
 	)
 	select array_agg(m.tally) into v_tallies from moved m;
 	return v_tallies;

@@ -6,6 +6,7 @@ language plpgsql
 as $$
 declare
 	v_task record;
+	v_old record;
 begin
 	loop
 		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at into v_task
@@ -21,18 +22,20 @@ begin
 		end if;
 	end loop;
 	if v_task.archived then
+		-- The delete comes first, as in _archive.
+		delete from pgqueue.task_history t where t.namespace = p_namespace and t.id = p_task_id returning t.* into strict v_old;
 		insert into pgqueue.task_live (
 			namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
-			started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload, metadata,
-			resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key, lane,
-			lease_id, worker, claimable, counted)
-		select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status, t.attempt, t.lease_number,
-			t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for, t.also_waits_for, t.lock_key, t.active_key, t.payload, t.metadata,
-			t.resource_keys, t.grouped, t.policy, t.generation, t.superseded_by, t.large_group, t.crash_limit, t.fairness_key, pgqueue._lane(t.fairness_key, false),
-			coalesce(t.lease_id, pgqueue._no_lease()), t.worker, false, true
-		from pgqueue.task_history t
-		where t.namespace = p_namespace and t.id = p_task_id;
-		delete from pgqueue.task_history t where t.namespace = p_namespace and t.id = p_task_id;
+			started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload,
+			metadata, resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
+			lane, lease_id, worker, claimable, counted)
+		values (
+			p_namespace, v_old.id, v_old.name, v_old.queue, v_old.priority, v_old.max_attempts, v_old.run_after, v_old.scheduled_at,
+			v_old.created_at, v_old.status, v_old.attempt, v_old.lease_number, v_old.started_at, v_old.finished_at,
+			v_old.cancel_requested_at, v_old.result, v_old.progress, v_old.waits_for, v_old.also_waits_for, v_old.lock_key,
+			v_old.active_key, v_old.payload, v_old.metadata, v_old.resource_keys, v_old.grouped, v_old.policy, v_old.generation,
+			v_old.superseded_by, v_old.large_group, v_old.crash_limit, v_old.fairness_key,
+			pgqueue._lane(v_old.fairness_key, false), coalesce(v_old.lease_id, pgqueue._no_lease()), v_old.worker, false, true);
 	elsif v_task.finished_at is null or v_task.counted then
 		return true;
 	else
