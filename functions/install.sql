@@ -458,6 +458,16 @@
 {{ template "step/await_signal.sql" . }}
 {{ template "step/send_signal.sql" . }}
 
+-- replication
+{{ template "replication/_queue_tables.sql" . }}
+{{ template "replication/_is_subscriber.sql" . }}
+{{ template "replication/_publication_limits.sql" . }}
+{{ template "replication/_root_publications.sql" . }}
+{{ template "replication/_ensure_replica_identity.sql" . }}
+{{ template "replication/_diagnose_publications.sql" . }}
+{{ template "replication/_diagnose_subscriptions.sql" . }}
+{{ template "replication/_diagnose_replication.sql" . }}
+
 -- citus
 {{ template "citus/_spread.sql" . }}
 {{ template "citus/_distributed.sql" . }}
@@ -479,5 +489,6 @@ begin
 		perform pgqueue.renew_grants();
 	end if;
 	perform pgqueue._spread();
+	perform pgqueue._ensure_replica_identity();
 end
 $$;

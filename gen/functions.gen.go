@@ -4289,7 +4289,7 @@ type WakeStepParams struct {
 //
 // Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases
 // the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long
-// cascades of discards.
+// cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in

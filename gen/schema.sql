@@ -1714,6 +1714,7 @@ create function pgqueue.unique_key(
 
 -- Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups
 -- and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards.
+-- Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 create function pgqueue.wake_step(namespace text default null, max_steps integer default null) returns interval;
 
 -- =========================================================================================================================================
@@ -1952,13 +1953,13 @@ create table pgqueue.schedule ( -- table
 	errors integer not null
 );
 
--- breaking_version: number of the newest migration that programs built for older ones cannot work with.
+-- The default of breaking_version is the number of the newest migration that older programs cannot work with. The row repeats it.
 create table pgqueue.schema_compatibility ( -- table
 	one boolean not null,
 	breaking_version integer not null
 );
 
--- version: number of the newest migration that this database has.
+-- The default of version is the number of the newest migration that this database has. The row repeats it for tern.
 create table pgqueue.schema_migration ( -- table
 	version integer not null
 );

@@ -99,7 +99,7 @@ func TestN2_RoundTrips(t *testing.T) {
 		"select pgqueue.enqueue_arrays(array_fill('t'::text, '{300}'), group_id => g.task_id) from pgqueue.open_group(jsonb_build_object('task_name', 'last')) g", complete,
 		batch("'resource_keys', array[(i % 100)::text]"), complete,
 		"select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg('boom'::text))" + claim,
-		"select pgqueue.wake_step()",
+		"select pgqueue.archive_step()", "select pgqueue.wake_step()",
 	} {
 		commands = 0
 		if exec(t, conn, call); commands == 0 || commands > 50 {

@@ -48,9 +48,9 @@ var tableRules = map[string]string{
 		select y.oid::regtype::text from pg_type y
 		where y.typnamespace = 'pgqueue'::regnamespace and y.typtype in ('e', 'd', 'c') and exists (
 			select from aclexplode(coalesce(y.typacl, acldefault('T', y.typowner))) a where a.grantee = 0)`,
-	"every table has a primary key, but for the migrator's one row": relationsSQL + `
+	"every table has a primary key, except the version tables, whose row a restore may repeat": relationsSQL + `
 		select name from relation r
-		where relkind = 'r' and name <> 'schema_migration' and not exists (select from index i where i.indrelid = r.oid and i.indisprimary)`,
+		where relkind = 'r' and not administrative and not exists (select from index i where i.indrelid = r.oid and i.indisprimary)`,
 	"namespace leads every index": relationsSQL + `
 		select i.definition from index i join relation r on r.oid = i.indrelid
 		where not r.administrative and i.first <> (select a.attnum from pg_attribute a where a.attrelid = r.oid and a.attname = 'namespace')`,

@@ -81,7 +81,7 @@ func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 	if err := run(ctx, s); err != nil {
 		return err
 	}
-	return m.commit(ctx, step{s.Function, "drop function pgqueue." + s.Function})
+	return m.exec(ctx, "drop function pgqueue."+s.Function)
 }
 
 func (m migrator) buildIndex(ctx context.Context, s afterStep) error {

@@ -99,7 +99,7 @@ func TestHistoryUpgrade(t *testing.T) {
 	fresh.grantEverything(t)
 	for _, version := range versions {
 		old := build(t, checkout(t, version), "./cmd/pgqueue")
-		for _, way := range []string{"migrate", "psql", "extension"} {
+		for _, way := range []string{"migrate", "psql", "extension", "tern"} {
 			t.Run(fmt.Sprintf("%d/%s", version, way), func(t *testing.T) {
 				s := newDatabase(t)
 				s.installRelease(t, old, version, way)
@@ -143,7 +143,7 @@ func TestHistoryUpgrade(t *testing.T) {
 func (s site) installRelease(t testing.TB, program string, version int, way string) {
 	t.Helper()
 	switch way {
-	case "migrate":
+	case "migrate", "tern":
 		s.cli(t, program, "migrate")
 	case "psql":
 		s.psql(t, s.cli(t, program, "sql"))
@@ -162,6 +162,9 @@ func (s site) upgradeRelease(t testing.TB, program string, version int, way stri
 	t.Helper()
 	if way == "migrate" {
 		return s.cli(t, program, "migrate")
+	}
+	if way == "tern" {
+		return s.mustTern(t, mustLoad(t))
 	}
 	s.cli(t, program, "sql", "--files", s.extension)
 	args := []string{"-Xq", "-v", "ON_ERROR_STOP=1", "-d", s.url(t)}

@@ -8,36 +8,75 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/tern/v2/migrate"
 )
 
-// migrator runs the online upgrade that README.md describes. It does not use tern's Migrator, which commits after each migration,
-// resets the session's settings, and takes a lock that all users of tern share.
+// migrator runs the online upgrade that README.md describes.
 type migrator struct {
 	conn   *pgx.Conn
 	loaded []migration
 	notify func(text string)
 }
 
-// currentVersion creates the version table if it is missing.
-func currentVersion(ctx context.Context, conn *pgx.Conn) (version int, err error) {
-	_, err = conn.Exec(ctx, `do $$ begin
-		if pg_catalog.to_regclass('pgqueue.schema_migration') is null then
-			create table pgqueue.schema_migration (version pg_catalog.int4 not null);
-			insert into pgqueue.schema_migration values (0);
-		end if;
-	end $$`)
+func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) error {
+	if err := checkServer(ctx, conn); err != nil {
+		return err
+	}
+	m := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}
+	found, err := readState(ctx, conn, len(loaded))
 	if err != nil {
-		return 0, fmt.Errorf("create %s: %w", VersionTable, err)
+		return err
 	}
-	if err := conn.QueryRow(ctx, "select version from "+VersionTable).Scan(&version); err != nil {
-		return 0, fmt.Errorf("read %s: %w", VersionTable, err)
+	if found.needsWork(len(loaded)) {
+		if found, err = m.migrate(ctx); err != nil {
+			return err
+		}
 	}
-	if version < 0 {
-		return 0, fmt.Errorf("schema pgqueue matches no release: its version is %d", version)
+	if found.version > len(loaded) {
+		return checkCompatible(ctx, conn, found.version, len(loaded))
 	}
-	return version, nil
+	return m.reportReplication(ctx, found)
+}
+
+// migrate returns the state in which it found the database once it had the lock.
+func (m migrator) migrate(ctx context.Context) (found state, err error) {
+	unlock, err := lock(ctx, m.conn, m.notify)
+	if err != nil {
+		return found, err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
+
+	newest := len(m.loaded)
+	if found, err = readState(ctx, m.conn, newest); err != nil || !found.needsWork(newest) {
+		return found, err
+	}
+	switch {
+	case found.version == 0:
+		err = m.install(ctx)
+	case found.version < newest:
+		err = m.upgrade(ctx, found.version)
+	case !found.consistent():
+		err = m.run(ctx, script{Version: newest}, "repair version")
+	}
+	if err != nil {
+		return found, err
+	}
+	if note := found.note(); note != "" {
+		m.notify(note)
+	}
+	return found, m.finish(ctx)
+}
+
+func (m migrator) install(ctx context.Context) error {
+	if err := createSchema(ctx, m.conn); err != nil {
+		return err
+	}
+	if err := m.commit(ctx, func(tx pgx.Tx) error { return createVersionTable(ctx, tx) }); err != nil {
+		return err
+	}
+	if err := checkOwner(ctx, m.conn); err != nil {
+		return err
+	}
+	return m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded}.apply(ctx, tx) })
 }
 
 // upgrade commits all pending migrations, or none.
@@ -45,18 +84,11 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	if err := checkOwner(ctx, m.conn); err != nil {
 		return err
 	}
-	steps, err := plan(m.loaded, from, from > 0)
-	if err != nil {
+	if err := m.run(ctx, script{From: from}, "check upgrade", "add barrier", "await transactions"); err != nil {
 		return err
 	}
-	steps = append(steps, step{"set version", fmt.Sprintf("update %s set version = %d", VersionTable, len(m.loaded))})
-	if from == 0 {
-		return m.commit(ctx, steps...)
-	}
-	if err := m.run(ctx, script{From: from}, "check shape", "add barrier", "await transactions"); err != nil {
-		return err
-	}
-	if err = m.commit(ctx, steps...); err == nil || m.conn.IsClosed() {
+	err := m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
+	if err == nil || m.conn.IsClosed() {
 		return err // a barrier that is left behind stays open, and the next upgrade removes it
 	}
 	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -71,18 +103,21 @@ func (m migrator) finish(ctx context.Context) error {
 			return fmt.Errorf("the schema is upgraded, but step %s is unfinished, so migrate again: %w", s.Function, err)
 		}
 	}
-	var retired bool
-	err := m.transact(ctx, func(tx pgx.Tx) error {
-		query, err := script{}.render("retired")
-		if err != nil {
-			return err
-		}
-		return tx.QueryRow(ctx, "select exists ("+query+")").Scan(&retired)
-	})
-	if err != nil || !retired {
+	found, err := readState(ctx, m.conn, len(m.loaded))
+	if err != nil || !found.retired {
 		return err
 	}
 	return m.run(ctx, script{}, "await transactions", "drop retired")
+}
+
+// reportReplication passes on what pgqueue.diagnose finds wrong with publications and subscriptions, and after an upgrade says what
+// subscribers need.
+func (m migrator) reportReplication(ctx context.Context, before state) error {
+	available, err := m.hasFunction(ctx, "_diagnose_replication")
+	if err != nil || !available {
+		return err
+	}
+	return m.run(ctx, script{From: before.version, Version: len(m.loaded)}, "report replication")
 }
 
 func (m migrator) hasFunction(ctx context.Context, name string) (found bool, err error) {
@@ -97,26 +132,26 @@ func (m migrator) run(ctx context.Context, data script, names ...string) error {
 		if err != nil {
 			return err
 		}
-		if err := m.commit(ctx, step{name, text}); err != nil {
-			return err
+		if err := m.exec(ctx, text); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// commit executes steps in one transaction, then reports the notes that they left for the operator.
-func (m migrator) commit(ctx context.Context, steps ...step) error {
+func (m migrator) exec(ctx context.Context, statements string) error {
+	return m.commit(ctx, func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, statements)
+		return err
+	})
+}
+
+// commit does work in one transaction, then reports the notes that it left for the operator.
+func (m migrator) commit(ctx context.Context, work func(tx pgx.Tx) error) error {
 	var notes string
 	err := m.transact(ctx, func(tx pgx.Tx) error {
-		for _, s := range steps {
-			_, err := tx.Exec(ctx, s.text)
-			var failed *pgconn.PgError
-			if errors.As(err, &failed) {
-				return explain(migrate.MigrationPgError{MigrationName: s.name, Sql: s.text, PgError: failed})
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
-			}
+		if err := work(tx); err != nil {
+			return err
 		}
 		return tx.QueryRow(ctx, "select coalesce(current_setting('pgqueue.upgrade_notes', true), '')").Scan(&notes)
 	})
@@ -131,13 +166,16 @@ func (m migrator) commit(ctx context.Context, steps ...step) error {
 
 // transact retries the transaction after a lock timeout or deadlock.
 func (m migrator) transact(ctx context.Context, work func(tx pgx.Tx) error) error {
-	return giveWay(ctx, m.conn, m.notify, func() error {
-		return pgx.BeginTxFunc(ctx, m.conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-			// The timeout releases the locks of a migrator that freezes or loses its network.
-			if _, err := tx.Exec(ctx, pinned+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
-				return err
-			}
-			return work(tx)
-		})
+	return giveWay(ctx, m.conn, m.notify, func() error { return pinnedTx(ctx, m.conn, work) })
+}
+
+// pinnedTx runs a transaction that does not depend on the session's settings.
+func pinnedTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		// The timeout releases the locks of a migrator that freezes or loses its network.
+		if _, err := tx.Exec(ctx, pinned+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
+			return err
+		}
+		return work(tx)
 	})
 }

@@ -78,6 +78,7 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 
 	for way, statement := range map[string]string{
 		"migrate":   "",
+		"tern":      "",
 		"script":    must(t)(upgradeScript(next, len(next)-2, "upgrade.sql")),
 		"extension": "alter extension pgqueue update; select pgqueue.renew_grants()",
 	} {
@@ -102,14 +103,17 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 				execute(t, callers[call], "set role shop; prepare call as "+call+"; execute call")
 				execute(t, callers[call], "set default_transaction_isolation = "+[]string{"'read committed'", "'repeatable read'"}[i%2])
 			}
-			if way != "migrate" {
+			if statement != "" {
 				s.psql(t, published["pgqueue-prepare-upgrade.sql"])
 			}
 			execute(t, holder, "select pg_advisory_lock(1)")
 			var running errgroup.Group
 			running.Go(func() error {
-				if way == "migrate" {
+				switch way {
+				case "migrate":
 					return migrateTo(t.Context(), conn, next, nil)
+				case "tern":
+					return runTern(t.Context(), conn, next)
 				}
 				_, err := conn.Exec(t.Context(), statement)
 				return err
@@ -233,6 +237,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 	mustMigrate(t, conn, mustLoad(t))
 	const view = "create or replace view public.report as select * from pgqueue.queue_stats()"
 	execute(t, conn, view+"; select pgqueue.enqueue('send'); create function pgqueue.mine() returns integer return 1")
+	execute(t, conn, "select pgqueue.grant_reader('pg_monitor')")
 	next := disruptiveRelease(t)
 	if notes := mustMigrate(t, conn, next); !strings.Contains(notes, "view public.report depends on") {
 		t.Errorf("the notes do not name the view: %q", notes)
@@ -240,6 +245,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 	if n := value[int](t, conn, "select ready + pgqueue.mine() from public.report"); n != 2 {
 		t.Errorf("got %d, want 2", n)
 	}
+	wantAnswer(t, conn, "select severity from pgqueue.diagnose() where check_name = 'privileges'", "OK")
 	execute(t, conn, view)
 	mustMigrate(t, conn, next)
 	if n := value[int](t, conn, "select count(*) from pg_proc where proname ~ '^_retired_'"); n != 0 {
@@ -285,7 +291,12 @@ func TestMigrateUnderAPublication(t *testing.T) {
 		s := newDatabase(t)
 		conn := s.connect(t)
 		mustMigrate(t, conn, mustLoad(t)[:from])
+		// As releases up to schema 4 left it.
+		execute(t, conn, "alter table if exists pgqueue.schema_migration replica identity default")
 		execute(t, s.as("postgres").connect(t), "create publication everything for all tables")
+		if from == 2 {
+			s.mustTern(t, mustLoad(t))
+		}
 		mustMigrate(t, conn, mustLoad(t))
 		if status := value[string](t, conn, "select status::text from pgqueue.enqueue('send')"); status != "READY" {
 			t.Errorf("from version %d: status %s", from, status)

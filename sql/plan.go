@@ -7,49 +7,97 @@ import (
 	"strings"
 )
 
-// step is a named part of the transaction that installs or upgrades the schema.
-type step struct{ name, text string }
+// plan is the transaction that takes the schema from a version (0 for none) to the newest. Every way to install uses its text.
+type plan struct {
+	loaded []migration
+	from   int
+	// online leaves it to the caller to run the steps of after/ and to drop retired objects once the transaction has committed.
+	online bool
+}
 
-// plan returns the steps from a version (0 for none) to the newest. If online, the caller runs the steps of after/ and drops
-// retired objects once these have committed.
-func plan(loaded []migration, from int, online bool) ([]step, error) {
-	defined, err := signatures(loaded[len(loaded)-1].functions)
+// begin returns what precedes the first pending migration.
+func (p plan) begin() (string, error) {
+	var t text
+	if p.from > 0 {
+		t.render(script{From: p.from}, "check upgrade", "close barrier")
+	}
+	t.render(script{Version: p.from}, "write version")
+	return t.String(), t.err
+}
+
+// migration returns the statements that take the schema from version i to i+1.
+func (p plan) migration(i int) (string, error) {
+	m, upgrade, newest := p.loaded[i], p.from > 0, i == len(p.loaded)-1
+	data := script{Version: len(p.loaded), After: afterSteps(p.loaded)}
+	source := strings.TrimPrefix(m.text, pinned)
+
+	var t text
+	if upgrade {
+		t.renderIfDefined("before " + m.name)
+	}
+	if upgrade && m.functions != "" {
+		var err error
+		if data.Signatures, err = signatures(m.functions); err != nil {
+			return "", err
+		}
+		head, tail, _ := strings.Cut(source, m.functions)
+		t.WriteString(head)
+		t.render(data, "remove functions")
+		t.WriteString(m.functions)
+		t.render(data, "retire objects")
+		source = tail
+	}
+	t.WriteString(source + "\n")
+	if upgrade {
+		t.renderIfDefined("after " + m.name)
+	}
+	t.render(script{After: m.after}, "record steps")
+	if newest {
+		t.render(data, "set version", "define steps")
+	}
+	if newest && !p.online {
+		t.render(data, "run steps")
+	}
+	if newest && !p.online && upgrade {
+		t.render(data, "drop retired", "show notes")
+	}
+	return t.String(), t.err
+}
+
+// script puts the pending migrations up to a version into the named template.
+func (p plan) script(name string, to int) (string, error) {
+	statements, err := p.begin()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	data := script{Version: len(loaded), From: from, Signatures: defined, After: afterSteps(loaded)}
-	render := func(name string, data script) step {
-		text, renderErr := data.render(name)
-		err = errors.Join(err, renderErr)
-		return step{name, text}
+	for i := p.from; i < to; i++ {
+		migration, err := p.migration(i)
+		if err != nil {
+			return "", err
+		}
+		statements += fmt.Sprintf("\n-- %s\n\n%s", p.loaded[i].name, migration)
 	}
+	return script{Version: len(p.loaded), From: p.from, Migrations: statements}.render(name)
+}
 
-	var steps []step
-	if from > 0 {
-		steps = append(steps, render("check shape", data), render("close barrier", data))
+// text collects rendered templates and their errors.
+type text struct {
+	strings.Builder
+	err error
+}
+
+func (t *text) render(data script, names ...string) {
+	for _, name := range names {
+		rendered, err := data.render(name)
+		t.WriteString(rendered)
+		t.err = errors.Join(t.err, err)
 	}
-	if from == legacyVersion {
-		steps = append(steps, render("legacy.sql", data))
+}
+
+func (t *text) renderIfDefined(name string) {
+	if scripts.Lookup(name) != nil {
+		t.render(script{}, name)
 	}
-	for _, m := range loaded[from:] {
-		text := strings.TrimPrefix(m.text, pinned)
-		if from > 0 && m.functions != "" {
-			text = strings.Replace(text, m.functions, render("remove functions", data).text+m.functions+render("retire objects", data).text, 1)
-		}
-		if online {
-			// Citus forwards the whole query string of an ALTER TABLE to its nodes. In a block, each statement has its own.
-			text = "do $migration$ begin " + text + "\nend $migration$;"
-		}
-		steps = append(steps, step{m.name, text})
-	}
-	steps = append(steps, render("refresh steps", script{After: afterSteps(loaded[:from])}), render("record steps", script{After: afterSteps(loaded[from:])}))
-	if !online {
-		steps = append(steps, render("run steps", data))
-	}
-	if !online && from > 0 {
-		steps = append(steps, render("drop retired", data), render("show notes", data))
-	}
-	return steps, err
 }
 
 //go:embed shapes.txt

@@ -34,17 +34,15 @@ type script struct {
 	After      []afterStep
 }
 
-// renderScript puts all steps of an install or upgrade into the named template.
+// Number is that of the first pending migration.
+func (s script) Number() int { return s.From + 1 }
+
+// Marked reports whether the catalog of this version records the version: see script/version.sql.
+func (s script) Marked() bool { return s.Version >= firstMarkedVersion }
+
+// renderScript puts all migrations of an install or upgrade into the named template.
 func renderScript(loaded []migration, from int, name string) (string, error) {
-	steps, err := plan(loaded, from, false)
-	if err != nil {
-		return "", err
-	}
-	var b strings.Builder
-	for _, s := range steps {
-		fmt.Fprintf(&b, "\n-- %s\n\n%s", s.name, s.text)
-	}
-	return script{Version: len(loaded), From: from, Migrations: b.String()}.render(name)
+	return plan{loaded: loaded, from: from}.script(name, len(loaded))
 }
 
 func (s script) render(name string) (string, error) {

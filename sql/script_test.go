@@ -72,6 +72,14 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 			execute(t, s.connect(t), "create schema pgqueue")
 			s.psql(t, script)
 		},
+		"tern": func(t *testing.T, s site) {
+			execute(t, s.connect(t), "create schema pgqueue")
+			s.mustTern(t, loaded)
+		},
+		"tern from the first version": func(t *testing.T, s site) {
+			mustMigrate(t, s.connect(t), loaded[:1])
+			s.mustTern(t, loaded)
+		},
 		"upgrade from the first version": func(t *testing.T, s site) {
 			if err := migrateTo(t.Context(), s.connect(t), loaded[:1], nil); err != nil {
 				t.Fatal(err)
@@ -113,9 +121,9 @@ func TestScriptsRefuse(t *testing.T) {
 	}{
 		"installed":           {installed(""), install, []string{current + " already", "nothing to do"}},
 		"function missing":    {installed("drop function pgqueue.prune, pgqueue.get_task"), install, []string{"half installed: it has no function get_task, prune", "drop schema pgqueue cascade"}},
-		"version gone":        {installed("delete from pgqueue.schema_migration"), install, []string{"half installed: it has no version", "drop schema pgqueue cascade"}},
+		"version row gone":    {installed("delete from pgqueue.schema_migration"), install, []string{current + " already", "nothing to do"}},
 		"version table gone":  {installed("drop table pgqueue.schema_migration"), install, []string{"half installed: it has no version", "drop schema pgqueue cascade"}},
-		"older":               {installed("update pgqueue.schema_migration set version = 2"), install, []string{"has pgqueue version 2", "pgqueue sql --from 2"}},
+		"older":               {func(t *testing.T, s site) { mustMigrate(t, s.connect(t), mustLoad(t)[:2]) }, install, []string{"has pgqueue version 2", "pgqueue sql --from 2"}},
 		"newer":               {installed("update pgqueue.schema_migration set version = 77"), install, []string{"has pgqueue version 77, which is newer", "Leave it as it is"}},
 		"somebody's schema":   {func(t *testing.T, s site) { execute(t, s.connect(t), "create schema pgqueue create table mine ()") }, install, []string{"has no version"}},
 		"another's schema":    {func(t *testing.T, s site) { execute(t, s.as("postgres").connect(t), "create schema pgqueue") }, install, []string{"belongs to role postgres", "role owner", "set role"}},
@@ -124,8 +132,8 @@ func TestScriptsRefuse(t *testing.T) {
 		"upgrade of the same": {installed(""), upgrade, []string{current, "nothing to do"}},
 		"upgrade of another":  {installed("update pgqueue.schema_migration set version = 77"), upgrade, []string{"has pgqueue version 77; this file upgrades version 2", "newer"}},
 		"upgrade by another": {func(t *testing.T, s site) {
-			s.as("postgres").psql(t, install)
-			execute(t, s.as("postgres").connect(t), "update pgqueue.schema_migration set version = 2; grant usage on schema pgqueue to owner; grant select on pgqueue.schema_migration to owner")
+			mustMigrate(t, s.as("postgres").connect(t), mustLoad(t)[:2])
+			execute(t, s.as("postgres").connect(t), "grant usage on schema pgqueue to owner; grant select on pgqueue.schema_migration to owner")
 		}, upgrade, []string{"belongs to role postgres", "set role"}},
 		"another installation": {func(t *testing.T, s site) {
 			execute(t, s.connect(t), "select pg_advisory_lock(hashtextextended('pgqueue.migrate', 0))")

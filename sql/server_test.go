@@ -77,7 +77,12 @@ func (l *localServer) start(ctx context.Context) error {
 	if err := l.relocate(ctx, installed); err != nil {
 		return fmt.Errorf("copy the installation of PostgreSQL: %w", err)
 	}
-	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Settings: map[string]string{"max_prepared_transactions": "5"}})
+	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Settings: map[string]string{
+		"max_prepared_transactions": "5",
+		// For logical replication between its databases.
+		"wal_level": "logical", "max_wal_senders": "40", "max_replication_slots": "40", "max_worker_processes": "40",
+		"max_logical_replication_workers": "32", "wal_retrieve_retry_interval": "50ms", "wal_writer_delay": "10ms",
+	}})
 	return err
 }
 

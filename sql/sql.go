@@ -9,10 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/tern/v2/migrate"
 
 	"github.com/pgqueue/pgqueue/functions"
@@ -86,49 +84,21 @@ func Version() (int, error) {
 
 // Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A
 // newer schema is left unchanged, and ErrSchemaTooNew is returned if it is incompatible. It requires PostgreSQL
-// 14 or newer, UTF8 encoding and a direct connection (no transaction pooler). The settings of conn are left
-// unchanged.
+// 14 or newer and UTF8 encoding. The settings of conn are left unchanged. Behind a connection pooler, it opens a
+// second connection with the configuration of conn while it changes the schema.
 //
 // The queue can stay in use. If a long transaction blocks it, Migrate backs off so that enqueues and workers are
 // not held up, logs the blocking session with slog and retries until ctx is done.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
-// MigrateNotify is like Migrate, but sends messages about blocking sessions and upgrade settings to a callback.
+// MigrateNotify is like Migrate, but sends its messages to a callback. They name blocking sessions, settings that
+// the upgrade made, your objects that it affects, and problems with logical replication.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	loaded, err := load()
 	if err != nil {
 		return err
 	}
 	return migrateTo(ctx, conn, loaded, notify)
-}
-
-func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) (err error) {
-	if err := checkServer(ctx, conn); err != nil {
-		return err
-	}
-	unlock, err := lock(ctx, conn)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, unlock()) }()
-
-	if err := createSchema(ctx, conn); err != nil {
-		return err
-	}
-	current, err := currentVersion(ctx, conn)
-	if err != nil {
-		return err
-	}
-	if current > len(loaded) {
-		return checkCompatible(ctx, conn, current, len(loaded))
-	}
-	m := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}
-	if current < len(loaded) {
-		if err := m.upgrade(ctx, current); err != nil {
-			return err
-		}
-	}
-	return m.finish(ctx)
 }
 
 // server is what a migration needs to know of the server.
@@ -194,59 +164,4 @@ func checkOwner(ctx context.Context, conn *pgx.Conn) error {
 		return fmt.Errorf("schema pgqueue belongs to role %q, but this would create objects owned by role %q: migrate as the owner of the schema", owner, user)
 	}
 	return nil
-}
-
-// lock makes this the only migrator. tern's own lock blocks inside a statement and so holds a snapshot, which deadlocks with
-// a create index concurrently of the migrator that has it; polling holds none.
-func lock(ctx context.Context, conn *pgx.Conn) (unlock func() error, err error) {
-	const key = "hashtextextended('pgqueue.migrate', 0)"
-	for {
-		var got bool
-		if err := conn.QueryRow(ctx, "select pg_try_advisory_lock("+key+")").Scan(&got); err != nil {
-			return nil, fmt.Errorf("lock out other migrators: %w", err)
-		}
-		if got {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("wait for another migrator: %w", ctx.Err())
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-	return func() error {
-		if conn.IsClosed() {
-			return nil // the server released the lock with the session
-		}
-		_, err := conn.Exec(context.WithoutCancel(ctx), "select pg_advisory_unlock("+key+")")
-		return err
-	}, nil
-}
-
-func checkCompatible(ctx context.Context, conn *pgx.Conn, current, own int) error {
-	var breaking int
-	if err := conn.QueryRow(ctx, "select breaking_version from pgqueue.schema_compatibility").Scan(&breaking); err != nil {
-		return fmt.Errorf("read pgqueue.schema_compatibility: %w", err)
-	}
-	if breaking > own {
-		return fmt.Errorf("%w: the database has version %d, and version %d of it needs a newer pgqueue than this one (%d)", ErrSchemaTooNew, current, breaking, own)
-	}
-	return nil
-}
-
-// explain adds the line of the rendered text in which a migration failed.
-func explain(err error) error {
-	var failed migrate.MigrationPgError
-	if !errors.As(err, &failed) {
-		return err
-	}
-	var pgErr *pgconn.PgError
-	if !errors.As(err, &pgErr) || pgErr.Position == 0 {
-		return err
-	}
-	line, lineErr := migrate.ExtractErrorLine(failed.Sql, int(pgErr.Position))
-	if lineErr != nil {
-		return err // no position
-	}
-	return fmt.Errorf("%w\nat line %d of %s: %s", err, line.LineNum, failed.MigrationName, line.Text)
 }

@@ -27,8 +27,8 @@ create or replace function pgqueue.made_up() returns pgqueue.made_up_answer lang
 create type pgqueue.made_up_answer as (one integer);
 alter table pgqueue.task add column made_up integer;`
 	return append(next,
-		migration{name: "next_tables.sql", source: tables, text: pinned + tables},
-		migration{name: "next_functions.sql", source: functionsHere, text: pinned + functions, functions: functions})
+		migration{name: fmt.Sprintf("%03d_next_tables.sql", len(loaded)+1), source: tables, text: pinned + tables},
+		migration{name: fmt.Sprintf("%03d_next_functions.sql", len(loaded)+2), source: functionsHere, text: pinned + functions, functions: functions})
 }
 
 // The next release reaches a database in use by three ways, and makes the same of it: rows and R1, the rights of roles, included.

@@ -15,6 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/sql"
 )
 
 func newDoctorCommand(a *app) *cobra.Command {
@@ -48,12 +49,22 @@ if any check reports WARNING or CRITICAL.`,
 func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOptions) error {
 	var findings []pgqueue.Finding
 	err := withConn(ctx, url, func(conn *pgx.Conn) error {
-		version, err := checkVersion(ctx, conn)
+		installed, err := sql.InstalledVersion(ctx, conn)
+		if err != nil {
+			return err
+		}
+		version, err := checkVersion(installed)
 		if err != nil {
 			return err
 		}
 		if findings, err = gen.Diagnose(ctx, conn, options); err != nil {
-			return err
+			if installed == 0 || !wrong(version) {
+				return err
+			}
+			// An older schema can be in a state that only the upgrade repairs.
+			findings = []pgqueue.Finding{{
+				CheckName: "queue", Severity: pgqueue.SeverityUnknown, Description: "The checks of this schema failed: " + explain(err).Message,
+			}}
 		}
 		if !a.json {
 			config := conn.Config()

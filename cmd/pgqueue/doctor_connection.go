@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 )
@@ -36,16 +35,13 @@ func lookAtSession(ctx context.Context, conn *pgx.Conn) (s session, err error) {
 	return s, err
 }
 
-func checkVersion(ctx context.Context, conn *pgx.Conn) (pgqueue.Finding, error) {
+func checkVersion(version int) (pgqueue.Finding, error) {
 	f := pgqueue.Finding{CheckName: "program", Severity: pgqueue.SeverityOK}
 	own, err := sql.Version()
 	if err != nil {
 		return f, err
 	}
-	version, err := gen.SchemaVersion(ctx, conn)
 	switch {
-	case err != nil:
-		return f, err
 	case version < own:
 		remedy := "`pgqueue migrate`"
 		f.Severity, f.Remedy = pgqueue.SeverityWarning, &remedy

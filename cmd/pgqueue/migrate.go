@@ -2,16 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
-	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
@@ -27,12 +23,15 @@ If pgqueue is installed as an extension, use "alter extension pgqueue update".
 The queue can stay in use. If an open transaction blocks the migration, the
 command reports that session and retries until Ctrl-C.
 
-Requires PostgreSQL 14 or newer and a direct connection (no transaction pooler).`,
+It also repairs the version table after a partial restore, and reports problems
+with logical replication.
+
+Requires PostgreSQL 14 or newer. Through a pooler, it uses two connections.`,
 		Example: `  pgqueue migrate --database-url postgres://owner@localhost/mydb`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withURL(cmd.Context(), false, func(url string) error {
-				return withConn(cmd.Context(), url, func(conn *pgx.Conn) error { return a.migrate(cmd.Context(), conn) })
+				return withConn(cmd.Context(), url, func(conn *pgx.Conn) error { return a.migrate(cmd.Context(), conn) }, throughPoolers)
 			})
 		},
 	}
@@ -43,14 +42,14 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	before, err := schemaVersion(ctx, conn)
+	before, err := sql.InstalledVersion(ctx, conn)
 	if err != nil {
 		return err
 	}
 	if err := sql.MigrateNotify(ctx, conn, a.note); err != nil {
 		return err
 	}
-	after, err := schemaVersion(ctx, conn)
+	after, err := sql.InstalledVersion(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -67,19 +66,6 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 		a.printf("schema version %d -> %d\n", before, after)
 	}
 	return nil
-}
-
-// schemaVersion is 0 for a database without the schema.
-func schemaVersion(ctx context.Context, conn *pgx.Conn) (int, error) {
-	version, err := gen.SchemaVersion(ctx, conn)
-	var server *pgconn.PgError
-	if errors.As(err, &server) && (server.Code == "3F000" || server.Code == "42883") { // no schema, no function
-		return 0, nil
-	}
-	if err != nil {
-		return 0, fmt.Errorf("read the schema version: %w", err)
-	}
-	return version, nil
 }
 
 func newVersionCommand(a *app) *cobra.Command {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,7 +16,7 @@ import (
 
 func newSQLCommand(a *app) *cobra.Command {
 	var from int
-	var folder string
+	var folder, ternFolder string
 	cmd := &cobra.Command{
 		Use:   "sql",
 		Short: "Print the SQL that installs or upgrades the schema",
@@ -27,21 +29,29 @@ the schema is at that version.
 
 --files writes all SQL files to a directory instead: the PostgreSQL extension,
 and psql scripts to install, uninstall, prepare a running queue for an upgrade
-and upgrade from each release.`,
+and upgrade from each release.
+
+--tern writes migrations and a tern.conf to a directory of their own. Run
+"tern migrate" there to install into an empty pgqueue schema or to upgrade.`,
 		Example: `  pgqueue sql | psql -X -v ON_ERROR_STOP=1 mydb
   pgqueue sql --from 4 | psql -X -v ON_ERROR_STOP=1 mydb
-  pgqueue sql --files ./release`,
+  pgqueue sql --files ./release
+  pgqueue sql --tern ./pgqueue-migrations`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("files") {
-				return a.writeFiles(folder)
+			switch {
+			case cmd.Flags().Changed("files"):
+				return a.writeFiles("--files", folder, sql.Files)
+			case cmd.Flags().Changed("tern"):
+				return a.writeFiles("--tern", ternFolder, func() (map[string]string, error) { return ternFiles(ternFolder) })
 			}
 			return a.printSQL(cmd.Flags().Changed("from"), from)
 		},
 	}
 	cmd.Flags().IntVar(&from, "from", 0, "print the upgrade from this schema `version` (select pgqueue.schema_version())")
 	cmd.Flags().StringVar(&folder, "files", "", "write all scripts and extension files to this `directory`")
-	cmd.MarkFlagsMutuallyExclusive("from", "files")
+	cmd.Flags().StringVar(&ternFolder, "tern", "", "write tern migrations and a tern.conf to this `directory`")
+	cmd.MarkFlagsMutuallyExclusive("from", "files", "tern")
 	return cmd
 }
 
@@ -68,11 +78,34 @@ func (a *app) printSQL(upgrade bool, from int) error {
 	return nil
 }
 
-func (a *app) writeFiles(folder string) error {
-	if folder == "" {
-		return usagef("--files: expected a directory")
+// ternFiles returns the files to write to a folder. It keeps the folder's tern.conf, which may have connection settings, and rejects a
+// folder with other migrations, which would take the numbers of the queue's.
+func ternFiles(folder string) (map[string]string, error) {
+	files, err := sql.TernFiles()
+	if err != nil {
+		return nil, err
 	}
-	files, err := sql.Files()
+	entries, err := os.ReadDir(folder)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the directory: %w", err)
+	}
+	for _, entry := range entries {
+		if _, ours := files[entry.Name()]; !ours && filepath.Ext(entry.Name()) == ".sql" {
+			return nil, usagef("--tern: %s is not one of this version's migrations: use a directory for pgqueue alone",
+				filepath.Join(folder, entry.Name()))
+		}
+		if entry.Name() == "tern.conf" {
+			delete(files, entry.Name())
+		}
+	}
+	return files, nil
+}
+
+func (a *app) writeFiles(flag, folder string, contents func() (map[string]string, error)) error {
+	if folder == "" {
+		return usagef("%s: expected a directory", flag)
+	}
+	files, err := contents()
 	if err != nil {
 		return err
 	}

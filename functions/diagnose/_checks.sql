@@ -30,6 +30,7 @@ values
 	('notify_queue', 'DATABASE', 'The server''s notification queue is nearly empty.'),
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
+	('replication', 'DATABASE', 'No publication or subscription is known to break the queue.'),
 	('statistics', 'DATABASE', 'The sessions of all roles are visible.'),
 	('server', 'DATABASE', format('Schema version %s on PostgreSQL %s, not a standby.', pgqueue.schema_version(),
 		split_part(current_setting('server_version'), ' ', 1)))

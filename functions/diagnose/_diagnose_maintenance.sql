@@ -43,7 +43,9 @@ begin
 	select 'archiving', 'WARNING', p_namespace,
 		'At least 1000 tasks that finished over an hour ago are not archived, which slows down statistics and recovery.',
 		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, for example with pg_cron.'
-	where 1000 <= (
+	-- The hour starts no earlier than the upgrade that introduced archiving.
+	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
+		and 1000 <= (
 		select count(*)
 		from (select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id limit 5000) f
 		where f.finished_at < v_an_hour_ago

@@ -1,5 +1,6 @@
 -- Rights in the schema that nobody noted in role_grant: those of PUBLIC, and those that were given by hand. pending_holder is left out:
--- the role of the fresh read over dblink has that and nothing else.
+-- the role of the fresh read over dblink has that and nothing else. An old definition that an upgrade kept counts as its successor.
+-- Also the reverse: grants that were copied without their privileges.
 create or replace function pgqueue._diagnose_privileges()
 returns setof pgqueue.finding
 language sql
@@ -12,7 +13,7 @@ with privilege as (
 	cross join lateral aclexplode(n.nspacl) a
 	where n.nspname = 'pgqueue'
 	union all
-	select 'all routines in schema pgqueue', 'function ' || p.proname, p.proname, a.grantee, a.privilege_type, p.proowner
+	select 'all routines in schema pgqueue', 'function ' || p.proname, regexp_replace(p.proname, '^_retired_(.*)_\d+$', '\1'), a.grantee, a.privilege_type, p.proowner
 	from pg_proc p
 	cross join lateral aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
 	where p.pronamespace = 'pgqueue'::regnamespace
@@ -46,6 +47,13 @@ select 'privileges', 'WARNING'::pgqueue.severity, null::text,
 		else format('`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. For a backup role: `grant pg_read_all_data to %I`.',
 			h.role_name, h.role_name)
 	end
-from by_hand h
-order by h.public desc, h.role_name
+from (select * from by_hand o order by o.public desc, o.role_name) h
+union all
+select 'privileges', 'WARNING', null,
+	format('Grants are recorded for %s, but the privileges are missing, as they are after a restore without them.',
+		string_agg(r.rolname, ', ' order by r.rolname)),
+	'`select pgqueue.renew_grants()`'
+from pg_roles r
+where exists (select from pgqueue._grants() g where g.role_name = r.rolname) and not has_schema_privilege(r.oid, 'pgqueue', 'usage')
+having count(*) > 0
 $$;

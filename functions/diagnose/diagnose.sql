@@ -55,6 +55,7 @@ begin
 			|| array(select f from pgqueue._diagnose_bloat() f)
 			|| array(select f from pgqueue._diagnose_settings() f)
 			|| array(select f from pgqueue._diagnose_privileges() f)
+			|| array(select f from pgqueue._diagnose_replication() f)
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
 	return query

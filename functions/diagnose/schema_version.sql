@@ -7,7 +7,8 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-	return (select m.version from pgqueue.schema_migration m);
+	-- Not the row, which a partial restore or replication can remove, repeat or change.
+	return (select pg_get_expr(d.adbin, d.adrelid)::integer from pg_attrdef d where d.adrelid = 'pgqueue.schema_migration'::regclass);
 end
 $$;
 comment on function pgqueue.schema_version is

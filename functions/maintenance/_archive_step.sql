@@ -22,6 +22,8 @@ begin
 	end if;
 	if v_chore.name is null then
 		return false;
+	elsif not pgqueue._ensure_replica_identity() then
+		return false;
 	end if;
 	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);
 	with finished as materialized (
@@ -48,7 +50,8 @@ begin
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	v_chore.due_at := v_now + case when v_more then interval '0' else interval '1 second' end;
+	-- A backlog stays due for this caller, also if that is wake_step, which asks only for an overdue step.
+	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
 	return v_more;
 end

@@ -15,6 +15,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('wake_step', wake_step.namespace);
 	v_now timestamptz := pgqueue._now();
+	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step record;
 	v_next interval;
 	v_waiting boolean := coalesce(
@@ -22,7 +23,13 @@ declare
 begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
-	elsif wake_step.max_steps is not null and not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
+	elsif wake_step.max_steps is null then
+		-- Workers written for schema 4 call no function that archives.
+		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'archive' and c.due_at > v_archive_due_by;
+		if not found then
+			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);
+		end if;
+	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state = 'UNTRACKED') then
 		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
@@ -46,6 +53,6 @@ begin
 end
 $$;
 comment on function pgqueue.wake_step is
-'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards.
+'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -15,17 +15,21 @@ $step$;
 revoke all on function pgqueue.{{ .Function }} from public;
 {{ end }}
 
-{{- define "record steps" }}{{ range .After }}{{ template "step function" . }}{{ end }}{{ end }}
+{{- /* A migration marks its steps as unfinished. */ -}}
+{{- define "record steps" }}{{ range .After }}
+create function pgqueue.{{ .Function }}(p_position jsonb) returns jsonb language plpgsql as 'begin end';
+{{- end }}
+{{ end }}
 
-{{- /* Steps that an earlier upgrade left unfinished get the text that fits the new functions. */ -}}
-{{- define "refresh steps" }}{{ range .After }}
-do $refresh$
+{{- /* The last migration gives all unfinished steps, also those of an earlier upgrade, the text that fits the new functions. */ -}}
+{{- define "define steps" }}{{ range .After }}
+do $define$
 begin
 	if to_regproc('pgqueue.{{ .Function }}') is not null then
 {{- template "step function" . }}
 	end if;
 end
-$refresh$;
+$define$;
 {{ end }}{{ end }}
 
 {{- define "run steps" }}{{ range .After }}

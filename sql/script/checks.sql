@@ -26,9 +26,10 @@
 	end if;
 {{- end }}
 
-{{- define "version table" -}}
-create table pgqueue.schema_migration (version int4 not null);
-insert into pgqueue.schema_migration (version) values ({{ .Version }});
+{{- /* Everything that can reject an upgrade from .From. It changes nothing. */ -}}
+{{- define "check upgrade" }}
+{{- template "check shape" . }}
+{{- if lt .From 9 }}{{ template "check subscriber" }}{{ end }}
 {{- end }}
 
 {{- /* pg_dump leaves out what belongs to an extension, but for the rows of these tables. Those of schema_* come with the script. */ -}}

@@ -8,6 +8,4 @@ begin
 end
 $$;
 {{ .Migrations }}
-
-update pgqueue.schema_migration set version = {{ .Version }};
 {{ template "keep rows" }}

@@ -15,7 +15,7 @@ begin
 	-- Who may not create schemas installs in an empty one that was made for him.
 	elsif exists (select from pg_depend d where d.refclassid = 'pg_namespace'::regclass and d.refobjid = to_regnamespace('pgqueue')) then
 		if to_regclass('pgqueue.schema_migration') is not null then
-			select max(m.version) into v_version from pgqueue.schema_migration m;
+{{- template "read version" . }}
 		end if;
 		select string_agg(f.name, ', ') into v_missing
 		from unnest('{ {{- functionNames -}} }'::text[]) f (name)

@@ -1,8 +1,10 @@
+{{- define "before 004_functions.sql" }}
 -- Converts the tables and types of released schema 3 to those of schema 4. It calls no pgqueue function.
 do $legacy$
 declare
 	v_statement text;
 	v_namespaces text[];
+	v_types jsonb;
 begin
 	if not {{ template "is legacy" }} then
 		return;
@@ -38,11 +40,17 @@ begin
 
 	alter table pgqueue.task_type add backoff interval, add max_backoff interval, add timeout interval, add lease interval,
 		add window_length interval, add resource_keys text[], add on_duplicate text;
-	update pgqueue.task_type
-	set backoff = (policy ->> 'backoff')::bigint * interval '1 millisecond', max_backoff = (policy ->> 'max_backoff')::bigint * interval '1 millisecond',
-		timeout = (policy ->> 'timeout')::bigint * interval '1 millisecond', lease = (policy ->> 'lease')::bigint * interval '1 millisecond',
-		window_length = window_ms * interval '1 millisecond';
+	-- The update comes last: a subscriber could not apply one that has both the old and the new columns.
+	select jsonb_agg(t) into v_types from pgqueue.task_type t;
 	alter table pgqueue.task_type drop policy, drop window_ms;
+	update pgqueue.task_type t
+	set backoff = (o.policy ->> 'backoff')::bigint * interval '1 millisecond',
+		max_backoff = (o.policy ->> 'max_backoff')::bigint * interval '1 millisecond',
+		timeout = (o.policy ->> 'timeout')::bigint * interval '1 millisecond',
+		lease = (o.policy ->> 'lease')::bigint * interval '1 millisecond',
+		window_length = o.window_ms * interval '1 millisecond'
+	from jsonb_to_recordset(v_types) o (namespace text, name text, policy jsonb, window_ms bigint)
+	where t.namespace = o.namespace and t.name = o.name;
 
 {{ schema4 `create type pgqueue\.(claimed_task|activity|task_summary|_asking|_claimed|_ended_task|_request|_room|error_group|member_result|prunable|retention_rule|schedule_state|scope_state|settled_task|task_result|unhandled_type)` }}
 {{ schema4 `create table pgqueue\.(chore|group_member|resource_key|resource_start|retention|schedule|scope)` }}
@@ -76,3 +84,4 @@ Resource keys without a declared limit are not enforced (scope * has capacity 10
 $note$, array_to_string(v_namespaces[:20], ', '), case when cardinality(v_namespaces) > 20 then format(' and %s more', cardinality(v_namespaces) - 20) end), true);
 end
 $legacy$;
+{{ end }}

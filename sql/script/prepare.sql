@@ -4,12 +4,16 @@ begin;
 set local search_path = pg_catalog, pg_temp;
 set local lock_timeout = '{{ lockTimeout }}';
 do $$
+declare
+	v_version integer;
 begin
 {{- template "checks" }}
 {{- template "owner" }}
 	if to_regclass('pgqueue.schema_migration') is null then
 		raise exception 'this database has no pgqueue that could be upgraded';
-	elsif (select m.version from pgqueue.schema_migration m) >= {{ .Version }} then
+	end if;
+{{- template "read version" . }}
+	if v_version >= {{ .Version }} then
 		raise exception 'this database has pgqueue version {{ .Version }} or newer' using hint = 'There is nothing to do.';
 	end if;
 end

@@ -83,11 +83,11 @@ $$;
 {{- define "retired" }}
 		select 'routine ' || p.oid::regprocedure
 		from pg_proc p
-		where p.pronamespace = 'pgqueue'::regnamespace and p.proname ~ '^_retired_' and pg_has_role(p.proowner, 'usage')
+		where p.pronamespace = to_regnamespace('pgqueue') and p.proname ~ '^_retired_' and pg_has_role(p.proowner, 'usage')
 		union all
 		select case c.relkind when 'c' then 'type ' else 'view ' end || c.oid::regclass
 		from pg_class c
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relname ~ '^_retired_' and pg_has_role(c.relowner, 'usage')
+		where c.relnamespace = to_regnamespace('pgqueue') and c.relname ~ '^_retired_' and pg_has_role(c.relowner, 'usage')
 		order by 1
 {{- end }}
 

@@ -15,7 +15,7 @@ begin
 	if to_regclass('pgqueue.schema_migration') is null then
 		raise exception 'this database has no pgqueue that could be upgraded' using hint = 'Install it with pgqueue-install.sql, which is also the output of: pgqueue sql';
 	end if;
-	select max(m.version) into v_version from pgqueue.schema_migration m;
+{{- template "read version" . }}
 	if v_version is distinct from {{ .From }} then
 		raise exception 'this database has pgqueue version %; this file upgrades version {{ .From }} to {{ .Version }}', v_version
 			using hint = case
@@ -27,7 +27,6 @@ begin
 {{- template "owner" }}
 {{ .Migrations }}
 
-	update pgqueue.schema_migration set version = {{ .Version }};
 	perform pg_catalog.set_config('check_function_bodies', v_check_bodies, true);
 	perform pg_catalog.set_config('lock_timeout', v_lock_timeout, true);
 	perform pg_catalog.set_config('search_path', v_search_path, true);

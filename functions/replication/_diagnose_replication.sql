@@ -1,0 +1,19 @@
+-- Problems with logical replication, on either side. Migrate reports them too.
+create or replace function pgqueue._diagnose_replication()
+returns setof pgqueue.finding
+language plpgsql
+stable
+as $$
+declare
+	v_recorded integer := (select max(m.version) from pgqueue.schema_migration m);
+	v_version integer := pgqueue.schema_version();
+begin
+	if v_recorded <> v_version then
+		return next row('replication', 'WARNING', null,
+			format('The tables have schema version %s, but pgqueue.schema_migration has version %s from another database.', v_version, v_recorded),
+			format('`pgqueue migrate`, with a binary of schema version %s', greatest(v_recorded, v_version)))::pgqueue.finding;
+	end if;
+	return query select 'replication', f.severity, null::text, f.description, f.remedy from pgqueue._diagnose_publications() f;
+	return query select 'replication', f.severity, null::text, f.description, f.remedy from pgqueue._diagnose_subscriptions() f;
+end
+$$;

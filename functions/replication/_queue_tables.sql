@@ -1,0 +1,11 @@
+-- The tables that a complete copy of the queue needs. root: the table itself, or the partitioned table that it belongs to.
+create or replace function pgqueue._queue_tables(out id regclass, out root regclass)
+returns setof record
+language sql
+stable
+parallel safe
+as $$
+select c.oid::regclass, coalesce(pg_partition_root(c.oid), c.oid::regclass)
+from pg_class c
+where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and c.relname !~ '^schema_'
+$$;

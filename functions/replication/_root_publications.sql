@@ -1,0 +1,18 @@
+-- The publications that would send deletes from task_live to the wrong partition. With publish_via_partition_root a subscriber finds
+-- the partition from the old row, which has the partition key only if the replica identity is FULL.
+create or replace function pgqueue._root_publications()
+returns setof name
+language plpgsql
+stable
+as $$
+begin
+	if exists (select from pg_publication p where p.pubviaroot and p.pubdelete)
+		and (select c.relreplident <> 'f' from pg_class c where c.oid = 'pgqueue.task_live'::regclass) then
+		return query
+		select p.pubname
+		from pg_publication p
+		join pg_publication_tables t on t.pubname = p.pubname
+		where p.pubviaroot and p.pubdelete and t.schemaname = 'pgqueue' and t.tablename = 'task';
+	end if;
+end
+$$;

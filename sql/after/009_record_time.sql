@@ -1,0 +1,14 @@
+-- Records when archiving became possible, so that diagnose does not count the time before. A subscriber gets the publisher's rows.
+declare
+	v_now timestamptz := pgqueue._now();
+	v_namespace text;
+begin
+	if pgqueue._is_subscriber() then
+		return null;
+	end if;
+	select min(t.namespace) into v_namespace from pgqueue.task_live t where t.namespace > coalesce(p_position #>> '{}', '');
+	if v_namespace is not null then
+		insert into pgqueue.chore (namespace, name, due_at) values (v_namespace, 'upgrade', v_now) on conflict do nothing;
+	end if;
+	return to_jsonb(v_namespace);
+end

@@ -1,0 +1,167 @@
+package sql
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// queueRows returns the rows of all tables except the version tables, in a stable order.
+func queueRows(t testing.TB, conn *pgx.Conn) string {
+	t.Helper()
+	query := value[string](t, conn, `select string_agg(format('select %L || to_jsonb(t)::text from %s t', id, id), ' union all ')
+		from pgqueue._queue_tables()`)
+	return value[string](t, conn, `select coalesce(string_agg(r, E'\n' order by r), '') from (`+query+") rows (r)")
+}
+
+// problems returns what diagnose finds wrong in one check, with the remedies.
+func problems(t testing.TB, conn *pgx.Conn, check string) string {
+	t.Helper()
+	return value[string](t, conn, fmt.Sprintf(`select coalesce(string_agg(concat_ws(' ', severity, description, remedy), E'\n'), '')
+		from pgqueue.diagnose() where check_name = '%s' and severity <> 'OK'`, check))
+}
+
+// applyRemedies expects a problem, and runs the statements that diagnose suggests.
+func (s site) applyRemedies(t testing.TB, check, want string) {
+	t.Helper()
+	conn := s.as("postgres").connect(t)
+	found := problems(t, conn, check)
+	if !strings.Contains(found, want) {
+		t.Fatalf("%s: diagnose found %q, want %q", check, found, want)
+	}
+	for _, remedy := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(found, -1) {
+		execute(t, conn, remedy[1])
+	}
+	if left := problems(t, conn, check); left != "" {
+		t.Errorf("%s: after the remedy: %s", check, left)
+	}
+}
+
+// wantQueueWorks uses a copy of a database that site.fill has filled.
+func (s site) wantQueueWorks(t testing.TB) {
+	t.Helper()
+	conn := s.as("postgres").connect(t)
+	wantAnswer(t, conn, "select json_agg(v) from pgqueue.check_invariants() v", "null")
+	execute(t, conn, "set role shop")
+	wantAnswer(t, conn, "select pgqueue.schema_version()", fmt.Sprint(len(mustLoad(t))))
+	wantAnswer(t, conn, "select disposition from pgqueue.enqueue('send', active_key => 'a')", "REUSED")
+	execute(t, conn, "select pgqueue.enqueue('new', queue => 'new')")
+	wantAnswer(t, conn, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), queues => '{new}')", "OK")
+}
+
+func (s site) mustRun(t testing.TB, program string, args ...string) {
+	t.Helper()
+	if _, stderr, err := s.run(t, "", program, args...); err != nil || stderr != "" {
+		t.Fatalf("%s %s: %v\n%s", program, args, err, stderr)
+	}
+}
+
+// U2: every mode of pg_dump restores without an error, and the queue then works or diagnose has a remedy.
+func TestU2_EveryDumpRestores(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	source := newDatabase(t)
+	mustMigrate(t, source.connect(t), mustLoad(t))
+	source.fill(t)
+	rows := queueRows(t, source.connect(t))
+	const noPrivileges = "renew_grants"
+	for name, mode := range map[string]struct {
+		migrated bool     // the target has an empty queue
+		dumps    []string // the options of each dump, in the order of their restores
+		remedy   string
+	}{
+		"plain":                   {dumps: []string{"--no-comments --quote-all-identifiers --no-owner"}},
+		"one schema":              {dumps: []string{"-Fc --schema=pgqueue"}},
+		"directory":               {dumps: []string{"-Fd -j2"}},
+		"clean":                   {migrated: true, dumps: []string{"--clean --if-exists"}},
+		"sections":                {dumps: []string{"-Ft --section=pre-data", "-Ft --section=data", "-Ft --section=post-data"}},
+		"schema, then data":       {dumps: []string{"--schema-only", "--data-only --load-via-partition-root"}},
+		"data only":               {migrated: true, dumps: []string{"--data-only"}, remedy: noPrivileges},
+		"data only, with inserts": {migrated: true, dumps: []string{"--data-only --column-inserts"}, remedy: noPrivileges},
+		"no privileges":           {dumps: []string{"--no-acl"}, remedy: noPrivileges},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newDatabase(t)
+			conn := s.connect(t)
+			if mode.migrated {
+				mustMigrate(t, conn, mustLoad(t))
+			}
+			for _, options := range mode.dumps {
+				file := filepath.Join(t.TempDir(), "dump")
+				source.mustRun(t, "pg_dump", append(strings.Fields(options), "-f", file)...)
+				if strings.HasPrefix(options, "-F") {
+					s.mustRun(t, "pg_restore", "--exit-on-error", file)
+				} else {
+					s.mustRun(t, "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-o", os.DevNull, "-f", file)
+				}
+			}
+			conn = s.connect(t)
+			differ(t, "rows", queueRows(t, conn), rows)
+			if mode.remedy != "" {
+				s.applyRemedies(t, "privileges", mode.remedy)
+			}
+			s.wantQueueWorks(t)
+			if said := mustMigrate(t, conn, mustLoad(t)) + problems(t, conn, "replication") + problems(t, conn, "privileges"); said != "" {
+				t.Errorf("migrate and diagnose said: %s", said)
+			}
+			wantVersionRows(t, conn)
+		})
+	}
+}
+
+func wantVersionRows(t testing.TB, conn *pgx.Conn) {
+	t.Helper()
+	wantAnswer(t, conn, "select version from pgqueue.schema_migration", fmt.Sprint(len(mustLoad(t))))
+	wantAnswer(t, conn, "select breaking_version from pgqueue.schema_compatibility", "1")
+}
+
+// U2: a restore or replication can remove, repeat or change the version rows. Upgrades go by the tables.
+func TestU2_VersionRowsDoNotDecide(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	newest := len(mustLoad(t))
+	const remove = "delete from pgqueue.schema_migration; delete from pgqueue.schema_compatibility"
+	const repeat = "insert into pgqueue.schema_migration select * from pgqueue.schema_migration"
+	for _, test := range []struct {
+		version      int
+		damage, note string
+	}{
+		{4, remove, ""}, {4, repeat, ""}, {4, "update pgqueue.schema_migration set version = 13", "said version 13"},
+		{13, remove, ""}, {13, repeat, ""}, {13, fmt.Sprint("update pgqueue.schema_migration set version = ", newest), "while the tables had version 13"},
+		{newest, remove, ""}, {newest, "insert into pgqueue.schema_migration values (4)", "rows copied from schema 4"},
+	} {
+		t.Run(fmt.Sprint(test.version, " ", test.damage), func(t *testing.T) {
+			t.Parallel()
+			s := newDatabase(t)
+			conn := s.connect(t)
+			old := mustLoad(t)[:test.version]
+			for i := range old {
+				old[i].after = nil // only the newest migration installs the functions that these steps call
+			}
+			mustMigrate(t, conn, old)
+			execute(t, conn, test.damage)
+			stranger := s.as("postgres").connect(t)
+			execute(t, stranger, "set role pg_monitor")
+			for _, c := range []*pgx.Conn{conn, stranger} {
+				if version, err := InstalledVersion(t.Context(), c); version != test.version || err != nil {
+					t.Errorf("InstalledVersion returned %d, %v", version, err)
+				}
+			}
+			if test.version == 13 && test.note == "" {
+				s.psql(t, must(t)(UpgradeScript(13)))
+			} else if said := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(said, test.note) || test.note == "" && said != "" {
+				t.Errorf("migrate said %q, want %q", said, test.note)
+			}
+			wantVersionRows(t, conn)
+			wantAnswer(t, conn, "select disposition from pgqueue.enqueue('send')", "CREATED")
+		})
+	}
+}

@@ -1,0 +1,144 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+const (
+	// lockKey is the advisory lock of all migrators and scripts, released ones included.
+	lockKey = "pg_catalog.hashtextextended('pgqueue.migrate', 0)"
+
+	lockPollInterval = 50 * time.Millisecond
+	// pollsBeforeReport keeps migrators that start together from reporting each other.
+	pollsBeforeReport = 40
+)
+
+// poolerTimeout is how long a pooler may take to provide a second server connection.
+var poolerTimeout = 30 * time.Second
+
+var errPoolTooSmall = errors.New("migrating through a connection pooler needs two server connections, but the pool provided only one: " +
+	"enlarge the pool, or connect directly")
+
+// locker holds the lock across several transactions.
+type locker interface {
+	try(ctx context.Context) (locked bool, err error)
+	unlock(ctx context.Context) error
+}
+
+// lock makes this the only migrator. It polls, because a statement that waits holds a snapshot, which would deadlock with a
+// "create index concurrently" of the lock's holder.
+func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock func() error, err error) {
+	// A pooler gives its clients a process ID of its own.
+	var pid uint32
+	if err := conn.QueryRow(ctx, "select pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
+		return nil, fmt.Errorf("check the connection: %w", err)
+	}
+	var l locker = sessionLock{conn}
+	if pid != conn.PgConn().PID() {
+		l = &pooledLock{work: conn}
+	}
+	for poll := 1; ; poll++ {
+		locked, err := l.try(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("lock out other migrators: %w", err)
+		}
+		if locked {
+			return func() error { return l.unlock(context.WithoutCancel(ctx)) }, nil
+		}
+		if poll == pollsBeforeReport {
+			if err := reportHolder(ctx, conn, notify); err != nil {
+				return nil, err
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("wait for another migrator: %w", ctx.Err())
+		case <-time.After(lockPollInterval):
+		}
+	}
+}
+
+func reportHolder(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
+	var holder *string
+	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `select min(format('process %s (%s); if it is not migrating, end it: select pg_terminate_backend(%1$s)', l.pid,
+				concat_ws(', ', 'user ' || a.usename, 'application ' || nullif(a.application_name, ''), a.state)))
+			from pg_locks l
+			join pg_stat_activity a on a.pid = l.pid and a.datname = current_database()
+			where l.locktype = 'advisory' and l.granted and l.objsubid = 1 and (l.classid::bigint << 32 | l.objid::bigint) = `+lockKey).Scan(&holder)
+	})
+	if err != nil {
+		return fmt.Errorf("find the other migrator: %w", err)
+	}
+	if holder != nil {
+		notify("waiting for the migration lock, which is held by " + *holder)
+	}
+	return nil
+}
+
+// sessionLock takes the lock in the migrator's own session.
+type sessionLock struct{ conn *pgx.Conn }
+
+func (l sessionLock) try(ctx context.Context) (locked bool, err error) {
+	err = l.conn.QueryRow(ctx, "select pg_catalog.pg_try_advisory_lock("+lockKey+")").Scan(&locked)
+	return locked, err
+}
+
+func (l sessionLock) unlock(ctx context.Context) error {
+	if l.conn.IsClosed() {
+		return nil // the server released the lock with the session
+	}
+	var held bool
+	if err := l.conn.QueryRow(ctx, "select pg_catalog.pg_advisory_unlock("+lockKey+")").Scan(&held); err != nil {
+		return fmt.Errorf("release the migration lock: %w", err)
+	}
+	if !held {
+		return errors.New("release the migration lock: the connection has changed its server session; connect directly")
+	}
+	return nil
+}
+
+// pooledLock takes the lock in an open transaction of a second connection, because a transaction pooler would leave a session lock
+// behind in its pool. That transaction has no snapshot while it is idle, so it delays neither vacuum nor index builds.
+type pooledLock struct{ work, holder *pgx.Conn }
+
+func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
+	limited, cancel := context.WithTimeout(ctx, poolerTimeout)
+	defer cancel()
+	if l.holder, err = pgx.ConnectConfig(limited, l.work.Config()); err == nil {
+		if locked, err = l.take(limited); err != nil || !locked {
+			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // the lock's holder may need this server connection
+		}
+	}
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return false, errPoolTooSmall
+	}
+	return locked, err
+}
+
+func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
+	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; set local idle_in_transaction_session_timeout = 0"); err != nil {
+		return false, err
+	}
+	// The extended protocol would keep a portal, and its snapshot, until the next statement.
+	err = l.holder.QueryRow(ctx, "select pg_catalog.pg_try_advisory_xact_lock("+lockKey+")", pgx.QueryExecModeSimpleProtocol).Scan(&locked)
+	if err != nil || !locked {
+		return false, err
+	}
+	return true, l.work.Ping(ctx)
+}
+
+func (l *pooledLock) unlock(ctx context.Context) (err error) {
+	if !l.holder.IsClosed() {
+		_, err = l.holder.Exec(ctx, "rollback")
+	}
+	if err = errors.Join(err, l.holder.Close(ctx)); err != nil {
+		return fmt.Errorf("release the migration lock: %w", err)
+	}
+	return nil
+}

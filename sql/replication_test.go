@@ -1,0 +1,236 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// replica is a logical subscriber of a database on the same server.
+type replica struct {
+	publisher, subscriber site
+	from, to              *pgx.Conn // as a superuser
+}
+
+func subscribe(t testing.TB, publisher, subscriber site, publication string) replica {
+	t.Helper()
+	r := replica{publisher, subscriber, publisher.as("postgres").connect(t), subscriber.as("postgres").connect(t)}
+	execute(t, r.from, "create publication copy "+publication)
+	// Within one server, "create subscription" would wait for itself to create the slot.
+	execute(t, r.from, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput')", subscriber.name))
+	execute(t, r.to, fmt.Sprintf("create subscription %s connection '%s' publication copy with (create_slot = false)",
+		subscriber.name, publisher.as("postgres").url(t)))
+	t.Cleanup(func() {
+		if _, err := r.to.Exec(context.WithoutCancel(t.Context()), "drop subscription "+subscriber.name); err != nil {
+			t.Error(err)
+		}
+	})
+	r.awaitCopy(t)
+	return r
+}
+
+func (r replica) awaitCopy(t testing.TB) {
+	t.Helper()
+	await(t, "the initial copy", nil, func() bool {
+		// A table becomes ready only when more WAL arrives.
+		execute(t, r.from, "select pg_logical_emit_message(true, 'test', '')")
+		return value[bool](t, r.to, "select bool_and(srsubstate = 'r') from pg_subscription_rel")
+	})
+}
+
+func (r replica) wantEqual(t testing.TB) {
+	t.Helper()
+	r.awaitCopy(t)
+	written := value[string](t, r.from, "select pg_logical_emit_message(true, 'test', '')::text")
+	await(t, "the subscriber", nil, func() bool {
+		return value[bool](t, r.from, fmt.Sprintf("select exists (select from pg_stat_replication where application_name = '%s' and write_lsn >= '%s')",
+			r.subscriber.name, written))
+	})
+	differ(t, "the subscriber's rows", queueRows(t, r.to), queueRows(t, r.from))
+}
+
+// churn takes tasks through every kind of change to the two partitions.
+const churn = `
+	select pgqueue.enqueue(n, queue => 'churn', active_key => gen_random_uuid()::text, max_attempts => 1) from unnest('{kept,retried,deleted}'::text[]) n;
+	select pgqueue.set_retention('0', task_name => 'deleted');
+	select pgqueue._archive_step('default', 'infinity', 100);
+	select case name when 'retried' then pgqueue.fail(id, lease_number, 'broken')::text else pgqueue.complete(id, lease_number)::text end
+	from pgqueue.claim(pgqueue.open_lease('churn'), queues => '{churn}', max_tasks => 10);
+	select pgqueue._archive_step('default', 'infinity', 100);
+	select pgqueue.retry(id) from pgqueue.task where name = 'retried' and status = 'FAILED'`
+
+func notBefore15(t testing.TB, conn *pgx.Conn) {
+	t.Helper()
+	if value[int](t, conn, "select current_setting('server_version_num')::integer") < 150000 {
+		t.Skip("needs PostgreSQL 15")
+	}
+}
+
+// U2: a subscriber has every row and can take over, whether its schema came from migrate or from a dump.
+func TestU2_LogicalReplica(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, publication := range []string{"for all tables", "for all tables with (publish_via_partition_root)", "for tables in schema pgqueue"} {
+		t.Run(publication, func(t *testing.T) {
+			t.Parallel()
+			publisher, subscriber := newDatabase(t), newDatabase(t)
+			conn := publisher.connect(t)
+			mustMigrate(t, conn, mustLoad(t))
+			publisher.fill(t)
+			if strings.Contains(publication, "schema") {
+				notBefore15(t, conn)
+				subscriber.psql(t, publisher.dump(t, "--schema-only"), "-o", os.DevNull)
+			} else {
+				mustMigrate(t, subscriber.connect(t), mustLoad(t))
+			}
+			r := subscribe(t, publisher, subscriber, publication)
+			execute(t, conn, churn)
+			r.wantEqual(t)
+			if found := problems(t, r.from, "replication") + problems(t, r.to, "replication"); found != "" {
+				t.Error(found)
+			}
+			// The costlier identity is set only where it is needed.
+			wantAnswer(t, conn, "select relreplident = 'f' from pg_class where oid = 'pgqueue.task_live'::regclass",
+				fmt.Sprint(strings.Contains(publication, "root")))
+			execute(t, subscriber.connect(t), "select pgqueue.renew_grants()")
+			subscriber.wantQueueWorks(t)
+		})
+	}
+}
+
+func TestArchivingWaitsForTheReplicaIdentity(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newDatabase(t)
+	conn, reader := s.connect(t), s.connect(t)
+	mustMigrate(t, conn, mustLoad(t))
+	execute(t, conn, "create publication root for table pgqueue.task with (publish_via_partition_root)")
+	execute(t, conn, "select pgqueue.discard((pgqueue.enqueue('send')).task_id)")
+	execute(t, reader, "begin; select from pgqueue.task")
+	execute(t, conn, "select pgqueue.maintain()")
+	wantAnswer(t, conn, "select count(*) from pgqueue.task_history", "0")
+	if found := problems(t, conn, "replication"); !strings.Contains(found, "replica identity FULL") {
+		t.Errorf("diagnose found %q", found)
+	}
+	execute(t, reader, "commit")
+	execute(t, conn, "select pgqueue.maintain()")
+	wantAnswer(t, conn, "select count(*) from pgqueue.task_history", "1")
+}
+
+// A consumer that applies changes by ID keeps a task that moves between the partitions.
+func TestMovesAreDecodedAsDeleteThenInsert(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newDatabase(t)
+	mustMigrate(t, s.connect(t), mustLoad(t))
+	conn := s.as("postgres").connect(t)
+	execute(t, conn, "create publication moves for table pgqueue.task with (publish = 'insert, delete', publish_via_partition_root)")
+	execute(t, conn, fmt.Sprintf("select pg_create_logical_replication_slot('%s', 'pgoutput', temporary => true)", s.name))
+	execute(t, conn, `set synchronous_commit = on; select pgqueue.discard((pgqueue.enqueue('send')).task_id); select pgqueue.archive_step();
+		select pgqueue.retry(id) from pgqueue.task`)
+	wantAnswer(t, conn, fmt.Sprintf(`select string_agg(kind, '')
+		from pg_logical_slot_get_binary_changes('%s', null, null, 'proto_version', '1', 'publication_names', 'moves'), chr(get_byte(data, 0)) kind
+		where kind in ('I', 'D')`, s.name), "IDIDI")
+}
+
+// U2: migrate and diagnose name a publication that breaks the queue or its copy, and the remedy works.
+func TestU2_UnfitPublications(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newDatabase(t)
+	conn, admin := s.connect(t), s.as("postgres").connect(t)
+	mustMigrate(t, conn, mustLoad(t))
+	const rejected = "PostgreSQL rejects updates"
+	for _, test := range [][2]string{
+		{"for table pgqueue.task_history", ""},
+		{"for table pgqueue.task with (publish = 'insert')", ""},
+		{"for table pgqueue.task_live (namespace, id, status) where (namespace = 'a')", ""},
+		{"for table pgqueue.task_live where (name = 'send') with (publish = 'insert')", ""},
+		{"for table pgqueue.task_live where (name = 'send')", rejected},
+		{"for table pgqueue.task_live (id, status)", rejected},
+		{"for table pgqueue.task_live, pgqueue.unique_lock", "pgqueue.task_history"},
+		{"for all tables with (publish = 'insert, update')", "omits inserts, updates or deletes"},
+		{"for table pgqueue.task (namespace, id, claimable) with (publish_via_partition_root)", "Remove any column list"},
+	} {
+		publication, want := test[0], test[1]
+		t.Run(publication, func(t *testing.T) {
+			if strings.Contains(publication, "where") || strings.Contains(publication, "id, ") {
+				notBefore15(t, conn)
+			}
+			execute(t, admin, "create publication p "+publication)
+			defer execute(t, admin, "drop publication p")
+			if _, err := conn.Exec(t.Context(), churn); (err != nil) != (want == rejected) {
+				t.Errorf("using the queue: %v", err)
+			}
+			if said := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(said, want) || want == "" && said != "" {
+				t.Errorf("migrate said %q, want %q", said, want)
+			}
+			if strings.Contains(publication, "root") {
+				execute(t, admin, "alter publication p set table pgqueue.task")
+			}
+			if want != "" {
+				s.applyRemedies(t, "replication", strings.TrimPrefix(want, "Remove any column list"))
+			}
+			execute(t, conn, churn)
+		})
+	}
+}
+
+// U2: a replica of each release survives the upgrade by the documented procedure, in either order if both work.
+func TestHistoryReplicaUpgrade(t *testing.T) {
+	data, err := os.ReadFile("testdata/released_data.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, version := range append(olderReleases(t), legacyVersion) {
+		old := build(t, checkout(t, version), "./cmd/pgqueue")
+		for _, first := range []string{"publisher", "subscriber"} {
+			t.Run(fmt.Sprintf("%d/%s first", version, first), func(t *testing.T) {
+				publisher, subscriber := newDatabase(t), newDatabase(t)
+				publisher.cli(t, old, "migrate")
+				execute(t, publisher.connect(t), string(data))
+				if version > legacyVersion {
+					execute(t, publisher.connect(t), `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]')`)
+				}
+				subscriber.psql(t, publisher.dump(t, "--schema-only"), "-o", os.DevNull)
+				subscribe(t, publisher, subscriber, "for all tables").upgrade(t, version, first == "subscriber")
+				wantDataWorks(t, subscriber.connect(t))
+			})
+		}
+	}
+}
+
+func (r replica) upgrade(t *testing.T, version int, subscriberFirst bool) {
+	from, to := r.publisher.connect(t), r.subscriber.connect(t)
+	const enqueue = "select pgqueue.enqueue('meanwhile', queue => 'meanwhile')"
+	if subscriberFirst {
+		err := migrateTo(t.Context(), to, mustLoad(t), func(string) {})
+		if refused := err != nil && strings.Contains(err.Error(), "upgrade the publisher first"); refused != (version < 9) || err != nil && !refused {
+			t.Fatalf("upgrading the subscriber first: %v", err)
+		}
+		execute(t, from, enqueue)
+	}
+	if said := mustMigrate(t, from, mustLoad(t)); !strings.Contains(said, "Run pgqueue migrate on each subscriber") {
+		t.Errorf("on the publisher, migrate said %q", said)
+	}
+	execute(t, from, enqueue+"; select pgqueue.discard((pgqueue.enqueue('archived')).task_id); select pgqueue.archive_step()")
+
+	if version == legacyVersion { // its upgrade writes to new tables, so the version row cannot arrive
+		execute(t, r.to, "alter subscription "+r.subscriber.name+" disable")
+		mustMigrate(t, to, mustLoad(t))
+		execute(t, r.to, "alter subscription "+r.subscriber.name+" enable")
+	} else {
+		await(t, "the version row", nil, func() bool { return value[int](t, r.to, "select max(version) from "+VersionTable) == len(mustLoad(t)) })
+	}
+	if said := mustMigrate(t, to, mustLoad(t)); strings.Contains(said, "refresh publication") {
+		r.subscriber.applyRemedies(t, "replication", "refresh publication")
+	}
+	execute(t, from, enqueue)
+	r.wantEqual(t)
+}

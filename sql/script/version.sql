@@ -1,0 +1,86 @@
+{{- /*
+The version of the installed tables, given v_recorded, the highest row of schema_migration. Rows travel separately from tables in dumps
+and in replication, so the catalog decides. Since schema 14 it has the version as a column default. Earlier releases are told apart by
+their types. A row above this file's version still wins, so that an old program never lowers it.
+*/ -}}
+{{- define "installed version" -}}
+(
+		select case
+			when v_recorded > {{ .Version }} then v_recorded
+			when s.marked is not null then s.marked
+			when 'node_address' = any (s.types) then 13
+			when 'task_status' <> all (s.types) then 0
+			when v_recorded between 1 and 12 then v_recorded
+			when '_request' = any (s.types) then 4
+			else 3
+		end
+		from (
+			select array(select t.typname::text from pg_type t where t.typnamespace = to_regnamespace('pgqueue')) as types, (
+				select pg_get_expr(d.adbin, d.adrelid)::integer
+				from pg_attrdef d
+				join pg_class c on c.oid = d.adrelid
+				where c.relnamespace = to_regnamespace('pgqueue') and c.relname = 'schema_migration'
+			) as marked
+		) s)
+{{- end }}
+
+{{- /* Sets v_version. */ -}}
+{{- define "read version" }}
+	declare
+		v_recorded integer;
+	begin
+		select max(m.version) into v_recorded from pgqueue.schema_migration m;
+		v_version := {{ template "installed version" . }};
+	end;
+{{- end }}
+
+{{- define "version table" -}}
+create table pgqueue.schema_migration (version int4 not null);
+insert into pgqueue.schema_migration (version) values (0);
+{{- end }}
+
+{{- /* Leaves one row with .Version. A table in a publication cannot be changed without a replica identity. */ -}}
+{{- define "write version" }}
+do $$
+begin
+	if (select c.relreplident <> 'f' from pg_class c where c.oid = 'pgqueue.schema_migration'::regclass) then
+		alter table pgqueue.schema_migration replica identity full;
+	end if;
+	if (select count(*) from pgqueue.schema_migration) <> 1 then
+		delete from pgqueue.schema_migration;
+		insert into pgqueue.schema_migration (version) values ({{ .Version }});
+	end if;
+	update pgqueue.schema_migration set version = {{ .Version }} where version <> {{ .Version }};
+end
+$$;
+{{ end }}
+
+{{- /* Makes the rows of both version tables agree with a schema that is at .Version. */ -}}
+{{- define "repair version" }}
+{{- template "write version" . }}
+{{- if .Marked }}
+do $$
+begin
+	if (select count(*) from pgqueue.schema_compatibility) <> 1 then
+		delete from pgqueue.schema_compatibility;
+		insert into pgqueue.schema_compatibility default values;
+	end if;
+end
+$$;
+{{ end }}
+{{- end }}
+
+{{- define "set version" }}
+{{- if .Marked }}
+alter table pgqueue.schema_migration alter column version set default {{ .Version }};
+{{- end }}
+{{- template "repair version" . }}
+{{- end }}
+
+{{- /* The version, and whether an upgrade has left steps or retired objects. $1 has the rows of schema_migration. */ -}}
+{{- define "state" -}}
+select {{ template "installed version" . }},
+	exists (select from pg_proc p where p.pronamespace = to_regnamespace('pgqueue') and p.proname ~ '^_after_'),
+	exists ({{ template "retired" }})
+from (select max(v) from unnest($1::integer[]) v) r (v_recorded)
+{{- end }}

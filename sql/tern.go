@@ -1,0 +1,123 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/tern/v2/migrate"
+)
+
+// TernFiles returns, by name, a tern.conf and the migrations for the tern CLI. They install into an empty pgqueue
+// schema or upgrade a released one, in one transaction.
+func TernFiles() (map[string]string, error) {
+	loaded, err := load()
+	if err != nil {
+		return nil, err
+	}
+	return ternFiles(loaded)
+}
+
+func ternFiles(loaded []migration) (map[string]string, error) {
+	config, err := script{}.render("tern.conf")
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]string{"tern.conf": config}
+	for i, m := range loaded {
+		// Any file can be the first pending one.
+		text, err := plan{loaded: loaded, from: i}.script("tern.sql", i+1)
+		if err != nil {
+			return nil, err
+		}
+		files[m.name] = strings.ReplaceAll(text, "{{", `{{"{{"}}`) // tern reads a migration as a template
+	}
+	return files, nil
+}
+
+// apply runs the plan through tern's Migrator, inside tx.
+func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
+	begin, err := p.begin()
+	if err != nil {
+		return err
+	}
+	migrations := make([]string, len(p.loaded))
+	for i := range p.loaded {
+		text, err := p.migration(i)
+		if err != nil {
+			return err
+		}
+		// As one block, a migration takes one round trip. Citus also needs it: it forwards the whole query string of an ALTER TABLE.
+		migrations[i] = "do $migration$ begin " + pinned + text + "\nend $migration$"
+	}
+	if _, err := tx.Exec(ctx, begin); err != nil {
+		return err
+	}
+	return withTern(ctx, tx, func(m *migrate.Migrator) error {
+		for i, text := range migrations {
+			m.AppendMigration(p.loaded[i].name, text, "")
+		}
+		return explain(m.Migrate(ctx))
+	})
+}
+
+// createVersionTable lets tern create its table, at version 0, unless it exists.
+func createVersionTable(ctx context.Context, tx pgx.Tx) error {
+	return withTern(ctx, tx, func(*migrate.Migrator) error { return nil })
+}
+
+// sessionStatements are the statements by which tern affects the caller's session, each with a replacement that does nothing. tern has
+// no options to turn them off. Its lock is shared with the application's own tern migrations, and would outlive a failed transaction.
+// "reset all" would discard the caller's settings.
+var sessionStatements = map[string]string{
+	"select pg_advisory_lock($1)":   "select $1::pg_catalog.int8",
+	"select pg_advisory_unlock($1)": "select $1::pg_catalog.int8",
+	"reset all":                     "select",
+}
+
+// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. pgx looks up a statement among the names of
+// prepared statements first, so preparing a replacement under that name overrides it.
+func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error) (err error) {
+	conn := tx.Conn()
+	for name, replacement := range sessionStatements {
+		if _, err := conn.Prepare(ctx, name, replacement); err != nil {
+			return fmt.Errorf("prepare tern: %w", err)
+		}
+		defer func() {
+			if !conn.IsClosed() {
+				err = errors.Join(err, conn.Deallocate(context.WithoutCancel(ctx), name))
+			}
+		}()
+	}
+	m, err := migrate.NewMigratorEx(ctx, conn, VersionTable, &migrate.MigratorOptions{DisableTx: true})
+	if err != nil {
+		return fmt.Errorf("create %s: %w", VersionTable, err)
+	}
+	return f(m)
+}
+
+// blockLine finds the line of the outermost block in an error's context.
+var blockLine = regexp.MustCompile(`inline_code_block line (\d+)[^\n]*$`)
+
+// explain adds the line of the rendered text in which a migration failed.
+func explain(err error) error {
+	var failed migrate.MigrationPgError
+	if !errors.As(err, &failed) {
+		return err
+	}
+	var number int
+	if line, lineErr := migrate.ExtractErrorLine(failed.Sql, int(failed.Position)); failed.Position > 0 && lineErr == nil {
+		number = line.LineNum
+	} else if match := blockLine.FindStringSubmatch(failed.Where); match != nil {
+		number, _ = strconv.Atoi(match[1]) // 0 if it is out of range
+	}
+	lines := strings.Split(failed.Sql, "\n")
+	if number < 1 || number > len(lines) {
+		return err
+	}
+	return fmt.Errorf("%w\nat line %d of %s: %s", err, number, failed.MigrationName, lines[number-1])
+}

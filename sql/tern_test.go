@@ -1,0 +1,121 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/tern/v2/migrate"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// runTern does what "tern migrate" does in the folder of TernFiles. docs/migration-tools.md runs the real command.
+func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
+	files, err := ternFiles(loaded)
+	if err != nil {
+		return err
+	}
+	folder := fstest.MapFS{}
+	for name, text := range files {
+		folder[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	m, err := migrate.NewMigrator(ctx, conn, VersionTable)
+	if err != nil {
+		return err
+	}
+	if err := m.LoadMigrations(folder); err != nil {
+		return err
+	}
+	return m.Migrate(ctx)
+}
+
+// tern runs tern on a connection of its own, and returns the server's warnings.
+func (s site) tern(t testing.TB, loaded []migration) (warnings string, err error) {
+	t.Helper()
+	config, err := pgx.ParseConfig(s.url(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warnings += n.Message + "\n" }
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(runTern(t.Context(), conn, loaded), conn.Close(t.Context()))
+	return warnings, err
+}
+
+func (s site) mustTern(t testing.TB, loaded []migration) (warnings string) {
+	t.Helper()
+	warnings, err := s.tern(t, loaded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return warnings
+}
+
+// tern commits after each migration, but only the newest schema works.
+func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newDatabase(t)
+	mustMigrate(t, s.connect(t), mustLoad(t)[:4])
+	before := s.dump(t)
+	broken := mustLoad(t)
+	broken[len(broken)-1].text += "perform 1 / 0;"
+	if _, err := s.tern(t, broken); err == nil || !strings.Contains(err.Error(), "division by zero") {
+		t.Errorf("got %v, want the last migration's error", err)
+	}
+	differ(t, "after the failure", s.dump(t), before)
+
+	loaded := mustLoad(t)
+	loaded[len(loaded)-1].text += "comment on schema pgqueue is '{{ not a template }}';"
+	s.mustTern(t, loaded)
+	conn := s.connect(t)
+	wantAnswer(t, conn, "select version from "+VersionTable, fmt.Sprint(len(loaded)))
+	wantAnswer(t, conn, "select obj_description('pgqueue'::regnamespace)", "{{ not a template }}")
+}
+
+func TestTernRejectsWhatMigrateRejects(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for change, want := range map[string]struct{ role, message, detail string }{
+		"drop table pgqueue.chore":                        {"owner", "matches no release", "Undo any manual changes"},
+		"update pgqueue.schema_migration set version = 0": {"owner", "has pgqueue version 4, but tern read version 0", "pgqueue migrate"},
+		"select": {"postgres", "belongs to role owner", "set role"},
+		"select pg_advisory_lock(" + lockKey + ")": {"owner", "at this moment", "Try again"},
+	} {
+		s := newDatabase(t)
+		conn := s.connect(t)
+		mustMigrate(t, conn, mustLoad(t)[:4])
+		execute(t, conn, change)
+		before := s.dump(t)
+		_, err := s.as(want.role).tern(t, mustLoad(t))
+		var failed *pgconn.PgError
+		if !errors.As(err, &failed) || !strings.Contains(failed.Message, want.message) || !strings.Contains(failed.Detail, want.detail) {
+			t.Errorf("%s: got %v, want %+v", change, err, want)
+		}
+		differ(t, change, s.dump(t), before)
+	}
+}
+
+func TestMigrateNamesTheFailingLine(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	conn := newDatabase(t).connect(t)
+	for _, line := range []string{"create index on pgqueue.missing (c);", "create tabel a ();", "do $$ begin\nperform 1 / 0; end $$;"} {
+		loaded := []migration{{name: "001_mine.sql", text: pinned + "-- A comment.\ncreate table pgqueue.a ();\n" + line}}
+		want := "at line 3 of 001_mine.sql: " + strings.Split(line, "\n")[0]
+		if err := migrateTo(t.Context(), conn, loaded, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	wantAnswer(t, conn, "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()", "0")
+	wantAnswer(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
+}

@@ -1,0 +1,117 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// firstMarkedVersion is the first schema whose catalog records its version: see script/version.sql.
+const firstMarkedVersion = 14
+
+// state is what a database has installed.
+type state struct {
+	// version is that of the tables, or 0 if there are none.
+	version int
+	// recorded has the rows of the version table, and compatibilityRows counts those of schema_compatibility. Both are read only if
+	// the role may.
+	recorded          []int
+	compatibilityRows int
+	readable          bool
+	// unfinished is set if steps of after/ are pending, and retired if replaced objects have yet to be dropped.
+	unfinished, retired bool
+}
+
+// InstalledVersion returns the schema version of a database, or 0 if pgqueue is not installed. Unlike [VersionTable],
+// whose rows a partial restore or logical replication can change, it describes the tables that the database has.
+// It needs no privileges.
+func InstalledVersion(ctx context.Context, conn *pgx.Conn) (int, error) {
+	newest, err := Version()
+	if err != nil {
+		return 0, err
+	}
+	found, err := readState(ctx, conn, newest)
+	return found.version, err
+}
+
+func readState(ctx context.Context, conn *pgx.Conn, newest int) (s state, err error) {
+	query, err := script{Version: newest}.render("state")
+	if err != nil {
+		return s, err
+	}
+	err = pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+		if err := s.readRows(ctx, tx); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, query, s.recorded).Scan(&s.version, &s.unfinished, &s.retired)
+	})
+	if err != nil {
+		return s, fmt.Errorf("read the schema version: %w", err)
+	}
+	return s, nil
+}
+
+func (s *state) readRows(ctx context.Context, tx pgx.Tx) error {
+	var tables []string
+	// Reading waits for an upgrade that is in progress, however long it takes.
+	err := tx.QueryRow(ctx, `select set_config('lock_timeout', '0', true), array(
+		select c.relname::text from pg_class c
+		where c.relnamespace = to_regnamespace('pgqueue') and c.relname in ('schema_migration', 'schema_compatibility') and c.relkind = 'r'
+			and has_schema_privilege(c.relnamespace, 'usage') and has_table_privilege(c.oid, 'select'))`).Scan(nil, &tables)
+	if s.readable = slices.Contains(tables, "schema_migration"); err != nil || !s.readable {
+		return err
+	}
+	if err := tx.QueryRow(ctx, "select array(select version from "+VersionTable+" order by 1)").Scan(&s.recorded); err != nil {
+		return err
+	}
+	if !slices.Contains(tables, "schema_compatibility") {
+		return nil
+	}
+	return tx.QueryRow(ctx, "select count(*) from pgqueue.schema_compatibility").Scan(&s.compatibilityRows)
+}
+
+// consistent reports whether the rows of the version tables agree with the schema, as far as the role can see.
+func (s state) consistent() bool {
+	return !s.readable || slices.Equal(s.recorded, []int{s.version}) && s.compatibilityRows == 1
+}
+
+func (s state) needsWork(newest int) bool {
+	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
+}
+
+// note explains a version row that did not belong to the tables. A missing or repeated row needs no explanation.
+func (s state) note() string {
+	switch {
+	case s.version == 0 || len(s.recorded) == 0:
+		return ""
+	case s.recorded[0] < s.version:
+		return fmt.Sprintf("This database had the tables of schema %d with rows copied from schema %d, which no migration has converted. "+
+			"If they came from a data-only dump, restore it into schema %[2]d instead, and then upgrade.", s.version, s.recorded[0])
+	case s.recorded[len(s.recorded)-1] > s.version:
+		return fmt.Sprintf("%s said version %d, copied from another database, while the tables had version %d.",
+			VersionTable, s.recorded[len(s.recorded)-1], s.version)
+	}
+	return ""
+}
+
+func checkCompatible(ctx context.Context, conn *pgx.Conn, current, own int) error {
+	var breaking int
+	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `select greatest(max(c.breaking_version), (
+			select pg_get_expr(d.adbin, d.adrelid)::integer
+			from pg_attrdef d
+			join pg_attribute a on a.attrelid = d.adrelid and a.attnum = d.adnum
+			where d.adrelid = 'pgqueue.schema_compatibility'::regclass and a.attname = 'breaking_version'))
+		from pgqueue.schema_compatibility c`).Scan(&breaking)
+	})
+	if err != nil {
+		return fmt.Errorf("read pgqueue.schema_compatibility: %w", err)
+	}
+	if breaking > own {
+		return fmt.Errorf("%w: the database has version %d, and version %d of it needs a newer pgqueue than this one (%d)",
+			ErrSchemaTooNew, current, breaking, own)
+	}
+	return nil
+}
