@@ -1,5 +1,5 @@
 -- What diagnose looks at, in the order of its answer, and what it says where it finds nothing. scope: DATABASE for what concerns all
--- namespaces, NAMESPACE for the tasks of one, THOROUGH for what reads every task.
+-- namespaces, NAMESPACE for the tasks of one, THOROUGH for what reads every task. fine is null for a check that does not apply.
 create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out fine text)
 returns setof record
 language sql
@@ -30,7 +30,9 @@ values
 	('notify_queue', 'DATABASE', 'The server''s notification queue is nearly empty.'),
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
-	('replication', 'DATABASE', 'No publication or subscription is known to break the queue.'),
+	('replication', 'DATABASE', (
+		select 'No publication or subscription is known to break the queue.'
+		where exists (select from pg_publication) or exists (select from pg_subscription_rel))),
 	('statistics', 'DATABASE', 'The sessions of all roles are visible.'),
 	('server', 'DATABASE', format('Schema version %s on PostgreSQL %s, not a standby.', pgqueue.schema_version(),
 		split_part(current_setting('server_version'), ' ', 1)))

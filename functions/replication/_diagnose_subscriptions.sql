@@ -7,8 +7,8 @@ as $$
 declare
 	v_subscription name;
 	v_table regclass;
-	v_missing text[] := '{}';
-	v_filled text[] := '{}';
+	v_missing text[];
+	v_filled text[];
 	v_has_rows boolean;
 begin
 	select s.subname into v_subscription
@@ -30,12 +30,12 @@ begin
 			v_filled := v_filled || v_table::text;
 		end if;
 	end loop;
-	if v_missing <> '{}' then
+	if v_missing is not null then
 		return query
 		select 'WARNING'::pgqueue.severity,
 			format('Subscription %I does not replicate %s.', v_subscription, array_to_string(v_missing, ', ')),
 			format('Once the publisher is upgraded and publishes them: %s`alter subscription %I refresh publication`',
-				'`truncate ' || nullif(array_to_string(v_filled, ', '), '') || '`, then ', v_subscription);
+				'`truncate ' || array_to_string(v_filled, ', ') || '`, then ', v_subscription);
 	end if;
 end
 $$;
