@@ -141,7 +141,15 @@ func exampleDrain(t *testing.T, s shop, l language, spoken []language) {
 	unplaced.MaxAttempts = ptr(1)
 	failing := wantCreated(t, enqueue(t, s.pool, unplaced))
 	exec(t, s.pool, "alter table public.shop_invoice add isolation text default current_setting('transaction_isolation')")
+	exec(t, s.pool, "select pgqueue.enqueue('abandoned', queue => 'elsewhere')")
+	exec(t, s.pool, "select pgqueue.claim(pgqueue.open_lease('crashed'), '{elsewhere}')")
+	exec(t, s.pool, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'crashed'")
 	s.succeeds(t, l.consume, "--drain")
+	if s.rows(t, "pgqueue.task where name = 'abandoned' and status = 'READY'") != 1 {
+		t.Error("the drain did not reclaim a dead worker's task")
+	}
+	exec(t, s.pool, "delete from pgqueue.attempt where worker = 'crashed'")
+	exec(t, s.pool, "delete from pgqueue.task where name = 'abandoned'")
 	done := s.rows(t, "pgqueue.task where status = 'SUCCESSFUL' and attempt = 1")
 	invoices := s.rows(t, "public.shop_invoice")
 	if done != len(spoken) || invoices != len(spoken) {

@@ -50,7 +50,10 @@ while [ -z "$stop" ]; do
 	read -r id number order <<<"$task"
 	[ -z "$task" ] || echo "write_invoice $order"
 	if [ -z "$task" ] && [ "${1:-}" = --drain ]; then
-		break
+		# An empty claim does not prove that no work is left.
+		more=$(sql -v lease="$lease" <<<"select (pgqueue.reap_lost()).requeued > 0 or pgqueue.run_schedules() <= '0' or pgqueue.drain_step(:'lease')") || true
+		[ "$more" != f ] || break
+		sleep 0.1 || true
 	elif [ -z "$task" ]; then
 		sleep "$poll_seconds" || true # a signal may end it
 	elif ! error=$(write_invoice "$id" "$number" "$order" 2>&1) && [ -z "$stop" ]; then

@@ -65,7 +65,10 @@ class Consume {
         var heart = new Thread(() -> heartbeat(lease));
         heart.setDaemon(true);
         heart.start();
-        for (int empty = 0; !stop && !(empty > 1 && java.util.List.of(args).contains("--drain")); ) {
+        for (int empty = 0; !stop; ) {
+            // An empty claim does not prove that no work is left.
+            if (empty > 1 && java.util.List.of(args).contains("--drain") && !sql(connection,
+                "select (pgqueue.reap_lost()).requeued > 0 or pgqueue.run_schedules() <= '0' or pgqueue.drain_step(?)", lease).getBoolean(1)) break;
             // The first empty look asks for notifications, and the second finds what came before that.
             if (empty > 1) connection.unwrap(PGConnection.class).getNotifications(POLL * 1000);
             var task = sql(connection, "select id, lease_number, payload ->> 'order_id' as order_id"

@@ -76,6 +76,13 @@ export class Lease {
     return seconds;
   }
 
+  /** Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that. */
+  async drained() {
+    return !((await this.#db.call('reap_lost', {}, 'requeued + lost + discarded > 0 as more'))[0].more
+      || (await this.#db.call('run_schedules', {}, "r <= interval '0' as more"))[0].more
+      || (await this.#db.call('drain_step', { lease_id: this.id }, 'r as more'))[0].more);
+  }
+
   /**
    * Returns all other tasks to the queue. The lease stays open while a kept task is running.
    * @param {string[]} keep

@@ -138,8 +138,12 @@ export class Worker {
     // The first empty claim turns notifications on; the second finds what was enqueued before that.
     this.#emptyClaims = rows.length ? 0 : this.#emptyClaims + 1;
     if (this.#emptyClaims < 2) return;
-    if (this.#config.exitWhenEmpty && !running) this.stop();
-    else this.#claimAt = Math.min(await lease.nextDue(sent), this.#config.poll) + now();
+    if (this.#config.exitWhenEmpty && !running) {
+      if (await lease.drained()) this.stop();
+      this.#claimAt = now() + 0.1;
+    } else {
+      this.#claimAt = Math.min(await lease.nextDue(sent), this.#config.poll) + now();
+    }
   }
 
   /** @param {Task} task */

@@ -61,6 +61,14 @@ class Lease:
         args: dict[str, object] = {"lease_id": self.id, "since": interval(monotonic() - claimed_at + LATENCY)}
         return float(self._db.call("next_due", args, "extract(epoch from r) as seconds")[0].seconds)
 
+    def drained(self) -> bool:
+        """Does a round of maintenance, and returns whether no work is left. An empty claim does not prove that."""
+        return not (
+            self._db.call("reap_lost", {}, "requeued + lost + discarded > 0 as more")[0].more
+            or self._db.call("run_schedules", {}, "r <= interval '0' as more")[0].more
+            or self._db.call("drain_step", {"lease_id": self.id}, "r as more")[0].more
+        )
+
     def close(self, keep: list[str]) -> None:
         """Returns all other tasks to the queue. The lease stays open while a kept task is running."""
         self._db.call("close_lease", {"lease_id": self.id, "keep": "{" + ",".join(keep) + "}"})

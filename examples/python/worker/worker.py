@@ -152,7 +152,9 @@ class Worker:
         if self._empty_claims < 2:
             return
         if self._config.exit_when_empty and not running:
-            self.stop()
+            if lease.drained():
+                self.stop()
+            self._claim_at = monotonic() + 0.1
         else:
             self._claim_at = min(lease.next_due(sent), self._config.poll) + monotonic()
 
