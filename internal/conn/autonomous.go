@@ -25,12 +25,12 @@ const (
 )
 
 func (a autonomous) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	config := configOf(a.conn)
-	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: config.Tracer}
+	state := stateOf(a.conn)
+	rows := &heldRows{conn: a.conn, ctx: ctx, tracer: state.config.Tracer}
 	if rows.tracer != nil {
 		rows.ctx = rows.tracer.TraceQueryStart(ctx, a.conn, pgx.TraceQueryStartData{SQL: sql, Args: args})
 	}
-	batch, err := a.batch(rows.ctx, sql, args, config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement)
+	batch, err := a.batch(rows.ctx, sql, args, state.shouldPrepare(sql))
 	if err != nil {
 		rows.err = err
 		rows.Close()
@@ -97,15 +97,27 @@ func (a autonomous) Exec(ctx context.Context, sql string, args ...any) (pgconn.C
 	return rows.CommandTag(), rows.Err()
 }
 
-// configOf caches a connection's configuration, because Config makes a deep copy.
-func configOf(conn *pgx.Conn) *pgx.ConnConfig {
-	const key = "pgqueue.config"
-	config, cached := conn.PgConn().CustomData()[key].(*pgx.ConnConfig)
-	if !cached {
-		config = conn.Config()
-		conn.PgConn().CustomData()[key] = config
+// callState is what autonomous keeps for each connection.
+type callState struct {
+	config *pgx.ConnConfig // cached, because Config makes a deep copy
+	uses   map[string]int
+}
+
+func stateOf(conn *pgx.Conn) *callState {
+	const key = "pgqueue.calls"
+	state, known := conn.PgConn().CustomData()[key].(*callState)
+	if !known {
+		state = &callState{config: conn.Config(), uses: make(map[string]int)}
+		conn.PgConn().CustomData()[key] = state
 	}
-	return config
+	return state
+}
+
+// shouldPrepare counts a use of sql. Preparing takes extra round trips, which a heartbeat on a new connection may not have time for.
+func (s *callState) shouldPrepare(sql string) bool {
+	const unprepared = 5
+	s.uses[sql] = min(s.uses[sql], unprepared) + 1
+	return s.uses[sql] > unprepared && s.config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
 }
 
 // heldRows are the rows of the FETCH. Closing them finishes the batch.

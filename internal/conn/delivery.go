@@ -61,7 +61,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 		}
 		return err
 	}
-	err := l.link.route.tracker.withConn(limited, l.config, listenCheck, func(other *pgx.Conn) (err error) {
+	err := l.link.route.tracker.withConn(limited, l.config, func(other *pgx.Conn) (err error) {
 		for round := 0; round < 5 && err == nil; round++ {
 			err = errors.Join(expect(limited, other, false), expect(limited, conn, true))
 		}

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -72,7 +71,7 @@ func TestWithConnClosesSocketsOfStalledServer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var server stalledServer
-				err := newTracker(nil).withConn(t.Context(), server.config(t, c.attributes), 10*time.Second, func(*pgx.Conn) error { return nil })
+				err := newTracker(nil).withConn(t.Context(), server.config(t, c.attributes), func(*pgx.Conn) error { return nil })
 				if !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("error is %v, want a timeout", err)
 				}

@@ -123,7 +123,7 @@ func (l *listener) run(ctx context.Context) {
 	alone := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {
 		var connected time.Time
-		err := l.link.route.tracker.withConn(ctx, l.config, listenCheck, func(conn *pgx.Conn) error {
+		err := l.link.route.tracker.withConn(ctx, l.config, func(conn *pgx.Conn) error {
 			connected = time.Now()
 			if err := l.checkDelivery(ctx, conn); err != nil {
 				return err

@@ -11,6 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
+// lookupLimit bounds the search for a namespace's node.
+const lookupLimit = 10 * time.Second
+
 // location is a reachable Citus node.
 type location struct {
 	*link
@@ -36,7 +39,7 @@ func (l *locator) current() *location {
 		return nil
 	}
 	if due := l.due.Load(); due != nil && time.Now().After(*due) && l.due.CompareAndSwap(due, nil) {
-		if time.Since(*due) > l.router.refresh+probeLimit {
+		if time.Since(*due) > l.router.refresh+lookupLimit {
 			l.set(nil) // the client was idle, and the node may have left the cluster since
 		}
 		l.router.background(func() { l.refresh(l.router.alive) })
@@ -57,7 +60,7 @@ func (l *locator) refresh(ctx context.Context) {
 
 // lookUp asks the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location stays.
 func (l *locator) lookUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
 	var addresses []gen.NodeAddress
 	coordinator := l.router.coordinator

@@ -25,8 +25,6 @@ func ConfigureFailover(config *pgxpool.Config) {
 const (
 	// stallTime is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
 	stallTime = time.Second
-	// probeLimit bounds a probe whose hooks or DNS lookups hang.
-	probeLimit = 10 * time.Second
 	// spareTime is how long calls bypass a pool that is stuck on a silent host.
 	spareTime = 5 * time.Minute
 )
@@ -224,7 +222,7 @@ func (r *route) suspect(ctx context.Context) {
 func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 	config := r.pool.Config()
 	config.ConnConfig.ConnectTimeout = connectTimeout
-	return r.tracker.withConn(ctx, config, probeLimit, func(*pgx.Conn) error {
+	return r.tracker.withConn(ctx, config, func(*pgx.Conn) error {
 		movedAt := r.movedAt.Load()
 		stuck := movedAt != nil && time.Since(*movedAt) < spareTime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
 		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
