@@ -2866,12 +2866,13 @@ type ListAbandonedSessionsParams struct {
 
 // ListAbandonedSessions calls pgqueue.list_abandoned_sessions.
 //
-// Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease.
-// reap_lost terminates them if the schema's owner may. Go workers terminate the rest with their own role.
+// Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease. When
+// reap_lost reclaims the lease, it terminates them if the schema's owner may. Go workers terminate the rest with their own
+// role.
 //
 // A transaction belongs to a lease if it has called pg_try_advisory_xact_lock_shared with the last 8 bytes of the lease ID, as
 // a big-endian bigint. In Go, StepTx, Guard and CompleteTx do so. It is not listed while the schema's owner can see that it is
-// younger than the lease's length.
+// younger than half of the lease's length, nor an hour after the lease was reclaimed.
 //
 // namespace: default 'default'.
 func ListAbandonedSessions(ctx context.Context, db DB, p ListAbandonedSessionsParams) ([]int, error) {
@@ -3560,7 +3561,7 @@ type ReapLostParams struct {
 // other such tasks. This keeps a task that kills its worker from using up the attempts of others.
 //
 // It also releases the tasks that close_lease skipped, and reclaims running tasks whose lease is closed or missing. It first
-// terminates the sessions of list_abandoned_sessions.
+// terminates the expired leases' open transactions; see list_abandoned_sessions.
 //
 // Locked tasks are skipped, so workers and pg_cron can call it concurrently. A transaction that has locked an expired lease
 // delays the call by 100 ms, and does not protect the lease's other tasks.

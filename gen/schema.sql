@@ -1290,8 +1290,8 @@ create function pgqueue.hand_back(
 	wait boolean default null
 ) returns setof uuid;
 
--- Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease. reap_lost
--- terminates them if the schema's owner may. Go workers terminate the rest with their own role.
+-- Returns the process IDs of this server's sessions whose open transaction belongs to a worker that has lost its lease. When reap_lost
+-- reclaims the lease, it terminates them if the schema's owner may. Go workers terminate the rest with their own role.
 create function pgqueue.list_abandoned_sessions(namespace text default null) returns setof integer;
 
 -- Lists a task's unsuccessful attempts, oldest first.

@@ -123,7 +123,7 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 // Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the
 // worker loses its lease. Call it in the writing transaction. If it returns ErrLeaseLost, roll back. Otherwise
 // the task cannot be reclaimed until the transaction ends, and SetProgress, Sleep, AwaitSignal and Client.Cancel block until then.
-// If the worker loses its lease, a transaction that has been open for longer than Lease is terminated.
+// If the worker loses its lease, a transaction that has been open for over half of Lease is terminated.
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil

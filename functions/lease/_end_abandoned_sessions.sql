@@ -1,4 +1,4 @@
--- Terminates the sessions of list_abandoned_sessions, as far as the schema's owner may, and waits for their locks to be released.
+-- Terminates the abandoned sessions of leases that are not closed yet, as far as the schema's owner may, and waits for them to end.
 create or replace function pgqueue._end_abandoned_sessions(p_namespace text, p_now timestamptz)
 returns void
 language plpgsql
@@ -7,7 +7,7 @@ as $$
 declare
 	v_pid integer;
 begin
-	foreach v_pid in array coalesce(pgqueue._abandoned_sessions(p_namespace, p_now), '{}') loop
+	foreach v_pid in array coalesce(pgqueue._abandoned_sessions(p_namespace, p_now, false), '{}') loop
 		begin
 			if pg_terminate_backend(v_pid, 500) then
 				raise warning 'pgqueue.reap_lost: terminated session %, whose worker had lost its lease', v_pid;
