@@ -76,6 +76,10 @@ func TestJudge(t *testing.T) {
 			s.earlier("")
 			s.faults = []fault{{kind: faultCut, scope: "w2", from: s.at.Add(-time.Minute), to: s.at.Add(-time.Minute)}}
 		}, "without a fault"},
+		{"paused under overload", func(s *scene) {
+			s.earlier("")
+			s.faults = []fault{{kind: faultPause, scope: "w2.1", from: s.at, to: s.at}, {kind: faultOverload, from: s.at, to: s.at}}
+		}, "without a fault"},
 		{"ended well, and again", func(s *scene) { s.earlier(endedOK) }, "without a fault"},
 		{"failed and was retried", func(s *scene) {
 			s.earlier(endedFail)

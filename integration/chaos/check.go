@@ -63,7 +63,8 @@ type evidence struct {
 	faults   []fault
 	ledger   *ledger
 
-	problems []string
+	lockWaits int // of over a second, in the server's log
+	problems  []string
 }
 
 // verdict is what was found out by comparing.
@@ -75,6 +76,7 @@ type verdict struct {
 	settledOnce, ownOutcomeOnLost       int
 	unseen                              int // tasks whose producer never got their answer, and had no window key to ask again with
 	executions, doubles, atOnce         int
+	lockWaits                           int
 	explained                           map[string]int // double executions by the fault behind them
 	problems                            []string
 }
@@ -104,6 +106,7 @@ func (c *conductor) check(ctx context.Context) error {
 		e.readServerLog(text)
 	}
 	c.last = e.judge()
+	c.last.lockWaits = e.lockWaits
 	c.checks++
 	c.mu.Lock()
 	c.findings = append(c.findings, c.last.problems...)
@@ -317,8 +320,9 @@ func (e *evidence) judgeActiveKeys() {
 
 // readServerLog finds what must never be in a server's log, whatever happens to it.
 func (e *evidence) readServerLog(text string) {
+	e.lockWaits += strings.Count(text, " still waiting for ")
 	for line := range strings.Lines(text) {
-		for _, bad := range []string{" 40P01 ERROR", " XX000 ", " XX001 ", " XX002 ", " 23505 ERROR", "PANIC: ", "pgqueue.reap_lost: "} {
+		for _, bad := range []string{" 40P01 ERROR", " XX000 ", " XX001 ", " XX002 ", " 23505 ERROR", "PANIC: ", "pgqueue.reap_lost: worker", "pgqueue: maintenance job"} {
 			if strings.Contains(line, bad) {
 				e.problem("server log: %s", strings.TrimSpace(line))
 			}

@@ -20,11 +20,11 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// durable makes what was committed survive, and puts the SQLSTATE into the log.
+// durable makes what was committed survive, and puts the SQLSTATE and waits for locks into the log.
 var durable = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 	"wal_level": "replica", "wal_keep_size": "256MB", "wal_retrieve_retry_interval": "200ms",
-	"log_line_prefix": "%m [%p] %a %e ", "max_connections": "150", "shared_buffers": "256MB",
+	"log_lock_waits": "on", "log_line_prefix": "%m [%p] %a %e ", "max_connections": "150", "shared_buffers": "256MB",
 }
 
 // cluster is the server, and for a while its standby.

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
@@ -92,6 +94,7 @@ func (r round) run(ctx context.Context) (s summary, err error) {
 	defer watching.Wait()
 	defer fail(nil)
 	watching.Go(func() { c.heartbeat(ctx) })
+	watching.Go(func() { c.watchConnecting(ctx) })
 	watching.Go(func() { c.watchPending(ctx) })
 	for i, p := range c.plans {
 		if err := c.runPhase(ctx, i, p); err != nil {
@@ -185,6 +188,22 @@ func (c *conductor) heartbeat(ctx context.Context) {
 				c.faults.add(fault{kind: faultStall, from: last, to: now})
 			}
 			last = now
+		}
+	}
+}
+
+// watchConnecting notes a stall when a new session is slow to get its first result. On a busy machine that happens long before an
+// established session is slow, and a new worker's first heartbeat depends on it.
+func (c *conductor) watchConnecting(ctx context.Context) {
+	for sleep(ctx, 500*time.Millisecond) {
+		begun := time.Now()
+		conn, err := pgx.ConnectConfig(ctx, c.cluster.admin().Config().ConnConfig)
+		if err != nil {
+			continue // the server is down, which is a fault of its own
+		}
+		_, err = conn.Exec(ctx, firstCallSQL)
+		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(begun) > stallTicks {
+			c.faults.add(fault{kind: faultStall, from: begun, to: time.Now()})
 		}
 	}
 }

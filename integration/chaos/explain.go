@@ -107,7 +107,7 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 }
 
 // byWeight are the kinds of faults in the order in which they are taken as the reason, where several are possible: those that hit one
-// process first.
+// process first. Brief stops and CPU overload excuse nothing, unless they cause a stall that is measured.
 var byWeight = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
@@ -117,8 +117,8 @@ var byWeight = []string{
 func (e *evidence) behind(x *execution, until time.Time) string {
 	best := len(byWeight)
 	for _, f := range e.faults {
-		if f.hits(x.process) && f.overlaps(x.begin.Add(-lease), until) {
-			best = min(best, slices.Index(byWeight, f.kind))
+		if weight := slices.Index(byWeight, f.kind); weight >= 0 && f.hits(x.process) && f.overlaps(x.begin.Add(-lease), until) {
+			best = min(best, weight)
 		}
 	}
 	if best == len(byWeight) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +16,8 @@ import (
 const (
 	faultKill      = "worker killed"
 	faultStop      = "worker stopped past its lease"
+	faultPause     = "worker stopped briefly"
+	faultOverload  = "CPU overloaded"
 	faultTerminate = "backend terminated"
 	faultCut       = "connections cut"
 	faultDelay     = "connections delayed"
@@ -98,17 +102,61 @@ func (c *conductor) killWorker(random *rand.Rand) error {
 	return s.start()
 }
 
-// stopWorker stops a worker process for longer than its lease.
-func (c *conductor) stopWorker(random *rand.Rand) error {
+// suspend stops a worker process with SIGSTOP while meanwhile runs.
+func (c *conductor) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
 	s := c.pick(random)
 	defer s.free()
-	f := fault{kind: faultStop, scope: s.process.name, from: time.Now()}
+	f := fault{kind: kind, scope: s.process.name, from: time.Now()}
 	if err := s.process.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("stop %s: %w", s.process.name, err)
 	}
-	time.Sleep(lease + time.Duration(500+random.IntN(1500))*time.Millisecond)
+	meanwhile(s.process.name)
 	if err := s.process.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		return fmt.Errorf("continue %s: %w", s.process.name, err)
+	}
+	f.to = time.Now()
+	c.faults.add(f)
+	return nil
+}
+
+// stopWorker stops a worker process past its lease, and until the others have taken over everything that it held.
+func (c *conductor) stopWorker(ctx context.Context, random *rand.Rand) error {
+	return c.suspend(random, faultStop, func(process string) {
+		sleep(ctx, lease+time.Duration(500+random.IntN(1500))*time.Millisecond)
+		for waiting := time.Now(); ; {
+			held, err := list[string](ctx, c.cluster.admin(), heldSQL, process) // it fails while the server is down
+			if err == nil && len(held) == 0 || !sleep(ctx, 100*time.Millisecond) {
+				return
+			}
+			if time.Since(waiting) > patience {
+				c.find("stopped worker %s still holds %q, %s after its lease (%v)", process, held, patience, err)
+				return
+			}
+		}
+	})
+}
+
+// pauseWorker stops a worker process for a small part of its lease, which must cost no task an execution.
+func (c *conductor) pauseWorker(ctx context.Context, random *rand.Rand) error {
+	return c.suspend(random, faultPause, func(string) { sleep(ctx, time.Duration(20+random.IntN(200))*time.Millisecond) })
+}
+
+// overload keeps every core busy with several processes, so that processes are descheduled at arbitrary instructions.
+func (c *conductor) overload(ctx context.Context, random *rand.Rand) error {
+	f := fault{kind: faultOverload, from: time.Now()}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(2000+random.IntN(2000))*time.Millisecond)
+	defer cancel()
+	burners := make([]*exec.Cmd, 3*runtime.NumCPU())
+	for i := range burners {
+		burners[i] = exec.CommandContext(ctx, "sh", "-c", `while kill -0 "$PPID"; do :; done`)
+		if err := burners[i].Start(); err != nil {
+			return fmt.Errorf("start a busy process: %w", err)
+		}
+	}
+	for _, burner := range burners {
+		if err := burner.Wait(); ctx.Err() == nil {
+			return fmt.Errorf("a busy process ended early: %w", err)
+		}
 	}
 	f.to = time.Now()
 	c.faults.add(f)

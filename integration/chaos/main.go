@@ -1,5 +1,5 @@
 // Command chaos runs worker processes and producers on PostgreSQL servers of its own, and takes away one thing after the other:
-// workers are killed and stopped, backends terminated, servers restarted without a checkpoint, connections cut, delayed and
+// workers are killed and stopped, the CPU overloaded, backends terminated, servers restarted without a checkpoint, connections cut, delayed and
 // blackholed before and after COMMIT, and the primary lost to a standby. In between, what producers and workers noted outside the
 // database is compared with what is in it: no task lost, none settled twice, and no execution too many that no fault explains.
 package main
@@ -46,7 +46,7 @@ func parse(args []string) (options, error) {
 	var o options
 	var short bool
 	f := flag.NewFlagSet("chaos", flag.ContinueOnError)
-	f.BoolVar(&short, "short", false, "one round, at most 3 minutes (the default)")
+	f.BoolVar(&short, "short", false, "one round, about 3 minutes (the default)")
 	f.BoolVar(&o.long, "long", false, "rounds until --duration is over, each on new servers and with the next seed")
 	f.DurationVar(&o.duration, "duration", 30*time.Minute, "how long --long goes on")
 	f.Uint64Var(&o.seed, "seed", 0, "of the schedule of faults, to repeat one (default random)")

@@ -18,6 +18,7 @@ type plan struct {
 	length                     time.Duration
 	kills, stops, terminations int
 	restarts, network          int
+	pauses, overloads          int
 	cutCommits, failover       bool
 }
 
@@ -25,6 +26,7 @@ type plan struct {
 // what the standby may not have, and then a promotion takes back what was seen. That is PostgreSQL's, and nothing to look for here.
 var plans = []plan{
 	{name: "kills and stops", tasks: 10200, length: 15 * time.Second, kills: 10, stops: 5},
+	{name: "overload", tasks: 5000, length: 12 * time.Second, stops: 2, pauses: 30, overloads: 3},
 	{name: "terminated backends", tasks: 10200, length: 14 * time.Second, kills: 6, stops: 2, terminations: 40},
 	{name: "server restarts", tasks: 10200, length: 16 * time.Second, kills: 6, stops: 2, terminations: 5, restarts: 3},
 	{name: "network", tasks: 10200, length: 16 * time.Second, kills: 6, stops: 2, network: 9, cutCommits: true},
@@ -94,7 +96,9 @@ func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
 		})
 	}
 	inject(1, p.kills, func(_ context.Context, random *rand.Rand) error { return c.killWorker(random) })
-	inject(2, p.stops, func(_ context.Context, random *rand.Rand) error { return c.stopWorker(random) })
+	inject(2, p.stops, c.stopWorker)
+	inject(7, p.pauses, c.pauseWorker)
+	inject(8, p.overloads, c.overload)
 	inject(3, p.terminations, c.terminate)
 	restarts := 0
 	inject(4, p.restarts, func(ctx context.Context, _ *rand.Rand) error {

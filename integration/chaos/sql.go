@@ -23,8 +23,13 @@ const (
 	invariantsSQL = `select format('%s: task %s: %s', rule, task_id, details) from pgqueue.check_invariants()`
 	heartbeatSQL  = `update chaos.heartbeat set at = clock_timestamp()`
 	backendsSQL   = `select pid, application_name as name from pg_stat_activity where application_name ~ '^[wp][0-9]' order by application_name, pid`
+	firstCallSQL  = `select pgqueue.renew_lease(gen_random_uuid())`
 	terminateSQL  = `select pg_terminate_backend($1)`
-	stuckSQL      = `
+	heldSQL       = `
+select 'task ' || id from pgqueue.task_view where status = 'RUNNING' and worker = $1
+union all
+select 'a transaction: ' || left(query, 100) from pg_stat_activity where application_name = $1 and backend_xid is not null`
+	stuckSQL = `
 select format('%s %s attempt %s of %s lease %s number %s, due in %s, lease ends in %s', t.id, t.status, t.attempt, t.max_attempts, t.lease_id,
 	t.lease_number, t.run_after - clock_timestamp(), l.expires_at - clock_timestamp())
 from pgqueue.task t left join pgqueue.lease l on l.namespace = t.namespace and l.id = t.lease_id
@@ -46,8 +51,8 @@ func one[T any](ctx context.Context, pool *pgxpool.Pool, query string, args ...a
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[T])
 }
 
-func list[T any](ctx context.Context, pool *pgxpool.Pool, query string) ([]T, error) {
-	rows, err := pool.Query(ctx, query)
+func list[T any](ctx context.Context, pool *pgxpool.Pool, query string, args ...any) ([]T, error) {
+	rows, err := pool.Query(ctx, query, args...)
 	if err != nil {
 		return nil, err
 	}

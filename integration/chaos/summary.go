@@ -68,6 +68,7 @@ func (s *summary) add(o summary) {
 		{&s.recovered, &o.recovered}, {&s.unseen, &o.unseen}, {&s.tasks, &o.tasks}, {&s.successful, &o.successful},
 		{&s.failed, &o.failed}, {&s.lost, &o.lost}, {&s.discarded, &o.discarded}, {&s.settledOnce, &o.settledOnce},
 		{&s.ownOutcomeOnLost, &o.ownOutcomeOnLost}, {&s.executions, &o.executions}, {&s.doubles, &o.doubles}, {&s.atOnce, &o.atOnce},
+		{&s.lockWaits, &o.lockWaits},
 	} {
 		*n[0] += *n[1]
 	}
@@ -94,6 +95,8 @@ func (s summary) write(out io.Writer) {
 	fmt.Fprintf(t, "\ndone\n")
 	row(faultKill, s.faults[faultKill], "with SIGKILL; %d worker processes in all", s.workers)
 	row(faultStop, s.faults[faultStop], "with SIGSTOP, then SIGCONT")
+	row(faultPause, s.faults[faultPause], "with SIGSTOP, within its lease")
+	row(faultOverload, s.faults[faultOverload], "by three busy processes per core")
 	row(faultTerminate, s.faults[faultTerminate], "of workers and producers")
 	row(faultRestart, s.faults[faultRestart], "%d without a checkpoint, %d fast", s.immediate, s.fast)
 	row(faultCut, s.faults[faultCut], "in one direction or the other")
@@ -118,6 +121,7 @@ func (s summary) write(out io.Writer) {
 			row("  traced to", n, "%s", kind)
 		}
 	}
+	row("waits for locks", s.lockWaits, "of over a second; the server's log names the sessions")
 	row("checks", s.checks, "of everything, with check_invariants()")
 	row("findings", len(s.findings), "")
 	_ = t.Flush() // to a terminal or a pipe
