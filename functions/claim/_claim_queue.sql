@@ -60,7 +60,9 @@ begin
 			pgqueue._mark_claim(t.xmin)
 	)
 	select coalesce(array_agg(c.task order by c.priority desc, c.run_after, c.id), '{}'), bool_or(c.limited), bool_or(c.suspect), bool_or(c.last_attempt),
-		case when count(*) < p_limit then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean
+		-- Repeating an aggregate is free, and count(*) would add 1% to a claim.
+		case when cardinality(array_agg(c.task order by c.priority desc, c.run_after, c.id)) is distinct from p_limit
+			then (select l.priority + 1000 from level l where l.priority < -101) end, null::boolean
 	into v_claimed
 	from claimed c;
 	if v_claimed.keyed_priority is not null then

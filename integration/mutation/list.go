@@ -273,7 +273,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "two claims that decide about one resource key",
-		Edits: []Edit{{"_take_resource_keys", " for no key update skip locked", ""}},
+		Edits: []Edit{{"_take_resource_keys", "for no key update skip locked", ""}},
 		Tests: "TestS1_ManyWorkers",
 	},
 	{
