@@ -34,19 +34,19 @@ func TestL29_FrozenWorker(t *testing.T) {
 							strings.HasPrefix(point, "prepare ") && (bytes > largeMessage || level != readCommitted)
 					})
 					slices.Sort(points)
-					var reached atomic.Int64
+					var missed atomic.Int64 // which messages a worker sends depends on timing, but only a little
 					t.Cleanup(func() {
-						if reached.Load() == 0 && *all {
-							t.Errorf("no worker froze at any of %d points", len(points))
+						if int(missed.Load()) > len(points)/2 {
+							t.Errorf("the worker did not reach %d of %d points", missed.Load(), len(points))
 						}
 					})
 					for _, point := range sample(points, 2) {
 						t.Run(point, func(t *testing.T) {
 							t.Parallel()
 							if !slices.Contains((&frozenCase{pool: pool, bytes: bytes}).run(t, point), point) {
+								missed.Add(1)
 								t.Skip("the worker did not send this message again")
 							}
-							reached.Add(1)
 						})
 					}
 				})

@@ -96,7 +96,7 @@ func values[T any](t *testing.T, db gen.DB, query string, args ...any) []T {
 // eventually polls until nothing is pending, and otherwise fails the test with what is left.
 func eventually(t *testing.T, what string, pending func() []string) {
 	t.Helper()
-	deadline, ticker := time.Now().Add(*patience), time.NewTicker(25*time.Millisecond)
+	deadline, ticker := time.Now().Add(*patience), time.NewTicker(50*time.Millisecond)
 	defer ticker.Stop()
 	for left := pending(); len(left) > 0; left = pending() {
 		if time.Now().After(deadline) {

@@ -23,7 +23,7 @@ const largeMessage = 64 << 10
 //
 // A point is a message, named by the statement that it belongs to and its type: "claim>E" is the client's Execute of a claim, and
 // "claim<" the start of the response. Later messages of a response are points only if they are large, because the server cannot tell
-// whether the others were read.
+// whether the others were read. Nor are Parse and Describe: without the first the session is idle, and the second changes nothing.
 type proxy struct {
 	freezeAt string
 	frozen   chan struct{}
@@ -159,6 +159,9 @@ func (s *session) request(kind byte, size int, start []byte) string {
 		s.statement = "disconnect"
 	}
 	s.answered = false
+	if kind == 'D' || kind == 'P' {
+		return ""
+	}
 	return fmt.Sprintf("%s>%c%s", s.statement, kind, sizeMark(size))
 }
 
