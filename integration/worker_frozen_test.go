@@ -225,7 +225,11 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
-	w := h.wired(t, &wires{fatal: "commit\x00"}).quick(renewing)
+	lines := &wires{}
+	w := h.wired(t, lines).quick(renewing)
+	lines.mu.Lock()
+	lines.fatal = "commit\x00" // only now, because NewClient commits too at stricter isolation levels
+	lines.mu.Unlock()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(context.Context, pgx.Tx) (int, error) { return 1, nil })
 		return err
