@@ -30,9 +30,9 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 			return func() { rollBack(t, tx) }
 		},
 		"connection limit": func(t *testing.T, h *house, role string) func() {
-			h.exec(t, "alter role "+quoted(role)+" connection limit 1")
-			h.awaitRow(t, `select from pg_catalog.pg_stat_activity
-				where datname = current_database() and case when query like '%pgqueue.' || 'claim(%' then pg_catalog.pg_terminate_backend(pid) end`)
+			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
+			h.awaitRow(t, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+				where datname = current_database() and query like '%pgqueue.' || 'claim(%'`, new(bool))
 			return func() { h.exec(t, "alter role "+quoted(role)+" connection limit -1") }
 		},
 	} {
