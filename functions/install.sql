@@ -409,6 +409,16 @@
 {{ template "maintenance/delete_namespace.sql" . }}
 {{ template "maintenance/_wake_step.sql" . }}
 
+-- replication
+{{ template "replication/_queue_tables.sql" . }}
+{{ template "replication/_is_subscriber.sql" . }}
+{{ template "replication/_publication_limits.sql" . }}
+{{ template "replication/_root_publications.sql" . }}
+{{ template "replication/_ensure_replica_identity.sql" . }}
+{{ template "replication/_diagnose_publications.sql" . }}
+{{ template "replication/_diagnose_subscriptions.sql" . }}
+{{ template "replication/_diagnose_replication.sql" . }}
+
 -- diagnose
 {{ template "diagnose/_span.sql" . }}
 {{ template "diagnose/schema_version.sql" . }}
@@ -457,16 +467,6 @@
 {{ template "step/sleep.sql" . }}
 {{ template "step/await_signal.sql" . }}
 {{ template "step/send_signal.sql" . }}
-
--- replication
-{{ template "replication/_queue_tables.sql" . }}
-{{ template "replication/_is_subscriber.sql" . }}
-{{ template "replication/_publication_limits.sql" . }}
-{{ template "replication/_root_publications.sql" . }}
-{{ template "replication/_ensure_replica_identity.sql" . }}
-{{ template "replication/_diagnose_publications.sql" . }}
-{{ template "replication/_diagnose_subscriptions.sql" . }}
-{{ template "replication/_diagnose_replication.sql" . }}
 
 -- citus
 {{ template "citus/_spread.sql" . }}

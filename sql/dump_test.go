@@ -28,8 +28,8 @@ func problems(t testing.TB, conn *pgx.Conn, check string) string {
 		from pgqueue.diagnose() where check_name = '%s' and severity <> 'OK'`, check))
 }
 
-// applyRemedies expects a problem, and runs the statements that diagnose suggests.
-func (s site) applyRemedies(t testing.TB, check, want string) {
+// runRemedies expects a problem, and runs the statements that diagnose suggests.
+func (s site) runRemedies(t testing.TB, check, want string) {
 	t.Helper()
 	conn := s.as("postgres").connect(t)
 	found := problems(t, conn, check)
@@ -39,7 +39,13 @@ func (s site) applyRemedies(t testing.TB, check, want string) {
 	for _, remedy := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(found, -1) {
 		execute(t, conn, remedy[1])
 	}
-	if left := problems(t, conn, check); left != "" {
+}
+
+// applyRemedies also expects the problem to be gone afterwards.
+func (s site) applyRemedies(t testing.TB, check, want string) {
+	t.Helper()
+	s.runRemedies(t, check, want)
+	if left := problems(t, s.connect(t), check); left != "" {
 		t.Errorf("%s: after the remedy: %s", check, left)
 	}
 }
@@ -148,6 +154,9 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 			}
 			mustMigrate(t, conn, old)
 			execute(t, conn, test.damage)
+			if test.version == newest && (problems(t, conn, "replication") == "") != (test.note == "") {
+				t.Errorf("diagnose found %q", problems(t, conn, "replication"))
+			}
 			stranger := s.as("postgres").connect(t)
 			execute(t, stranger, "set role pg_monitor")
 			for _, c := range []*pgx.Conn{conn, stranger} {
@@ -163,5 +172,34 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 			wantVersionRows(t, conn)
 			wantAnswer(t, conn, "select disposition from pgqueue.enqueue('send')", "CREATED")
 		})
+	}
+}
+
+// U2: migrate does not call a partly restored schema up to date.
+func TestU2_IncompleteRestoreIsNamed(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	source := newDatabase(t)
+	mustMigrate(t, source.connect(t), mustLoad(t))
+	for options, want := range map[string]string{
+		"--section=pre-data --section=data":    "--section=post-data",
+		"--exclude-table=pgqueue.task_history": "lacks the tables task_history",
+	} {
+		s := newDatabase(t)
+		if _, stderr, err := s.run(t, source.dump(t, strings.Fields(options)...), "psql", "-Xq"); err != nil {
+			t.Fatalf("psql: %v\n%s", err, stderr)
+		}
+		conn := s.connect(t)
+		if err := Migrate(t.Context(), conn); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", options, err, want)
+		}
+		if !strings.HasPrefix(options, "--section") {
+			continue
+		}
+		if found := problems(t, conn, "server"); !strings.Contains(found, want) {
+			t.Errorf("diagnose found %q, want %q", found, want)
+		}
+		s.psql(t, source.dump(t, want), "-o", os.DevNull)
+		mustMigrate(t, conn, mustLoad(t))
 	}
 }

@@ -34,6 +34,9 @@ func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify f
 	if found.version > len(loaded) {
 		return checkCompatible(ctx, conn, found.version, len(loaded))
 	}
+	if err := checkComplete(ctx, conn, loaded); err != nil {
+		return err
+	}
 	return m.reportReplication(ctx, found)
 }
 

@@ -47,12 +47,17 @@ func (r replica) awaitCopy(t testing.TB) {
 func (r replica) wantEqual(t testing.TB) {
 	t.Helper()
 	r.awaitCopy(t)
+	r.awaitChanges(t)
+	differ(t, "the subscriber's rows", queueRows(t, r.to), queueRows(t, r.from))
+}
+
+func (r replica) awaitChanges(t testing.TB) {
+	t.Helper()
 	written := value[string](t, r.from, "select pg_logical_emit_message(true, 'test', '')::text")
 	await(t, "the subscriber", nil, func() bool {
 		return value[bool](t, r.from, fmt.Sprintf("select exists (select from pg_stat_replication where application_name = '%s' and write_lsn >= '%s')",
 			r.subscriber.name, written))
 	})
-	differ(t, "the subscriber's rows", queueRows(t, r.to), queueRows(t, r.from))
 }
 
 // churn takes tasks through every kind of change to the two partitions.
@@ -182,7 +187,8 @@ func TestU2_UnfitPublications(t *testing.T) {
 	}
 }
 
-// U2: a replica of each release survives the upgrade by the documented procedure, in either order if both work.
+// U2: a replica of each release survives the upgrade by the documented procedure. Where the subscriber cannot go first, or is behind,
+// its upgrade is rejected.
 func TestHistoryReplicaUpgrade(t *testing.T) {
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {
@@ -190,8 +196,12 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 	}
 	for _, version := range append(olderReleases(t), legacyVersion) {
 		old := build(t, checkout(t, version), "./cmd/pgqueue")
-		for _, first := range []string{"publisher", "subscriber"} {
-			t.Run(fmt.Sprintf("%d/%s first", version, first), func(t *testing.T) {
+		ways := []string{"publisher first", "subscriber first"}
+		if version == 4 {
+			ways = append(ways, "subscriber behind", "via root")
+		}
+		for _, way := range ways {
+			t.Run(fmt.Sprint(version, "/", way), func(t *testing.T) {
 				publisher, subscriber := newDatabase(t), newDatabase(t)
 				publisher.cli(t, old, "migrate")
 				execute(t, publisher.connect(t), string(data))
@@ -199,38 +209,57 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 					execute(t, publisher.connect(t), `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]')`)
 				}
 				subscriber.psql(t, publisher.dump(t, "--schema-only"), "-o", os.DevNull)
-				subscribe(t, publisher, subscriber, "for all tables").upgrade(t, version, first == "subscriber")
+				publication := fmt.Sprintf("for all tables with (publish_via_partition_root = %t)", way == "via root")
+				subscribe(t, publisher, subscriber, publication).upgrade(t, version, way)
 				wantDataWorks(t, subscriber.connect(t))
 			})
 		}
 	}
 }
 
-func (r replica) upgrade(t *testing.T, version int, subscriberFirst bool) {
+func (r replica) upgrade(t *testing.T, version int, way string) {
 	from, to := r.publisher.connect(t), r.subscriber.connect(t)
 	const enqueue = "select pgqueue.enqueue('meanwhile', queue => 'meanwhile')"
-	if subscriberFirst {
+	upgradeEarly := func() {
 		err := migrateTo(t.Context(), to, mustLoad(t), func(string) {})
 		if refused := err != nil && strings.Contains(err.Error(), "upgrade the publisher first"); refused != (version < 9) || err != nil && !refused {
-			t.Fatalf("upgrading the subscriber first: %v", err)
+			t.Fatalf("upgrading the subscriber early: %v", err)
 		}
-		execute(t, from, enqueue)
+	}
+	switch way {
+	case "subscriber first":
+		upgradeEarly()
+	case "subscriber behind":
+		execute(t, r.to, "alter subscription "+r.subscriber.name+" disable")
+		await(t, "the subscription to stop", nil, func() bool {
+			return value[bool](t, r.to, "select pid is null from pg_stat_subscription where subname = current_database()")
+		})
+	}
+	execute(t, from, enqueue)
+	if version == legacyVersion {
+		r.awaitChanges(t)
 	}
 	if said := mustMigrate(t, from, mustLoad(t)); !strings.Contains(said, "Run pgqueue migrate on each subscriber") {
 		t.Errorf("on the publisher, migrate said %q", said)
 	}
 	execute(t, from, enqueue+"; select pgqueue.discard((pgqueue.enqueue('archived')).task_id); select pgqueue.archive_step()")
-
-	if version == legacyVersion { // its upgrade writes to new tables, so the version row cannot arrive
-		execute(t, r.to, "alter subscription "+r.subscriber.name+" disable")
-		mustMigrate(t, to, mustLoad(t))
+	if way == "subscriber behind" {
+		upgradeEarly()
 		execute(t, r.to, "alter subscription "+r.subscriber.name+" enable")
-	} else {
-		await(t, "the version row", nil, func() bool { return value[int](t, r.to, "select max(version) from "+VersionTable) == len(mustLoad(t)) })
 	}
+	if version == legacyVersion { // its upgrade also writes to new tables, so the version row cannot arrive
+		execute(t, to, fmt.Sprint("update pgqueue.schema_migration set version = ", len(mustLoad(t))))
+	}
+	await(t, "the version row", nil, func() bool { return value[int](t, r.to, "select max(version) from "+VersionTable) == len(mustLoad(t)) })
 	if said := mustMigrate(t, to, mustLoad(t)); strings.Contains(said, "refresh publication") {
-		r.subscriber.applyRemedies(t, "replication", "refresh publication")
+		r.subscriber.runRemedies(t, "replication", "refresh publication")
+	}
+	if way == "via root" {
+		r.subscriber.runRemedies(t, "replication", "truncate pgqueue.task_live")
 	}
 	execute(t, from, enqueue)
 	r.wantEqual(t)
+	if found := problems(t, to, "replication"); found != "" {
+		t.Error(found)
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/tern/v2/migrate"
+
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -75,6 +77,14 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 		"tern": func(t *testing.T, s site) {
 			execute(t, s.connect(t), "create schema pgqueue")
 			s.mustTern(t, loaded)
+		},
+		"psql after tern status": func(t *testing.T, s site) {
+			conn := s.connect(t)
+			execute(t, conn, "create schema pgqueue")
+			if _, err := migrate.NewMigrator(t.Context(), conn, VersionTable); err != nil {
+				t.Fatal(err)
+			}
+			s.psql(t, script)
 		},
 		"tern from the first version": func(t *testing.T, s site) {
 			mustMigrate(t, s.connect(t), loaded[:1])

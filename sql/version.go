@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -94,6 +95,37 @@ func (s state) note() string {
 			VersionTable, s.recorded[len(s.recorded)-1], s.version)
 	}
 	return ""
+}
+
+var tableStatement = regexp.MustCompile(`(?m)^\s*(create|drop) table pgqueue\.(\w+)`)
+
+// checkComplete rejects a schema from which a restore has left out tables, or the section with their keys and indexes.
+func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
+	var tables []string
+	for _, m := range loaded {
+		for _, match := range tableStatement.FindAllStringSubmatch(m.source, -1) {
+			if tables = slices.DeleteFunc(tables, func(name string) bool { return name == match[2] }); match[1] == "create" {
+				tables = append(tables, match[2])
+			}
+		}
+	}
+	var missing, keyless string
+	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `select coalesce(string_agg(t.name, ', ') filter (where c.oid is null), ''),
+			coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), '')
+		from unnest($1::text[]) t (name)
+		left join pg_class c on c.relnamespace = to_regnamespace('pgqueue') and c.relname = t.name
+		left join pg_index i on i.indrelid = c.oid and i.indisprimary`, tables).Scan(&missing, &keyless)
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("check the tables: %w", err)
+	case missing != "":
+		return fmt.Errorf("schema pgqueue lacks the tables %s: restore it from a dump that has all of its tables", missing)
+	case keyless != "":
+		return fmt.Errorf("tables such as pgqueue.%s have no primary key: finish the restore, for example with pg_restore --section=post-data", keyless)
+	}
+	return nil
 }
 
 func checkCompatible(ctx context.Context, conn *pgx.Conn, current, own int) error {

@@ -46,7 +46,13 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	if err := sql.MigrateNotify(ctx, conn, a.note); err != nil {
+	note := func(text string) {
+		if !a.json && isTerminal(a.errOut) {
+			text = wrap(text, a.readingWidth(), len("pgqueue: "))
+		}
+		a.note(text)
+	}
+	if err := sql.MigrateNotify(ctx, conn, note); err != nil {
 		return err
 	}
 	after, err := sql.InstalledVersion(ctx, conn)

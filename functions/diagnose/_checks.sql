@@ -32,6 +32,7 @@ values
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),
 	('replication', 'DATABASE', (
 		select 'No publication or subscription is known to break the queue.'
+			|| case when pgqueue._is_subscriber() then ' This is a subscriber: apply remedies for tasks on the publisher.' else '' end
 		where exists (select from pg_publication) or exists (select from pg_subscription_rel))),
 	('statistics', 'DATABASE', 'The sessions of all roles are visible.'),
 	('server', 'DATABASE', format('Schema version %s on PostgreSQL %s, not a standby.', pgqueue.schema_version(),

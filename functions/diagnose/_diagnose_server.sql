@@ -9,6 +9,13 @@ select 'server', 'WARNING'::pgqueue.severity, null::text,
 	'This server is a standby: its data may be stale, and its statistics differ from the primary''s.', 'Run the checks on the primary.'
 where pg_is_in_recovery()
 union all
+select 'server', 'CRITICAL', null,
+	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),
+	'Finish the restore, for example with pg_restore --section=post-data.'
+from pgqueue._queue_tables() t
+where not exists (select from pg_index i where i.indrelid = t.id and i.indisprimary)
+having count(*) > 0
+union all
 select 'notify_queue', case when u.used < 0.5 then 'WARNING' else 'CRITICAL' end::pgqueue.severity, null,
 	format('The server''s notification queue is %s%% full. When it is full, every commit that notifies fails.', round((u.used * 100)::numeric, 1)),
 	'Terminate the listening session that has a long-running transaction. Find it with `select pid, datname, xact_start, query from pg_stat_activity order by xact_start`.'

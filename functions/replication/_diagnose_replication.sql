@@ -5,10 +5,11 @@ language plpgsql
 stable
 as $$
 declare
-	v_recorded integer := (select max(m.version) from pgqueue.schema_migration m);
 	v_version integer := pgqueue.schema_version();
+	v_recorded integer;
 begin
-	if v_recorded <> v_version then
+	select max(m.version) into v_recorded from pgqueue.schema_migration m where m.version <> v_version;
+	if v_recorded is not null then
 		return next row('replication', 'WARNING', null,
 			format('The tables have schema version %s, but pgqueue.schema_migration has version %s from another database.', v_version, v_recorded),
 			format('`pgqueue migrate`, with a binary of schema version %s', greatest(v_recorded, v_version)))::pgqueue.finding;

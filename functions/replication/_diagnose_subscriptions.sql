@@ -1,4 +1,5 @@
--- Enabled subscriptions that copy the queue but lack some of its tables, as they do after an upgrade that adds one.
+-- Enabled subscriptions that copy the queue but lack some of its tables, as they do after an upgrade that adds one, or that cannot
+-- copy a table because it already has rows.
 create or replace function pgqueue._diagnose_subscriptions(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql
@@ -6,10 +7,11 @@ stable
 as $$
 declare
 	v_subscription name;
-	v_table regclass;
-	v_missing text[];
-	v_filled text[];
+	v_table record;
 	v_has_rows boolean;
+	v_missing text[];
+	v_missing_with_rows text[];
+	v_colliding text[];
 begin
 	select s.subname into v_subscription
 	from pg_subscription_rel r
@@ -18,24 +20,37 @@ begin
 	if not found then
 		return;
 	end if;
+	-- In the states i and d, the initial copy has not committed.
 	for v_table in
-		select t.id from pgqueue._queue_tables() t
-		where not exists (select from pg_subscription_rel r where r.srrelid in (t.id, t.root))
-		order by t.id::text
+		select t.id::text as name, r.srrelid is null as missing
+		from pgqueue._queue_tables() t
+		left join pg_subscription_rel r on r.srrelid in (t.id, t.root)
+		where r.srrelid is null or r.srsubstate in ('i', 'd')
+		order by 1
 	loop
-		v_missing := v_missing || v_table::text;
-		-- Rows that the upgrade wrote here would collide with the initial copy.
-		execute format('select exists (select from %s)', v_table) into v_has_rows;
-		if v_has_rows then
-			v_filled := v_filled || v_table::text;
+		execute format('select exists (select from %s)', v_table.name) into v_has_rows;
+		if v_table.missing then
+			v_missing := v_missing || v_table.name;
+		end if;
+		if v_has_rows and v_table.missing then
+			v_missing_with_rows := v_missing_with_rows || v_table.name;
+		elsif v_has_rows then
+			v_colliding := v_colliding || v_table.name;
 		end if;
 	end loop;
 	if v_missing is not null then
 		return query
 		select 'WARNING'::pgqueue.severity,
 			format('Subscription %I does not replicate %s.', v_subscription, array_to_string(v_missing, ', ')),
-			format('Once the publisher is upgraded and publishes them: %s`alter subscription %I refresh publication`',
-				'`truncate ' || array_to_string(v_filled, ', ') || '`, then ', v_subscription);
+			format('Once the publisher is upgraded and publishes them: %s`alter subscription %I refresh publication`. Then run doctor.',
+				'`truncate ' || array_to_string(v_missing_with_rows, ', ') || '`, then ', v_subscription);
+	end if;
+	if v_colliding is not null then
+		return query
+		select 'WARNING'::pgqueue.severity,
+			format('Subscription %I cannot copy the publisher''s rows into %s, which already has rows.', v_subscription,
+				array_to_string(v_colliding, ', ')),
+			format('To replace them with the publisher''s: `truncate %s`', array_to_string(v_colliding, ', '));
 	end if;
 end
 $$;

@@ -12,8 +12,12 @@ begin
 {{- template "no extension" }}
 	if to_regnamespace('pgqueue') is null then
 		create schema pgqueue;
-	-- Who may not create schemas installs in an empty one that was made for him.
-	elsif exists (select from pg_depend d where d.refclassid = 'pg_namespace'::regclass and d.refobjid = to_regnamespace('pgqueue')) then
+	-- An existing schema must be empty, except for the version table that tern creates before it installs anything.
+	elsif exists (
+		select from pg_depend d
+		where d.refclassid = 'pg_namespace'::regclass and d.refobjid = to_regnamespace('pgqueue')
+			and d.objid is distinct from to_regclass('pgqueue.schema_migration')
+	) then
 		if to_regclass('pgqueue.schema_migration') is not null then
 {{- template "read version" . }}
 		end if;

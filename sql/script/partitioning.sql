@@ -3,7 +3,10 @@ Migration 009 renames pgqueue.task to task_live and creates a partitioned table 
 OID follow the rename. The migration is frozen and handles only views, privileges and publications, so the rest is handled here.
 */ -}}
 
-{{- /* A subscription ignores changes to the new pgqueue.task, so it would lose what a publisher that is not yet upgraded sends. */ -}}
+{{- /*
+A subscription ignores changes to the new pgqueue.task, so it would lose whatever the publisher wrote before its own upgrade and has yet
+to send. The publisher's version row shows that all of that has arrived.
+*/ -}}
 {{- define "check subscriber" }}
 do $$
 declare
@@ -12,12 +15,12 @@ begin
 	select s.subname into v_subscription
 	from pg_subscription_rel r
 	join pg_subscription s on s.oid = r.srsubid
-	where s.subenabled and r.srrelid = to_regclass('pgqueue.task') and not exists (select from pgqueue.schema_migration m where m.version >= 9);
+	where r.srrelid = to_regclass('pgqueue.task') and not exists (select from pgqueue.schema_migration m where m.version >= 9);
 	if found then
 		raise exception 'subscription % replicates pgqueue.task into this database: upgrade the publisher first, or tasks would be lost',
 				quote_ident(v_subscription)
-			using hint = format('Nothing was changed. If the publisher is already upgraded, run "alter subscription %I disable", upgrade, '
-				'and enable it again. See "Upgrading a replica" in docs/copies.md.', v_subscription);
+			using hint = 'Nothing was changed. Try again when the subscription has caught up with the publisher''s upgrade, or drop it if '
+				'it is no longer used. See "Upgrading a replica" in docs/copies.md.';
 	end if;
 end
 $$;

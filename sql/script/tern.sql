@@ -16,6 +16,10 @@ begin
 {{- template "checks" }}
 {{- template "no extension" }}
 {{- template "owner" }}
+	if to_regclass('pgqueue.schema_migration') is null then
+		raise exception 'tern does not use pgqueue.schema_migration as its version table'
+			using hint = 'Run it in the directory of these files, or pass their tern.conf with --config.';
+	end if;
 {{- template "read version" . }}
 	if v_version <> {{ .From }} then
 		raise exception 'this database has pgqueue version %, but tern read version {{ .From }}', v_version

@@ -35,8 +35,13 @@ their types. A row above this file's version still wins, so that an old program 
 {{- end }}
 
 {{- define "version table" -}}
-create table pgqueue.schema_migration (version int4 not null);
-insert into pgqueue.schema_migration (version) values (0);
+do $$
+begin
+	if to_regclass('pgqueue.schema_migration') is null then
+		create table pgqueue.schema_migration (version int4 not null);
+	end if;
+end
+$$;
 {{- end }}
 
 {{- /* Leaves one row with .Version. A table in a publication cannot be changed without a replica identity. */ -}}
