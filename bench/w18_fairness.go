@@ -171,10 +171,10 @@ func (e *env) behind(state string, capacity int) variant {
 
 func fairnessBars(g group, add func(g group, what string, value float64, atLeast bool, target float64)) {
 	for _, v := range g.Variants {
-		switch {
-		case g.Name == behindBacklog:
+		switch g.Name {
+		case behindBacklog:
 			add(g, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))), false, 2)
-		case g.Name == weighted:
+		case weighted:
 			add(g, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))), false, 5)
 		}
 	}

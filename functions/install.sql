@@ -193,7 +193,6 @@
 {{ template "outcome/fail.sql" . }}
 {{ template "outcome/snooze_many.sql" . }}
 {{ template "outcome/snooze.sql" . }}
-{{ template "outcome/hand_back.sql" . }}
 {{ template "outcome/list_locked.sql" . }}
 {{ template "outcome/set_progress.sql" . }}
 {{ template "outcome/_deleted.sql" . }}
@@ -284,6 +283,7 @@
 {{ template "lease/_end_lease.sql" . }}
 {{ template "lease/_lock_running.sql" . }}
 {{ template "lease/_hand_back.sql" . }}
+{{ template "lease/hand_back.sql" . }}
 {{ template "lease/_await_lease.sql" . }}
 {{ template "lease/_hold_expired.sql" . }}
 {{ template "lease/_orphaned_leases.sql" . }}
