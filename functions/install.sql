@@ -28,6 +28,7 @@
 {{ template "common/_new_id.sql" . }}
 {{ template "common/_first_id.sql" . }}
 {{ template "common/_limit_waits.sql" . }}
+{{ template "common/_swap_lock_timeout.sql" . }}
 {{ template "common/_claim_mark.sql" . }}
 {{ template "common/_unchanged.sql" . }}
 {{ template "common/_lockable.sql" . }}
@@ -184,7 +185,6 @@
 {{ template "outcome/_backoff.sql" . }}
 {{ template "outcome/_gives_back.sql" . }}
 {{ template "outcome/_ended.sql" . }}
-{{ template "outcome/_swap_lock_timeout.sql" . }}
 {{ template "outcome/_complete_away.sql" . }}
 {{ template "outcome/complete.sql" . }}
 {{ template "outcome/complete_many.sql" . }}
@@ -273,7 +273,6 @@
 {{ template "claim/next_due.sql" . }}
 {{ template "claim/_any_due.sql" . }}
 {{ template "claim/_any_key_opening.sql" . }}
-{{ template "claim/drain_step.sql" . }}
 {{ template "claim/list_unhandled.sql" . }}
 {{ template "claim/pause_queue.sql" . }}
 {{ template "claim/resume_queue.sql" . }}
@@ -406,6 +405,7 @@
 {{ template "maintenance/prune_step.sql" . }}
 {{ template "maintenance/maintain.sql" . }}
 {{ template "maintenance/maintain_all.sql" . }}
+{{ template "maintenance/drain_step.sql" . }}
 {{ template "maintenance/delete_namespace.sql" . }}
 {{ template "maintenance/_wake_step.sql" . }}
 
@@ -415,11 +415,11 @@
 {{ template "replication/_publication_limits.sql" . }}
 {{ template "replication/_root_publications.sql" . }}
 {{ template "replication/_ensure_replica_identity.sql" . }}
-{{ template "replication/_diagnose_publications.sql" . }}
-{{ template "replication/_diagnose_subscriptions.sql" . }}
-{{ template "replication/_diagnose_replication.sql" . }}
 
 -- diagnose
+{{ template "diagnose/_diagnose_publications.sql" . }}
+{{ template "diagnose/_diagnose_subscriptions.sql" . }}
+{{ template "diagnose/_diagnose_replication.sql" . }}
 {{ template "diagnose/_span.sql" . }}
 {{ template "diagnose/schema_version.sql" . }}
 {{ template "diagnose/_checks.sql" . }}
