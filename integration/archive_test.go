@@ -52,7 +52,7 @@ func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
 		from pg_proc p, pg_attribute a
 		where p.pronamespace = 'pgqueue'::regnamespace and p.proname in ('_archive', '_reopen')
 			and a.attrelid = 'pgqueue.task'::regclass and a.attnum > 0 and a.attname not in ('claimable', 'counted', 'kept_for', 'lane', 'suspended_in')
-			and p.prosrc !~ ('t\.' || a.attname || '\M')`)
+			and p.prosrc !~ ('(t|v_old)\.' || a.attname || '\M')`)
 }
 
 func TestM4_ChangeDuringArchiving(t *testing.T) {

@@ -19,20 +19,25 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it changes functions and limits on one node")
 	t.Parallel()
-	for name, fault := range map[string]func(t *testing.T, h *house, role string) (repair func()){
-		"error": func(t *testing.T, h *house, role string) func() {
+	for name, fault := range map[string]func(t *testing.T, h *house, role string, log *watched) (repair func()){
+		"error": func(t *testing.T, h *house, role string, _ *watched) func() {
 			h.exec(t, "revoke execute on function pgqueue.claim from "+quoted(role))
 			return func() { h.exec(t, "select pgqueue.grant_worker($1::text)", role) }
 		},
-		"lock": func(t *testing.T, h *house, _ string) func() {
+		"lock": func(t *testing.T, h *house, _ string, _ *watched) func() {
 			tx := h.openTx(t)
 			exec(t, tx, "lock table pgqueue.queue")
 			return func() { rollBack(t, tx) }
 		},
-		"connection limit": func(t *testing.T, h *house, role string) func() {
+		"connection limit": func(t *testing.T, h *house, role string, log *watched) func() {
 			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
-			h.awaitRow(t, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
-				where datname = current_database() and query like '%pgqueue.' || 'claim(%'`, new(bool))
+			// The pool for claims can have a spare connection, which shows only once a claim has used it.
+			admin := h.conn(t)
+			eventually(t, func() bool {
+				exec(t, admin, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
+					where datname = current_database() and query like '%pgqueue.' || 'claim(%'`)
+				return strings.Contains(log.String(), "SQLSTATE 53300") && strings.Contains(log.String(), "it cannot claim tasks")
+			}, log.String)
 			return func() { h.exec(t, "alter role "+quoted(role)+" connection limit -1") }
 		},
 	} {
@@ -44,7 +49,7 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 			w := (&house{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 			start(t, w)
 			h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
-			repair := fault(t, h, role)
+			repair := fault(t, h, role, log)
 			log.await(t, "it cannot claim tasks", 1)
 			if health := w.Health(); health.Healthy || health.LeaseValid && !strings.Contains(health.Problem, "cannot claim") {
 				t.Errorf("health: %s", show(health))
