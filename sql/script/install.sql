@@ -16,7 +16,7 @@ begin
 	elsif exists (
 		select from pg_depend d
 		where d.refclassid = 'pg_namespace'::regclass and d.refobjid = to_regnamespace('pgqueue')
-			and d.objid is distinct from to_regclass('pgqueue.schema_migration')
+			and d.objid not in (select c.oid from pg_class c where c.relname = 'schema_migration')
 	) then
 		if to_regclass('pgqueue.schema_migration') is not null then
 {{- template "read version" . }}
