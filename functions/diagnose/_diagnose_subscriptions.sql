@@ -22,13 +22,13 @@ begin
 	end if;
 	-- In the states i and d, the initial copy has not committed.
 	for v_table in
-		select t.id::text as name, r.srrelid is null as missing
+		select t.id, t.id::text as name, r.srrelid is null as missing
 		from pgqueue._queue_tables() t
 		left join pg_subscription_rel r on r.srrelid in (t.id, t.root)
 		where r.srrelid is null or r.srsubstate in ('i', 'd')
-		order by 1
+		order by name
 	loop
-		execute format('select exists (select from %s)', v_table.name) into v_has_rows;
+		execute format('select exists (select from %s)', v_table.id) into v_has_rows;
 		if v_table.missing then
 			v_missing := v_missing || v_table.name;
 		end if;
