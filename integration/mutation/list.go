@@ -208,7 +208,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "archived task loses its progress",
-		Edits: []Edit{{"_archive", "t.result, t.progress", "t.result, null"}},
+		Edits: []Edit{{"_archive", "from moved t;", "from moved t; update pgqueue.task_history set progress = null;"}},
 		Tests: "TestM4_ArchivedTasksLookTheSame",
 	},
 	{
