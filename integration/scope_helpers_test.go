@@ -41,7 +41,7 @@ func (e *env) starts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.UUID
 // sweep is what workers call every second.
 func (e *env) sweep(t testing.TB) time.Duration {
 	t.Helper()
-	exec(t, e.pool, "update pgqueue.chore set due_at = 'epoch' where namespace = $1::text", e.ns)
+	exec(t, e.pool, "update pgqueue.chore set due_at = 'epoch' where namespace = $1::text and name = 'wake'", e.ns)
 	next, err := gen.WakeStep(t.Context(), e.pool, gen.WakeStepParams{Namespace: &e.ns})
 	if err != nil {
 		t.Fatalf("wake_step: %v", err)
