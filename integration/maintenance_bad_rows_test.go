@@ -99,7 +99,7 @@ func TestM6_Extremes(t *testing.T) {
 		`select pgqueue.set_retention('200 years', '100000 years -36000000 days', {ns})`,
 		`select pgqueue.declare_schedule('a', '{"task_name": "scheduled"}', every => '1 day', catch_up => '178000000 years', {ns})`,
 		`select pgqueue.declare_schedule('b', '{"task_name": "scheduled"}', every => '900000 days -21599999 hours', {ns})`)
-	_, err := e.pool.Exec(t.Context(), "select pgqueue.declare_scope('k', rate => 1, per => interval '100000000 days' - interval '1 hour' * 2399999999)")
+	_, err := e.pool.Exec(t.Context(), "select pgqueue.declare_scope('k', rate => 1, per => '80000000 days -1919999999 hours')")
 	wantError(t, err, "22023")
 
 	conn := e.session(t, readCommitted, pgtest.Configure(func(config *pgxpool.Config) {
