@@ -259,6 +259,7 @@
 {{ template "claim/_position_setting.sql" . }}
 {{ template "claim/_claim_from.sql" . }}
 {{ template "claim/_every_queue.sql" . }}
+{{ template "claim/_next_due.sql" . }}
 {{ template "claim/_announce.sql" . }}
 {{ template "claim/_hush.sql" . }}
 {{ template "claim/_timeline.sql" . }}

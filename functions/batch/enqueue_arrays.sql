@@ -66,7 +66,7 @@ begin
 	if v_ids is not null then
 		perform pgqueue._notify(v_namespace, q)
 		from (select distinct coalesce(n, 'default') as queue from unnest(coalesce(enqueue_arrays.queues, '{default}')) n) c
-		cross join lateral pgqueue._listened(v_namespace, c.queue, v_created_at) q;
+		cross join lateral pgqueue._listened(v_namespace, c.queue, v_created_at, v_created_at) q;
 		return query select r.* from pgqueue._created_receipts(v_ids, null, enqueue_arrays.queues, enqueue_arrays.priorities, v_created_at) r;
 		return;
 	elsif v_receipts is null then
@@ -92,8 +92,9 @@ begin
 		perform pgqueue._add_members(v_namespace, enqueue_arrays.group_id, v_receipts);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
-	from (select r.queue, min(r.created_at) as created_at from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
-	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at) q;
+	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
+		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
+	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end
 $$;

@@ -50,8 +50,9 @@ begin
 		perform pgqueue._add_earlier(v_namespace, enqueue_many.items, v_receipts);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
-	from (select r.queue, min(r.created_at) as created_at from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
-	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at) q;
+	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
+		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
+	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end
 $$;

@@ -1,7 +1,11 @@
--- Notes that a worker waits for these queues, so that enqueues notify it. A queue's row is rewritten only when less than half of the announced time
--- is left, and is skipped while another worker writes it: that one announces the same.
+-- Notes that a worker waits for these queues, so that enqueues notify it of tasks that are due within p_wait_for. A queue's row is
+-- rewritten only after a sixth of that time, and is skipped while another worker writes it: that one announces the same.
+--
+-- Returns the queues to notify: those with a task that becomes due within the renewed time. Its enqueue may not have notified, and workers
+-- reset their timers only when they are woken. Workers poll three times per p_wait_for, so several renewals can see such a task, and an
+-- enqueue that is uncommitted during the first is not missed.
 create or replace function pgqueue._announce(p_namespace text, p_queues text[], p_wait_for interval)
-returns void
+returns setof text
 language plpgsql
 volatile
 as $$
@@ -13,7 +17,7 @@ declare
 	v_lock_timeout text;
 begin
 	foreach v_queue in array p_queues loop
-		select q.waiting_until > v_now + (v_until - v_now) / 2 into v_announced
+		select q.waiting_until > v_until - (v_until - v_now) / 6 into v_announced
 		from pgqueue.queue q
 		where q.namespace = p_namespace and q.name = v_queue;
 		continue when v_announced;
@@ -37,6 +41,10 @@ begin
 		set idle_until = greatest(q.idle_until, v_until), waiting_until = greatest(q.idle_until, v_until)
 		from free f
 		where q.namespace = p_namespace and q.name = f.name;
+		continue when not found;
+		if pgqueue._next_due(p_namespace, array[v_queue], null, v_now) <= v_until then
+			return next v_queue;
+		end if;
 	end loop;
 end
 $$;

@@ -78,7 +78,7 @@ begin
 					end if;
 				end if;
 				if v_found.promoted then
-					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
+					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
 				end if;
 				if v_found.suspects then
 					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
@@ -116,7 +116,7 @@ begin
 	if claim.wait_for is null then
 		return;
 	elsif claim.wait_for > interval '0' and v_left = v_most then
-		perform pgqueue._announce(v_namespace, v_queues, claim.wait_for);
+		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for) q;
 	elsif claim.wait_for = interval '0' and v_left < v_most then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_left > 0, v_task_names) q;
 	end if;

@@ -20,7 +20,6 @@ declare
 	v_queues text[];
 	v_task_names text[];
 	v_due timestamptz;
-	v_crowded text[];
 begin
 	if next_due.since not between interval '0' and interval '1 day' then
 		raise exception using errcode = '22023', message = format('since is %s, it must be from 0 to 1 day', next_due.since);
@@ -31,40 +30,8 @@ begin
 	where l.namespace = v_namespace and l.id = next_due.lease_id and l.expires_at > v_now;
 	if not found then
 		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', next_due.lease_id);
-	elsif '*' = any (v_queues) then
-		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
 	end if;
-	-- Finding the priorities in use reads the front of the queue. Where claims found that expensive, probe every possible priority instead.
-	v_crowded := array(select q from unnest(v_queues) q where current_setting(pgqueue._position_setting(v_namespace, q), true) <> '');
-	with recursive level (name, priority) as (
-		select q, 101 from unnest(v_queues) q
-		union all
-		select l.name, case when l.name = any (v_crowded) then l.priority - 1 else (
-			select t.priority::integer
-			from pgqueue.task_live t
-			where t.namespace = v_namespace and t.queue = l.name and t.claimable and t.priority < l.priority
-			order by t.priority desc
-			limit 1) end
-		from level l
-		where l.priority > -100
-	)
-	select min(n.run_after) into v_due
-	from level q
-	cross join (values ('t'), ('u')) a (lane) -- the other lanes hold only due tasks
-	cross join lateral (
-		select s.run_after
-		from (
-			select t.run_after, t.name
-			from pgqueue.task_live t
-			where t.namespace = v_namespace and t.queue = q.name and t.claimable and t.priority = q.priority and t.lane = a.lane and t.run_after > v_after
-			order by t.run_after
-			limit 1000
-		) s
-		where (s.name = any (v_task_names)) is not false
-			and not exists (select from pgqueue.queue o where o.namespace = v_namespace and o.name = q.name and o.paused_at is not null)
-		limit 1
-	) n
-	where q.priority <= 100;
+	v_due := pgqueue._next_due(v_namespace, v_queues, v_task_names, v_after);
 	return greatest(least(v_due - v_now, interval '24 hours'), interval '0');
 end
 $$;

@@ -46,7 +46,7 @@ begin
 			enqueue.group_id, null, null, false, 1, false, null, enqueue.fairness_key)::pgqueue._request, coalesce(enqueue.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	end if;

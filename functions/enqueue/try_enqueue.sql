@@ -47,7 +47,7 @@ begin
 			null, try_enqueue.fairness_key)::pgqueue._request, coalesce(try_enqueue.wait, true));
 	end if;
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	end if;
 	return v_receipt;
 end

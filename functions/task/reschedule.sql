@@ -38,7 +38,7 @@ begin
 	if v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then
 		perform pgqueue._move_deadline(v_namespace, reschedule.task_id, v_due);
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q; -- idle workers reset their timers
+	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_due) q; -- idle workers reset their timers
 	return v_due;
 end
 $$;

@@ -68,7 +68,7 @@ begin
 		return next v_result;
 	end loop;
 	foreach v_queue in array v_queues loop
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
 	end loop;
 end
 $$;

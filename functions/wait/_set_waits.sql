@@ -11,11 +11,12 @@ declare
 	v_rest text[] := nullif(v_waits[2:], '{}');
 	v_claimable boolean := pgqueue._claimable('READY', v_first);
 	v_queue text;
+	v_run_after timestamptz;
 begin
 	update pgqueue.task_live t
 	set claimable = v_claimable, waits_for = v_first, also_waits_for = v_rest
 	where t.namespace = p_namespace and t.id = p_task_id
-	returning t.queue into v_queue;
-	return array(select q from pgqueue._listened(p_namespace, v_queue, v_now) q where v_claimable);
+	returning t.queue, t.run_after into v_queue, v_run_after;
+	return array(select q from pgqueue._listened(p_namespace, v_queue, v_now, v_run_after) q where v_claimable);
 end
 $$;

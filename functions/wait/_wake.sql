@@ -19,7 +19,7 @@ begin
 	) w;
 	if v_reasons is not null then
 		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_places); -- by itself, because a join can skip one of its sides
-		return query select q from unnest(v_queues) n cross join lateral pgqueue._listened(p_namespace, n, v_now) q;
+		return query select q from unnest(v_queues) n cross join lateral pgqueue._listened(p_namespace, n, v_now, v_now) q;
 	end if;
 end
 $$;
