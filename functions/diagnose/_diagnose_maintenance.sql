@@ -54,7 +54,7 @@ begin
 	select 'expired_windows', 'WARNING', p_namespace,
 		format('There are windows that expired %s ago.', pgqueue._span(p_now - w.since)),
 		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
-	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace) w
+	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace and isfinite(x.expires_at)) w
 	where w.since <= p_now - interval '7 days'
 	union all
 	-- Keys are hashes: the first ones are a fair sample.

@@ -23,8 +23,8 @@ begin
 	select w.task_name::text, w.window_key::text, w.task_id, t.status, w.accepted_at, w.expires_at
 	from pgqueue.unique_window w
 	left join lateral (select h.status from pgqueue.task h where h.namespace = v_namespace and h.id = w.task_id limit 1) t on true
-	where w.namespace = v_namespace and w.expires_at > v_now and w.task_name = coalesce(list_windows.task_name, w.task_name)
-		and w.task_id = coalesce(list_windows.task_id, w.task_id)
+	where w.namespace = v_namespace and w.expires_at > v_now and isfinite(w.expires_at)
+		and w.task_name = coalesce(list_windows.task_name, w.task_name) and w.task_id = coalesce(list_windows.task_id, w.task_id)
 	order by w.expires_at
 	limit v_max;
 end

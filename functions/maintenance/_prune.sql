@@ -39,7 +39,8 @@ begin
 	delete from pgqueue.unique_window w
 	where w.namespace = p_namespace and w.ctid = any (array(
 		select o.ctid from pgqueue.unique_window o
-		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		where o.namespace = p_namespace and o.expires_at <= p_now and isfinite(o.expires_at)
+			and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 		order by o.expires_at limit p_max for update skip locked));
 	get diagnostics windows = row_count;
 	unfinished := unfinished or windows = p_max;

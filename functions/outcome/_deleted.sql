@@ -20,7 +20,9 @@ begin
 		return;
 	end if;
 	select exists (select from pgqueue.group_member m where m.namespace = p_namespace),
-		exists (select from pgqueue.unique_window w where w.namespace = p_namespace and w.expires_at > v_now),
+		(select w.expires_at from pgqueue.unique_window w
+			where w.namespace = p_namespace and w.expires_at > v_now and isfinite(w.expires_at)
+			order by w.expires_at limit 1) is not null,
 		exists (select from pgqueue.step s where s.namespace = p_namespace)
 	into v_groups, v_windows, v_steps;
 	if not v_steps and p_attempted is not null then
