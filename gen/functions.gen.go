@@ -1514,6 +1514,7 @@ type ClaimParams struct {
 	Namespace     *string
 	Prefetch      *int
 	PrefetchBytes *int64
+	Polling       *bool
 }
 
 // Claim calls pgqueue.claim.
@@ -1528,10 +1529,12 @@ type ClaimParams struct {
 //
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
-// queues notify channel 'pgqueue:<namespace>' for this long, with the queue name (or *, if you claimed from *) as payload.
-// Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; this
-// suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. namespace: default
-// 'default'.
+// queues notify channel 'pgqueue:<namespace>' for this long, with the queue name (or *, if you claimed from *) as payload. A
+// task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to
+// catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this
+// suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for
+// 0, also suppress them if the claim finds nothing; for a worker that keeps being notified of tasks that it cannot start.
+// Default false. namespace: default 'default'.
 //
 // prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and
 // tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for
@@ -1550,6 +1553,7 @@ func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "prefetch", "integer", p.Prefetch)
 	optional(&a, "prefetch_bytes", "bigint", p.PrefetchBytes)
+	optional(&a, "polling", "boolean", p.Polling)
 	return many(ctx, db, claimedTaskColumns, "pgqueue.claim", &a, claimedTaskTargets)
 }
 

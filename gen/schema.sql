@@ -917,7 +917,8 @@ create function pgqueue.claim(
 	wait_for interval default null,
 	namespace text default null,
 	prefetch integer default null,
-	prefetch_bytes bigint default null
+	prefetch_bytes bigint default null,
+	polling boolean default null
 ) returns setof pgqueue.claimed_task;
 
 -- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or

@@ -19,12 +19,13 @@ type claimResult struct {
 }
 
 // claim starts runs of due tasks. Their contexts do not end with ctx, because the worker drains.
-func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration) (claimResult, error) {
+func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration, polling bool) (claimResult, error) {
 	under := w.leases.beginClaim()
 	if under == nil {
 		return claimResult{}, errNoLease
 	}
 	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.client.namespace}
+	p.Polling = optional(polling)
 	if prefetch > 0 {
 		p.PrefetchBytes = new(int64(maxPrefetchBytes))
 	}

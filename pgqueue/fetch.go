@@ -30,7 +30,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		w.look.reset()
 		begun := time.Now()
 		w.vitals.claimingSince.CompareAndSwap(nil, &begun)
-		claimed, err := w.claim(claiming, most, prefetch, p.waitFor())
+		claimed, err := w.claim(claiming, most, prefetch, p.waitFor(), p.polling())
 		a.returned, a.taskBytes = time.Now(), claimed.bytes/max(claimed.tasks, 1)
 		w.recordClaim(err)
 		more = claimed.tasks >= most-prefetch

@@ -11,6 +11,10 @@ const (
 	// flowInterval is how often the worker looks for the tasks of a flow. A claim, its outcomes and a notification cost nearly the same for
 	// one task as for many, and commits that notify wait for each other.
 	flowInterval = 5 * time.Millisecond
+	// maxFutileWakes is how many more futile than useful wake-ups in quick succession make the worker poll for pollingPeriod, as in a flow.
+	// The tasks are then rate-limited, delayed or of other types, and their producers would wait for each other only to wake it again.
+	maxFutileWakes = 8
+	pollingPeriod  = time.Second
 )
 
 // pace tells when to look for tasks again. An idle worker has the database notify it; in a flow of tasks it looks by itself, every few
@@ -26,6 +30,27 @@ type pace struct {
 	told  time.Time // until then the database surely knows that this worker waits
 	again bool      // the previous look announced this worker; this one catches what came in just before that
 	pause time.Duration
+
+	wokenSoon   bool // the last wait was ended by a wake-up within idleAfter
+	futileWakes int
+	pollUntil   time.Time
+}
+
+// polling reports whether the worker has turned notifications off because they brought no tasks.
+func (p *pace) polling() bool { return time.Now().Before(p.pollUntil) }
+
+// countWake records whether the claim that followed a wake-up found tasks.
+func (p *pace) countWake(tasks int) {
+	switch {
+	case !p.wokenSoon || p.quiet:
+	case tasks > 0:
+		p.futileWakes = max(p.futileWakes-1, 0)
+	case p.futileWakes+1 < maxFutileWakes:
+		p.futileWakes++
+	default:
+		p.futileWakes, p.pollUntil = 0, time.Now().Add(pollingPeriod)
+	}
+	p.wokenSoon = false
 }
 
 // waitFor is what the next claim says of the worker.
@@ -46,8 +71,9 @@ func (p *pace) next(ctx context.Context, begun time.Time, tasks int) {
 	if tasks > 0 {
 		p.found = time.Now()
 	}
+	p.countWake(tasks)
 	flowed := p.flows
-	p.flows = gap < flowGap && (p.flows || tasks > 0)
+	p.flows = p.polling() || gap < flowGap && (p.flows || tasks > 0)
 	switch {
 	case p.flows:
 		p.wake.wait(ctx, flowInterval)
@@ -67,7 +93,15 @@ func (p *pace) next(ctx context.Context, begun time.Time, tasks int) {
 	}
 	// Only what is enqueued after the worker has said that it waits brings a notification, so it looks once more after that.
 	p.again = !told && tasks == 0
-	if told && !p.timer.wait(ctx, p.wake, begun, pause) {
+	if !told {
+		return
+	}
+	idleSince := time.Now()
+	woken := p.timer.wait(ctx, p.wake, begun, pause)
+	if !woken {
 		p.pause = min(2*p.pause, p.poll)
+	}
+	if p.wokenSoon = woken && time.Since(idleSince) < idleAfter; !p.wokenSoon {
+		p.futileWakes = 0
 	}
 }

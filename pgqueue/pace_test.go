@@ -54,3 +54,37 @@ func TestPace(t *testing.T) {
 		expect("idle", 0, poll*9/10, poll*11/10, waits)
 	})
 }
+
+func TestPacePollsAfterFutileWakes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		idle  time.Duration // before each wake-up
+		tasks []int         // what the claims find, repeated
+		polls bool
+	}{
+		"always futile": {time.Millisecond, []int{0}, true},
+		"mostly futile": {5 * time.Millisecond, []int{0, 0, 0, 1}, true},
+		"half useful":   {15 * time.Millisecond, []int{0, 1}, false},
+		"infrequent":    {2 * idleAfter, []int{0}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				p := pace{wake: newSignal(), poll: time.Hour, pause: time.Hour}
+				for i := 0; i < 50 && !p.polling(); i++ {
+					p.wake.reset()
+					ring := time.AfterFunc(c.idle, p.wake.ring)
+					p.next(t.Context(), time.Now(), c.tasks[i%len(c.tasks)])
+					ring.Stop()
+				}
+				if p.polling() != c.polls || (*p.waitFor() == 0) != c.polls {
+					t.Fatalf("polling is %t with wait_for %s, want %t", p.polling(), *p.waitFor(), c.polls)
+				}
+				time.Sleep(pollingPeriod)
+				if p.next(t.Context(), time.Now(), 0); p.polling() || *p.waitFor() == 0 {
+					t.Error("notifications stay off")
+				}
+			})
+		})
+	}
+}

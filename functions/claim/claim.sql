@@ -5,7 +5,8 @@ create or replace function pgqueue.claim(
 	wait_for interval default null,
 	namespace text default null,
 	prefetch integer default null,
-	prefetch_bytes bigint default null)
+	prefetch_bytes bigint default null,
+	polling boolean default null)
 returns setof pgqueue.claimed_task
 language plpgsql
 volatile
@@ -117,7 +118,7 @@ begin
 		return;
 	elsif claim.wait_for > interval '0' and v_left = v_most then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for) q;
-	elsif claim.wait_for = interval '0' and v_left < v_most then
+	elsif claim.wait_for = interval '0' and (v_left < v_most or claim.polling) then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_left > 0, v_task_names) q;
 	end if;
 end
@@ -125,7 +126,7 @@ $$;
 comment on function pgqueue.claim is
 'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
 A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while the queue has very many tasks of other types.
-lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. namespace: default ''default''.
+lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';

@@ -18,6 +18,8 @@ declare
 	v_dependent boolean;
 	v_waits text[];
 	v_runs integer;
+	v_old_queue text;
+	v_old_start timestamptz;
 	v_receipt pgqueue.receipt;
 	v_policy jsonb := pgqueue._policy(r.backoff, r.max_backoff, r.timeout, r.lease);
 begin
@@ -33,7 +35,7 @@ begin
 	if not found then
 		return null;
 	end if;
-	select pgqueue._waits(t.waits_for, t.also_waits_for), t.lease_number into v_waits, v_runs
+	select pgqueue._waits(t.waits_for, t.also_waits_for), t.lease_number, t.queue, t.run_after into v_waits, v_runs, v_old_queue, v_old_start
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 	for no key update skip locked;
@@ -69,6 +71,9 @@ begin
 		returning 1, t.id, 'REPLACED'::pgqueue.disposition, 'ACTIVE'::pgqueue.duplicate_match, false, t.queue, t.status, t.priority::integer, t.run_after, t.attempt, t.created_at,
 			null::text, null::text, null::jsonb, null::uuid, null::uuid
 		into v_receipt;
+		if v_receipt.run_after < v_old_start or v_receipt.queue <> v_old_queue then
+			perform pgqueue._notify(p_namespace, q) from pgqueue._listened(p_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
+		end if;
 		if r.awaits is not null or pgqueue._is_wait(v_waits[1], 'key') then
 			-- The group changes, so a retried task no longer waits for one failed member: the group is decided again.
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));

@@ -1,0 +1,169 @@
+package integration_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// idleWorker is a SQL worker that waits for one queue with a wait_for of 3 seconds, on a stopped clock.
+type idleWorker struct {
+	*env
+	queue    string
+	lease    uuid.UUID
+	listener *pgx.Conn
+	forward  func(time.Duration)
+}
+
+func newIdleWorker(t *testing.T, queue string) *idleWorker {
+	t.Helper()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	w := &idleWorker{env: e, queue: queue, listener: e.session(t, readCommitted), forward: func(d time.Duration) { clock.forward(t, d) }}
+	w.lease = value[uuid.UUID](t, e.pool, "select pgqueue.open_lease('w', '1 hour', queues => array[$1::text], namespace => $2)", queue, e.ns)
+	exec(t, w.listener, `listen "pgqueue:`+e.ns+`"`)
+	w.poll(t, 0, false)
+	return w
+}
+
+// expect runs a statement whose parameter is the namespace, and checks whether it notifies the worker.
+func (w *idleWorker) expect(t *testing.T, notified bool, sql string, args ...any) {
+	t.Helper()
+	exec(t, w.pool, sql, append([]any{w.ns}, args...)...)
+	var want []string
+	if notified {
+		want = []string{w.queue}
+	}
+	if got := w.notifications(t, w.listener); !slices.Equal(got, want) {
+		t.Errorf("%s: notified %q, want %q", sql, got, want)
+	}
+}
+
+func (w *idleWorker) poll(t *testing.T, after time.Duration, notified bool) {
+	t.Helper()
+	w.forward(after)
+	w.expect(t, notified, "select pgqueue.claim($2, max_tasks => 10, wait_for => '3 s', namespace => $1)", w.lease)
+}
+
+func TestEnqueuesNotifyOnlyOfUsableTasks(t *testing.T) {
+	t.Parallel()
+	w := newIdleWorker(t, "default")
+	for _, sql := range []string{
+		"select pgqueue.enqueue('a', delay => $2::text::interval, namespace => $1)",
+		"select pgqueue.try_enqueue('a', delay => $2::text::interval, namespace => $1)",
+		"select pgqueue.enqueue_unique('a', to_jsonb(random()), delay => $2::text::interval, namespace => $1)",
+		"select pgqueue.try_enqueue_unique('a', to_jsonb(random()), delay => $2::text::interval, namespace => $1)",
+		"select pgqueue.enqueue_arrays('{a,a}', delays => array['1 day', $2::text]::interval[], namespace => $1)",
+		`select pgqueue.enqueue_many('{"task_name": "a", "delay": "1 day"}' || jsonb_build_array(jsonb_build_object('task_name', 'a', 'delay', $2::text)),
+			namespace => $1)`,
+		"select pgqueue.reschedule((pgqueue.enqueue('a', delay => '1 day', namespace => $1)).task_id, delay => $2::text::interval, namespace => $1)",
+	} {
+		w.expect(t, true, sql, "0")
+		w.expect(t, true, sql, "2 s")
+		w.expect(t, false, sql, "3 s")
+		w.expect(t, false, "select pgqueue.pause_queue('default', $1)")
+		w.expect(t, false, sql, "0")
+		exec(t, w.pool, "select pgqueue.resume_queue('default', $1)", w.ns)
+		if got := w.notifications(t, w.listener); !slices.Contains(got, "default") {
+			t.Errorf("resume_queue notified %q", got)
+		}
+	}
+	w.forward(time.Minute)
+	w.expect(t, false, "select pgqueue.enqueue('a', run_after => '2000-01-01', namespace => $1)")
+}
+
+// L19: a worker that sets its timer only when it is woken hears of a delayed task before it is due.
+func TestL19_PollNotifiesOfApproachingTask(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"default", "*"} {
+		t.Run(queue, func(t *testing.T) {
+			t.Parallel()
+			w := newIdleWorker(t, queue)
+			w.expect(t, false, "select pgqueue.enqueue('a', delay => '4500 ms', namespace => $1)")
+			w.poll(t, time.Second, false)
+			w.poll(t, time.Second, true)
+			w.poll(t, time.Millisecond, false) // the claim that the notification causes
+		})
+	}
+}
+
+// L19: the enqueue is still uncommitted when a poll extends the wait over its task.
+func TestL19_PollNotifiesOfLateCommit(t *testing.T) {
+	t.Parallel()
+	w := newIdleWorker(t, "default")
+	producer := w.session(t, readCommitted)
+	exec(t, producer, "begin")
+	exec(t, producer, "select pgqueue.enqueue('a', delay => '3 s', namespace => $1)", w.ns)
+	w.poll(t, time.Second, false)
+	exec(t, producer, "commit")
+	w.poll(t, time.Second, true)
+}
+
+// L19: a replaced task notifies if it starts earlier or enters the worker's queue. Debouncing does not.
+func TestL19_ReplacedTaskNotifies(t *testing.T) {
+	t.Parallel()
+	for name, sql := range map[string]string{
+		"single": "select pgqueue.enqueue('a', queue => $2, delay => $3::text::interval, active_key => 'k', on_duplicate => 'LATEST', namespace => $1)",
+		"batch": `select pgqueue.enqueue_arrays('{a}', queues => array[$2::text], delays => array[$3::text::interval], active_keys => '{k}',
+			on_duplicates => '{LATEST}', namespace => $1)`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newIdleWorker(t, "default")
+			w.expect(t, false, sql, "default", "1 day")
+			w.expect(t, false, sql, "default", "1 hour")
+			w.expect(t, true, sql, "default", "1 s")
+			w.expect(t, false, sql, "default", "2 s")
+			w.expect(t, false, sql, "other", "2 s")
+			w.expect(t, true, sql, "default", "2 s")
+		})
+	}
+}
+
+func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
+	t.Parallel()
+	w := newIdleWorker(t, "default")
+	const enqueue = "select pgqueue.enqueue('a', delay => '1 s', namespace => $1)"
+	w.expect(t, false, "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)", w.lease)
+	w.expect(t, false, enqueue)
+	w.poll(t, 0, true) // of the task that it missed
+	w.expect(t, true, enqueue)
+}
+
+// A Go worker turns notifications off during a stream of tasks that it cannot start, still runs other tasks, and turns them on again.
+func TestWorkerTurnsFutileNotificationsOff(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for name, enqueue := range map[string]string{
+		"another type": "select pgqueue.enqueue('other')",
+		"a closed key": "select pgqueue.enqueue('job', '{}', resource_keys => '{k}')",
+		"due soon":     "select pgqueue.enqueue('job', '{}', delay => '10 minutes')",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHouse(t)
+			h.exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")
+			w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
+			start(t, w)
+			h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+			conn := h.conn(t)
+			for deadline := time.Now().Add(time.Minute); value[bool](t, conn, "select waiting_until is not null from pgqueue.queue"); {
+				if time.Now().After(deadline) {
+					t.Fatal("notifications stay on")
+				}
+				exec(t, conn, enqueue)
+			}
+			h.exec(t, "select pgqueue.enqueue('job', '{}')")
+			h.awaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
+			h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
+		})
+	}
+}
