@@ -281,6 +281,7 @@
 -- lease
 {{ template "lease/_prune_leases.sql" . }}
 {{ template "lease/_end_lease.sql" . }}
+{{ template "lease/_running_tasks.sql" . }}
 {{ template "lease/_lock_running.sql" . }}
 {{ template "lease/_hand_back.sql" . }}
 {{ template "lease/hand_back.sql" . }}

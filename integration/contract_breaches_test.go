@@ -24,8 +24,8 @@ func TestContractsFindBreaches(t *testing.T) {
 		"a procedure commits, so it cannot run as its owner: it touches no table and names operators in full": `create procedure pgqueue.careless()
 			language plpgsql as $$ begin delete from pgqueue.task; end $$`,
 		"a public function pins its search path":                                                                 "alter function pgqueue.claim set search_path = pg_catalog, public",
-		"an internal function has no settings, except that PL/pgSQL may pin its plans":                           "alter function pgqueue._new_id set search_path = pg_catalog",
-		"a public function may change planner settings, nothing else":                                            "alter function pgqueue.claim set row_security = off",
+		"an internal function has no settings, except that PL/pgSQL may have a planner profile":                  "alter function pgqueue._new_id set search_path = pg_catalog",
+		"a public function has one planner profile and no other settings":                                        "alter function pgqueue.claim reset jit",
 		"who may call _ended first says how to plan: what it keeps for the session is planned by complete alone": "alter function pgqueue.cancel reset plan_cache_mode",
 		"a public function looks whether its caller may work in the namespace, under its own name":               body("perform pgqueue._authorized('claim', careless.namespace);"),
 		"PUBLIC may execute nothing":                                           head + "begin end $$",

@@ -39,6 +39,16 @@ with function as (
 )
 `
 
+// The planner profiles of functions/README.md.
+const profilesSQL = `, profile (name, settings) as (values
+	('lookup', '{enable_seqscan=off}'::text[]),
+	('hot', '{enable_seqscan=off,cpu_index_tuple_cost=100,plan_cache_mode=force_generic_plan,jit=off}'),
+	('indexed', '{enable_seqscan=off,enable_bitmapscan=off,random_page_cost=0,cpu_index_tuple_cost=100,plan_cache_mode=force_generic_plan,jit=off}'),
+	('custom', '{enable_seqscan=off,plan_cache_mode=force_custom_plan,jit=off}'),
+	('free', '{jit=off}')
+)
+`
+
 // R1 and the house's rules for functions, read from the catalog.
 func TestR1_FunctionContract(t *testing.T) {
 	slow.Test(t)
@@ -74,14 +84,12 @@ var functionRules = map[string]string{
 	"a public function pins its search path": functionsSQL + `
 		select format('%s: %s', signature, proconfig) from function
 		where public and prokind = 'f' and not 'search_path=pg_catalog, pg_temp' = any (coalesce(proconfig, '{}'))`,
-	"an internal function has no settings, except that PL/pgSQL may pin its plans": functionsSQL + `
-		select format('%s: %s', signature, c) from function, unnest(proconfig) c
-		where not public and (language = 'sql' or c not in ('enable_seqscan=off', 'cpu_index_tuple_cost=100', 'plan_cache_mode=force_generic_plan', 'jit=off',
-			'enable_bitmapscan=off', 'plan_cache_mode=force_custom_plan'))`,
-	"a public function may change planner settings, nothing else": functionsSQL + `
-		select format('%s: %s', signature, c) from function, unnest(proconfig) c
-		where public and c not in ('search_path=pg_catalog, pg_temp', 'enable_seqscan=off', 'enable_hashjoin=off', 'enable_mergejoin=off',
-			'cpu_index_tuple_cost=100', 'jit=off') and c !~ '^plan_cache_mode='`,
+	"an internal function has no settings, except that PL/pgSQL may have a planner profile": functionsSQL + profilesSQL + `
+		select format('%s: %s', signature, proconfig) from function
+		where not public and proconfig is not null and (language = 'sql' or proconfig not in (select settings from profile))`,
+	"a public function has one planner profile and no other settings": functionsSQL + profilesSQL + `
+		select format('%s: %s', signature, proconfig) from function
+		where public and prokind = 'f' and proconfig[2:] in (select settings from profile) is not true`,
 	"who may call _ended first says how to plan: what it keeps for the session is planned by complete alone": functionsSQL + `
 		select signature from function
 		where public and prosrc ~ 'pgqueue\.(_ended|_reap_lease)\(' and coalesce(proconfig::text, '') !~ 'plan_cache_mode=force_(custom|generic)_plan'`,

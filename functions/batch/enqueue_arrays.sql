@@ -30,9 +30,11 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
-set enable_seqscan = off
 -- Keep one plan. The server would otherwise plan anew for arrays of another length, which takes longer than the batch itself.
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue_arrays', enqueue_arrays.namespace);

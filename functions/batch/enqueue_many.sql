@@ -10,9 +10,11 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
-set enable_seqscan = off
 -- See enqueue_arrays.
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue_many', enqueue_many.namespace);

@@ -11,20 +11,25 @@ declare
 begin
 	return query
 	with free as materialized (
-		select q.name
-		from pgqueue.queue q
-		where q.namespace = p_namespace and q.name = any (p_queues) and q.idle_until > v_now and (q.waiting_until is null) <> p_quiet
-			and (not p_quiet or p_task_names is null or not exists (
-				select from pgqueue.lease l
-				where l.namespace = p_namespace and l.closed_at is null and l.expires_at > v_now
-					and (l.queues && array[q.name, '*']) is not false and (l.task_names <@ p_task_names) is not true))
-			and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
-		for no key update skip locked
+		select k.place
+		from unnest(p_queues) i (name)
+		cross join lateral (
+			select q.ctid as place
+			from pgqueue.queue q
+			where q.namespace = p_namespace and q.name = i.name and q.idle_until > v_now and (q.waiting_until is null) <> p_quiet
+				and (not p_quiet or p_task_names is null or not exists (
+					select from pgqueue.lease l
+					where l.namespace = p_namespace and l.closed_at is null and l.expires_at > v_now
+						and (l.queues && array[q.name, '*']) is not false and (l.task_names <@ p_task_names) is not true))
+				and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
+			limit 1
+			for no key update skip locked
+		) k
 	), changed as (
 		update pgqueue.queue q
 		set waiting_until = case when not p_quiet then q.idle_until end
 		from free f
-		where q.namespace = p_namespace and q.name = f.name
+		where q.namespace = p_namespace and q.ctid = f.place
 		returning q.name
 	)
 	select c.name from changed c where not p_quiet;

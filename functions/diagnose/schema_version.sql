@@ -5,6 +5,7 @@ stable
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 begin
 	-- Not the row, which a partial restore or replication can remove, repeat or change.

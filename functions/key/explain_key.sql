@@ -9,6 +9,12 @@ stable
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('explain_key', explain_key.namespace);
@@ -31,7 +37,7 @@ begin
 				)) as task_id
 		) l
 		left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = l.task_id limit 1) t on true
-		left join pgqueue.lease s on s.namespace = v_namespace and s.id = t.lease_id;
+		left join lateral (select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) s on true;
 		v_answer.kind := 'ACTIVE';
 		v_answer.task_id := v.task_id;
 		v_answer.status := v.status;

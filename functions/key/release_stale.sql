@@ -8,16 +8,17 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
 	v_max integer := coalesce(release_stale.max_keys, 10000);
 	v_namespace text;
 	v_start uuid := gen_random_uuid();
-	v_keys uuid[];
+	v_places tid[];
 	v_deleted bigint;
 	v_total bigint := 0::bigint;
 begin
@@ -43,11 +44,11 @@ begin
 				select true from pgqueue.task_live t
 				where t.namespace = v_namespace and t.id = k.task_id and t.status in ('READY', 'RUNNING')) is null
 		)
-		select array_agg(l.key) into v_keys
+		select array_agg(l.place) into v_places
 		from free f
 		-- limit 1 and the array keep the planner, which may know nothing of the tables yet, from joins that read them whole for each key.
 		cross join lateral (
-			select u.key
+			select u.ctid as place
 			from pgqueue.unique_lock u
 			where u.namespace = v_namespace and u.key = f.key and u.task_id = f.task_id
 				and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
@@ -56,7 +57,7 @@ begin
 		) l;
 		-- Whoever puts a settled task back to READY locks its key's row first. These rows are locked here, so this second look decides.
 		delete from pgqueue.unique_lock l
-		where l.namespace = v_namespace and l.key = any (v_keys)
+		where l.namespace = v_namespace and l.ctid = any (v_places)
 			and (
 				select true
 				from unnest(l.task_id || l.beside) i (id)

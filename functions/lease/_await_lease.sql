@@ -7,6 +7,7 @@ volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
+	v_running uuid[];
 begin
 	begin
 		perform pgqueue._limit_waits(case when p_keep = '{}' then '500ms' else v_lock_timeout end);
@@ -17,12 +18,17 @@ begin
 			raise;
 		end if;
 	end;
+	v_running := pgqueue._running_tasks(p_namespace, p_lease_id);
 	begin
 		perform pgqueue._limit_waits('500ms');
-		perform from pgqueue.task_live t
-		where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' and t.id <> all (p_keep)
-		order by t.id
-		for no key update;
+		perform from unnest(v_running) r (id)
+		cross join lateral (
+			select from pgqueue.task_live t
+			where t.namespace = p_namespace and t.id = r.id and t.status = 'RUNNING' and (t.lease_id = p_lease_id) is true
+				and t.id <> all (p_keep)
+			limit 1
+			for no key update
+		) l;
 		raise lock_not_available; -- releases the locks, which include tasks that have ended meanwhile
 	exception when lock_not_available then
 		return;

@@ -32,8 +32,7 @@ begin
 	end if;
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for update skip locked;
 	v_fenced := found;
-	perform from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' limit 1;
-	v_idle := v_fenced and not found;
+	v_idle := v_fenced and pgqueue._running_tasks(p_namespace, p_lease_id) = '{}';
 	if v_idle and (not v_snapshot or v_was_fenced and strpos(v_own_fences, p_lease_id::text) = 0) then
 		v_closed_at := p_now;
 	elsif (case when v_open then not (v_idle or p_force) else v_was_fenced or not v_fenced end) then

@@ -7,23 +7,19 @@ language plpgsql
 volatile
 as $$
 declare
+	v_running constant uuid[] := pgqueue._running_tasks(p_namespace, p_lease_id);
 	v_ids uuid[];
 begin
 	select array_agg(k.id) into v_ids
 	from (
 		select l.id
-		from (
-			select t.id
-			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.lease_id = p_lease_id and t.status = 'RUNNING' and (t.id = any (p_except)) is not true
-				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_silence) is not true
-			order by t.id
-			offset 0
-		) r
+		from unnest(v_running) r (id)
 		cross join lateral (
 			select t.id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = r.id and t.status = 'RUNNING' and (t.lease_id = p_lease_id) is true
+				and (t.id = any (p_except)) is not true
+				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_silence) is not true
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
 			for no key update skip locked

@@ -6,8 +6,9 @@ create or replace function pgqueue._orphaned_leases(p_namespace text, p_now time
 returns setof pgqueue.lease
 language plpgsql
 volatile
-set enable_bitmapscan = off
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off

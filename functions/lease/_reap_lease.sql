@@ -32,8 +32,7 @@ begin
 			end;
 		end loop;
 	end if;
-	perform from pgqueue.task_live t where t.namespace = p_lease.namespace and t.lease_id = p_lease.id and t.status = 'RUNNING' limit 1;
-	if not found then
+	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
 		-- A worker that has lost tasks must learn it from its next heartbeat, even if it is stalled in a claim now.
 		perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 	end if;

@@ -9,7 +9,11 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set plan_cache_mode = force_custom_plan
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('close_lease', close_lease.namespace);
@@ -29,11 +33,9 @@ begin
 		v_back := pgqueue._hand_back(v_namespace, v_ids, v_now);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_back.woken) q;
 	end if;
-	perform from pgqueue.task_live t
-	where t.namespace = v_namespace and t.lease_id = close_lease.lease_id and t.status = 'RUNNING' and (t.id = any (v_keep)) is true
-	limit 1;
 	-- A snapshot may lack the claim of a kept task.
-	if not found and (v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')) then
+	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')
+		and not v_keep && pgqueue._running_tasks(v_namespace, close_lease.lease_id) then
 		perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now, 'infinity', true);
 	end if;
 	-- The worker may have been the one that looked for tasks in place of others, who wait.

@@ -7,6 +7,10 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
@@ -29,10 +33,15 @@ begin
 	from newest n
 	left join (
 		select l.worker, l.instance, count(*) as running,
-			to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at))[:5]) as longest
-		from pgqueue.task_live t
-		join listed l on l.id = t.lease_id
-		where t.namespace = v_namespace and t.lease_id is not null and t.status = 'RUNNING'
+			to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at, t.id))[:5]) as longest
+		from listed l
+		cross join lateral (
+			select o.id, o.name, o.started_at
+			from pgqueue.task_live o
+			where o.namespace = v_namespace and o.lease_id between l.id and l.id and o.status = 'RUNNING'
+			order by o.lease_id
+			offset 0
+		) t
 		group by l.worker, l.instance
 	) r on r.worker = n.worker and r.instance = n.instance
 	order by n.worker, n.first_opened_at;

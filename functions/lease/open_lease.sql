@@ -11,6 +11,7 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('open_lease', open_lease.namespace);

@@ -2,8 +2,9 @@
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer)
 returns boolean
 language plpgsql
-set enable_bitmapscan = off
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off

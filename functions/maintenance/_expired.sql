@@ -4,7 +4,9 @@ create or replace function pgqueue._expired(
 returns table (id uuid, name text, status pgqueue.task_status)
 language plpgsql
 stable
+set enable_seqscan = off
 set plan_cache_mode = force_custom_plan
+set jit = off
 as $$
 declare
 	v_shortest interval := coalesce(p_overrides[1], pgqueue._shortest_retention(p_namespace, 'SUCCESSFUL'));

@@ -5,6 +5,8 @@ returns table (queue text, name text, status pgqueue.task_status, oldest timesta
 language plpgsql
 stable
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off

@@ -6,6 +6,8 @@ create or replace function pgqueue._prune(
 returns record
 language plpgsql
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off

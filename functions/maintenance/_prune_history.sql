@@ -4,8 +4,9 @@ create or replace function pgqueue._prune_history(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, out tasks bigint, out last_id uuid, out unfinished boolean)
 returns record
 language plpgsql
-set enable_bitmapscan = off
 set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off

@@ -38,8 +38,16 @@ begin
 			select from unnest(u.holders) i
 			cross join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = i limit 1) t
 			where t.status = 'RUNNING'));
-	delete from pgqueue.resource_start s where s.namespace = p_namespace and s.key = any (v_unused);
-	delete from pgqueue.resource_key s where s.namespace = p_namespace and s.key = any (v_unused);
+	delete from pgqueue.resource_start s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.place
+		from unnest(v_unused) i (key)
+		cross join lateral (select o.ctid as place from pgqueue.resource_start o where o.namespace = p_namespace and o.key = i.key offset 0) k));
+	delete from pgqueue.resource_key s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.place
+		from unnest(v_unused) i (key)
+		cross join lateral (select o.ctid as place from pgqueue.resource_key o where o.namespace = p_namespace and o.key = i.key limit 1) k));
 	v_chore.position := v_keys[p_limit];
 	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;
 end

@@ -10,6 +10,7 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('close_scope', close_scope.namespace);

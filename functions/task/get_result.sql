@@ -16,7 +16,7 @@ begin
 	select t.id, t.status, t.result, t.progress, t.attempt, t.max_attempts, coalesce(l.worker, t.worker, a.worker)::text,
 		a.error, a.error_type, a.error_trace, t.run_after, t.created_at, t.started_at, t.finished_at
 	from pgqueue.task t
-	left join pgqueue.lease l on l.namespace = v_namespace and l.id = t.lease_id
+	left join lateral (select o.worker from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) l on true
 	left join lateral (
 		select n.*
 		from pgqueue.attempt n

@@ -28,7 +28,7 @@ begin
 		)
 	from unnest(list_tasks.task_ids) with ordinality u (id, ordinal)
 	cross join lateral (select v.* from pgqueue.task v where v.namespace = v_namespace and v.id = u.id limit 1) t
-	left join pgqueue.lease l on l.namespace = v_namespace and l.id = t.lease_id
+	left join lateral (select o.worker from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) l on true
 	order by u.ordinal;
 end
 $$;

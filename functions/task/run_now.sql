@@ -11,6 +11,7 @@ security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
 set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
@@ -25,7 +26,7 @@ declare
 		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
 		when v_delay not between interval '0' and interval '30 days' then format('delay is %s, it must be from 0 to 30 days', v_delay)
 	end;
-	v_paused text[] := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
+	v_paused jsonb := jsonb_build_object(); -- by queue
 	v_queues text[] := array[]::text[];
 	v_queue text;
 	v_id uuid;
@@ -64,7 +65,11 @@ begin
 			v_queues := array_remove(v_queues, v_queue) || v_queue;
 		end if;
 		v_result.task_id := v_id;
-		v_result.paused := coalesce(v_queue = any (v_paused), false);
+		if not v_paused ? v_queue then
+			perform from pgqueue.queue q where q.namespace = v_namespace and q.name = v_queue and q.paused_at is not null;
+			v_paused := v_paused || jsonb_build_object(v_queue, found);
+		end if;
+		v_result.paused := coalesce((v_paused -> v_queue)::boolean, false);
 		return next v_result;
 	end loop;
 	foreach v_queue in array v_queues loop
