@@ -30,8 +30,8 @@ const (
 	repeatableRead = "repeatable read"
 )
 
-//go:embed testdata/fixture.sql
-var fixtureSQL string
+//go:embed testdata/pause.sql
+var pauseSQL string
 
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil { // most cases wait for a lease to expire

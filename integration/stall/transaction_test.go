@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/integration/scenario"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -21,13 +22,14 @@ func TestA21_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	r := newRig(t)
-	for _, s := range sample(scenarios(t, r.other), 8) {
-		t.Run(s.name, func(t *testing.T) {
+	writers := slices.DeleteFunc(scenario.All(t, r.other), func(s scenario.Scenario) bool { return !s.Writes })
+	for _, s := range sample(writers, 8) {
+		t.Run(s.Name, func(t *testing.T) {
 			var sites []string
 			t.Run("alone", func(t *testing.T) {
 				c := r.begin(t, s, readCommitted)
 				exec(t, r.stalled, "set local stall.site = '*'")
-				exec(t, r.stalled, c.fill(s.call))
+				exec(t, r.stalled, c.Fill(s.Call))
 				sites = r.sites
 				c.check(t)
 			})
@@ -40,7 +42,7 @@ func TestA21_OpenTransaction(t *testing.T) {
 			t.Run("old snapshot", func(t *testing.T) {
 				c := r.begin(t, s, repeatableRead)
 				c.rival(t)
-				_, err := r.stalled.Exec(t.Context(), c.fill(s.call))
+				_, err := r.stalled.Exec(t.Context(), c.Fill(s.Call))
 				c.check(t, err)
 			})
 			t.Run("beside a worker", func(t *testing.T) { r.begin(t, s, readCommitted).besideWorker(t) })
@@ -60,7 +62,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{db: newDatabase(t, readCommitted)}
-	exec(t, r.db.Conn(t), fixtureSQL)
+	exec(t, r.db.Conn(t), scenario.Fixture+pauseSQL)
 	r.pool = r.db.DirectPool(t)
 	// A paused call waits for the rival, whose brief waits for that call are no deadlock.
 	patient := pgtest.RuntimeParam("deadlock_timeout", "1h")
@@ -78,19 +80,18 @@ func newRig(t *testing.T) *rig {
 // openCase is a scenario in its namespace, with the stalled session's transaction begun.
 type openCase struct {
 	*rig
-	scenario
-
-	names map[string]string
+	scenario.Scenario
+	scenario.Names
 }
 
-func (r *rig) begin(t *testing.T, s scenario, level string) *openCase {
+func (r *rig) begin(t *testing.T, s scenario.Scenario, level string) *openCase {
 	t.Helper()
 	r.sites = nil
-	c := &openCase{r, s, values[map[string]string](t, r.other, "select stall.fixture($1::text, $2::boolean)", newNamespace(), s.tuned)[0]}
+	c := &openCase{r, s, values[scenario.Names](t, r.other, "select scenario.fixture($1::text, $2::boolean)", newNamespace(), s.Tuned)[0]}
 	exec(t, r.stalled, "begin isolation level "+level+"; select 1")
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
-		_, other := r.other.Exec(ctx, "reset stall.ahead; select pg_advisory_unlock_all()")
+		_, other := r.other.Exec(ctx, "reset scenario.ahead; select pg_advisory_unlock_all()")
 		_, stalled := r.stalled.Exec(ctx, "rollback; reset stall.site")
 		if err := errors.Join(other, stalled); err != nil {
 			t.Error(err)
@@ -99,11 +100,12 @@ func (r *rig) begin(t *testing.T, s scenario, level string) *openCase {
 	return c
 }
 
-func (c *openCase) fill(text string) string {
-	for name, value := range c.names {
-		text = strings.ReplaceAll(text, "{"+name+"}", value)
+// end is the statement that ends the scenario's transaction. A grant would change the database for later cases.
+func (c *openCase) end() string {
+	if strings.HasPrefix(c.Name, "grant_") {
+		return "rollback"
 	}
-	return text
+	return "commit"
 }
 
 func hasCode(err error, codes ...string) bool {
@@ -118,7 +120,7 @@ func (c *openCase) raceAt(t *testing.T, site string) error {
 	exec(t, c.stalled, "select set_config('stall.site', $1::text, false)", site)
 	done := make(chan error, 1)
 	go func() {
-		_, err := c.stalled.Exec(context.WithoutCancel(t.Context()), c.fill(c.call))
+		_, err := c.stalled.Exec(context.WithoutCancel(t.Context()), c.Fill(c.Call))
 		done <- err
 	}()
 	func() {
@@ -143,7 +145,7 @@ func (c *openCase) rival(t *testing.T) {
 		`select pgqueue.claim('{healthy}', '{*}', 100, namespace => '{ns}')`,
 	} {
 		// The stalled call may already hold what a step needs, or have made it pointless.
-		_, err := c.other.Exec(t.Context(), "set local lock_timeout = '20ms'; "+c.fill(step))
+		_, err := c.other.Exec(t.Context(), "set local lock_timeout = '20ms'; "+c.Fill(step))
 		if err != nil && !hasCode(err, "55P03", "PQ008", "PQ009") {
 			t.Fatalf("%s: %v", step, err)
 		}
@@ -156,21 +158,21 @@ func (c *openCase) check(t *testing.T, raced ...error) {
 	if err := errors.Join(raced...); hasCode(err, "40001", "PQ008", "PQ009") {
 		return // the failure has released its locks
 	} else if err != nil {
-		t.Fatalf("%s: %v", c.call, err)
+		t.Fatalf("%s: %v", c.Call, err)
 	}
 	c.checkHealthyWorker(t)
 	c.checkNewWork(t)
 	c.checkMaintenance(t)
 	exec(t, c.stalled, c.end())
-	exec(t, c.other, c.fill("select pgqueue.wake_step('{ns}', 10)"))
-	checkInvariants(t, c.other, c.names["ns"])
+	exec(t, c.other, c.Fill("select pgqueue.wake_step('{ns}', 10)"))
+	checkInvariants(t, c.other, c.Names["ns"])
 }
 
 // want runs a query in the other session, which must return true without waiting for the stalled one.
 func (c *openCase) want(t *testing.T, what, query string) {
 	t.Helper()
 	var ok *bool
-	if err := c.other.QueryRow(t.Context(), c.fill(query), pgx.QueryExecModeSimpleProtocol).Scan(&ok); err != nil {
+	if err := c.other.QueryRow(t.Context(), c.Fill(query), pgx.QueryExecModeSimpleProtocol).Scan(&ok); err != nil {
 		t.Errorf("%s: %v", what, err)
 	} else if ok == nil || !*ok {
 		t.Errorf("%s: did not happen", what)
@@ -183,11 +185,11 @@ func (c *openCase) checkHealthyWorker(t *testing.T) {
 	c.want(t, "heartbeat", `select (pgqueue.renew_lease('{healthy}', '{ns}')).renewed`)
 	c.want(t, "heartbeat of a lease that was renewed late", `select count(pgqueue.renew_lease(id, '{ns}')) <= 1
 		from pgqueue.lease where namespace = '{ns}' and id = '{late}' and expires_at > now()`)
-	versions := c.fill(`select id || ' ' || ctid from pgqueue.task_live where namespace = '{ns}' and lease_id = '{healthy}' and status = 'RUNNING'`)
+	versions := c.Fill(`select id || ' ' || ctid from pgqueue.task_live where namespace = '{ns}' and lease_id = '{healthy}' and status = 'RUNNING'`)
 	unchanged := values[string](t, c.stalled, versions)
 	for _, version := range values[string](t, c.other, versions) {
 		id, _, _ := strings.Cut(version, " ")
-		if slices.Contains(unchanged, version) || !strings.Contains(c.fill(c.call), id) {
+		if slices.Contains(unchanged, version) || !strings.Contains(c.Fill(c.Call), id) {
 			c.want(t, "outcome of a healthy worker", fmt.Sprintf(
 				`select pgqueue.complete(id, lease_number, namespace => '{ns}') = 'OK' from pgqueue.get_task('%s', '{ns}')`, id))
 		}
@@ -204,7 +206,7 @@ func (c *openCase) checkNewWork(t *testing.T) {
 		{"task_name": "other", "queue": "shared", "active_key": "k", "window_key": "k", "window_length": "1 hour"},
 		{"task_name": "other", "queue": "shared", "resource_keys": ["other"]},
 		{"task_name": "other", "queue": "fair", "fairness_key": "a"}]', namespace => '{ns}')`)
-	c.want(t, "enqueue for a contended key", `select stall.add('{ns}', '{"resource_keys": ["new"]}') is not null`)
+	c.want(t, "enqueue for a contended key", `select scenario.add('{ns}', '{"resource_keys": ["new"]}') is not null`)
 	c.want(t, "claim", `select count(*) filter (where name = 'other') = 4 from pgqueue.claim('{healthy}', '{shared,fair}', 100, '0', '{ns}')`)
 	c.want(t, "outcomes", `select bool_and(pgqueue.complete(id, lease_number, namespace => '{ns}') = 'OK')
 		from pgqueue.task_view where namespace = '{ns}' and name = 'other'`)
@@ -214,24 +216,24 @@ func (c *openCase) checkNewWork(t *testing.T) {
 func (c *openCase) checkMaintenance(t *testing.T) {
 	t.Helper()
 	for _, step := range []string{
-		`select stall.start('{ns}', pgqueue.open_lease('crashed', namespace => '{ns}'), '{"task_name": "crashed"}')`,
+		`select scenario.start('{ns}', pgqueue.open_lease('crashed', namespace => '{ns}'), '{"task_name": "crashed"}')`,
 		`select pgqueue.declare_scope('hourly', rate => 1, per => '30 minutes', namespace => '{ns}')`,
-		`select stall.start('{ns}', '{healthy}', '{"task_name": "limited", "resource_keys": ["hourly"]}') from generate_series(1, 2)`,
+		`select scenario.start('{ns}', '{healthy}', '{"task_name": "limited", "resource_keys": ["hourly"]}') from generate_series(1, 2)`,
 		`select pgqueue.declare_schedule('other', '{"task_name": "scheduled"}', every => '30 minutes', namespace => '{ns}')`,
 		`select pgqueue.set_retention('1 minute', task_name => 'other', namespace => '{ns}')`,
 		`select pgqueue.open_group('{"task_name": "sealed"}', '{ns}')`,
-		`select stall.add('{ns}', '{"task_name": "member", "active_key": "k"}')`,
-		`select stall.add('{ns}', jsonb_build_object('task_name', 'member', 'active_key', 'k', 'group_id', id)),
+		`select scenario.add('{ns}', '{"task_name": "member", "active_key": "k"}')`,
+		`select scenario.add('{ns}', jsonb_build_object('task_name', 'member', 'active_key', 'k', 'group_id', id)),
 			pgqueue.seal_group(id, namespace => '{ns}') from pgqueue.task_view where namespace = '{ns}' and name = 'sealed'`,
 		`select pgqueue.discard(id, '{ns}') from pgqueue.task_view where namespace = '{ns}' and name = 'member'`,
-		`set stall.ahead = '1 hour'`,
+		`set scenario.ahead = '1 hour'`,
 		`select pgqueue.reap_lost(namespace => '{ns}')`,
 		`select pgqueue.wake_step('{ns}')`,
 		`select pgqueue.run_schedules(namespace => '{ns}')`,
 		`select pgqueue.archive_step('{ns}')`,
 		`select pgqueue.prune_step('{ns}')`,
 	} {
-		exec(t, c.other, c.fill(step))
+		exec(t, c.other, c.Fill(step))
 	}
 	const of = ` from pgqueue.task_view where namespace = '{ns}' and `
 	c.want(t, "reclaiming", `select status = 'READY'`+of+`name = 'crashed'`)
@@ -239,8 +241,8 @@ func (c *openCase) checkMaintenance(t *testing.T) {
 	c.want(t, "release of a group", `select waits_for is null`+of+`name = 'sealed'`)
 	c.want(t, "schedule", `select count(*) = 1`+of+`name = 'scheduled'`)
 	c.want(t, "archiving and pruning", `select count(*) = 0`+of+`name = 'other'`)
-	spare := c.fill(`select status::text` + of + `metadata = '"spare"'`)
-	if values[string](t, c.stalled, spare)[0] == "RUNNING" && !strings.HasPrefix(c.name, "close_lease") {
+	spare := c.Fill(`select status::text` + of + `metadata = '"spare"'`)
+	if values[string](t, c.stalled, spare)[0] == "RUNNING" && !strings.HasPrefix(c.Name, "close_lease") {
 		c.want(t, "reclaiming another task of the stalled lease", `select status = 'READY'`+of+`metadata = '"spare"'`)
 	}
 }

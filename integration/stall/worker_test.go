@@ -82,10 +82,10 @@ func (w *worker) wantOnce(t *testing.T, db gen.DB, namespace string, ids []strin
 func (c *openCase) besideWorker(t *testing.T) {
 	t.Helper()
 	const batch = 6
-	namespace := c.names["ns"]
+	namespace := c.Names["ns"]
 	enqueue := func() []string {
 		return values[string](t, c.other,
-			`select stall.add($1::text, '{"task_name": "go", "queue": "go"}')::text from generate_series(1, $2::integer)`, namespace, batch)
+			`select scenario.add($1::text, '{"task_name": "go", "queue": "go"}')::text from generate_series(1, $2::integer)`, namespace, batch)
 	}
 	ids, proceed := enqueue(), make(chan struct{})
 	w, err := newWorker(t.Context(), c.pool, namespace, pgqueue.WorkerConfig{Queues: []string{"go"}, Lease: time.Hour},
@@ -109,8 +109,8 @@ func (c *openCase) besideWorker(t *testing.T) {
 		}
 		return nil
 	})
-	c.names["running"], c.names["running2"] = ids[0], ids[1]
-	exec(t, c.stalled, c.fill(c.call))
+	c.Names["running"], c.Names["running2"] = ids[0], ids[1]
+	exec(t, c.stalled, c.Fill(c.Call))
 	close(proceed)
 	w.wantOnce(t, c.other, namespace, append(ids[2:], enqueue()...))
 }

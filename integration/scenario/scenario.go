@@ -1,15 +1,25 @@
-package stall_test
+// Package scenario has example calls of every public function, and the tasks that they act on. Tests that check a rule for all
+// functions take their cases from it. The functions come from the catalog, so one without a scenario fails those tests.
+package scenario
 
 import (
+	_ "embed" // for Fixture
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// arguments has the calls of each public function that writes. {name} is something that stall.fixture returns.
+// Fixture creates the schema scenario. Its function fixture(namespace, tuned) fills a namespace and returns [Names].
+//
+//go:embed fixture.sql
+var Fixture string
+
+// arguments has the calls of each public function. {name} is one of the [Names].
 // The namespace is appended, unless the call has one.
 var arguments = map[string][]string{
 	"enqueue": {
@@ -19,12 +29,17 @@ var arguments = map[string][]string{
 		`'t', queue => 'shared', active_key => 'reused', on_duplicate => 'LATEST'`,
 		`'t', active_key => 'reused', group_id => '{group}'`,
 	},
-	"enqueue_unique":     {`'t', active_key => 'held'`, `'t', active_key => 'failed'`},
-	"try_enqueue":        {`'t', window_key => 'expired', window_length => '1 hour'`},
+	"enqueue_unique": {`'t', active_key => 'held'`, `'t', active_key => 'failed'`},
+	"try_enqueue": {
+		`'t', window_key => 'expired', window_length => '1 hour'`,
+		`'t', window_key => 'new', window_length => '1 hour'`,
+	},
 	"try_enqueue_unique": {`'t', active_key => 'new', wait => false`},
 	"enqueue_many": {
 		`'[{"task_name": "t", "active_key": "held", "on_duplicate": "LATEST"}, {"task_name": "t", "active_key": "new"}]'`,
 		`'[{"task_name": "t", "active_key": "reused"}, {"task_name": "t", "after": [1]}]'`,
+		`'[{"task_name": "t", "window_key": "new", "window_length": "1 hour"},
+			{"task_name": "t", "window_key": "expired", "window_length": "1 hour", "active_key": "held"}]'`,
 	},
 	"enqueue_arrays": {`'{t,t}', active_keys => '{held,new}'`},
 	"open_group":     {`'{"task_name": "t"}'`},
@@ -98,46 +113,111 @@ var arguments = map[string][]string{
 	"revoke_grants":  {`'pg_monitor'`},
 	"renew_grants":   {``},
 	"distribute":     {``},
+
+	"get_task":      {`'{running}'`},
+	"get_result":    {`'{failed}'`},
+	"explain_task":  {`'{parent}'`},
+	"expand_id":     {`right('{ready}', 12)`},
+	"list_attempts": {`'{failed}'`},
+	"list_steps":    {`'{asleep}'`},
+	"list_tasks":    {`array['{running}', '{failed}']::uuid[]`},
+	"list_settled":  {`array['{running}', '{failed}']::uuid[]`},
+	"find_tasks":    {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`},
+	"group_graph":   {`'{parent}'`},
+	"group_results": {`'{parent}'`},
+
+	"pending_holder": {`'t', 'held'`},
+	"explain_key":    {`'t', 'held', 'open'`, `'t', 'failed', 'unknown'`},
+	"list_windows":   {`max_windows => 5`},
+	"unique_key":     {`'declared', '{"id": 1}'`},
+	"fingerprint":    {`'t'`},
+	"get_scope":      {`'rated'`},
+	"explain_scope":  {`'theirs'`, `'rated'`},
+	"list_scopes":    {`5`},
+
+	"next_due":                {`'{lease}'`},
+	"list_unhandled":          {`'{lease}'`},
+	"list_workers":            {``},
+	"list_abandoned_sessions": {``},
+	"list_stuck_handlers":     {``},
+
+	"list_schedules":        {``},
+	"schedule_warning":      {`'t'`},
+	"cron_warning":          {`'@daily'`},
+	"list_retention":        {``},
+	"list_fairness_weights": {``},
+	"list_fairness_keys":    {``},
+
+	"queue_stats":      {``},
+	"queue_activity":   {``},
+	"count_waiting":    {``},
+	"list_errors":      {``},
+	"list_causes":      {`max_tasks => 5`},
+	"preview_prune":    {``},
+	"diagnose":         {``},
+	"check_invariants": {``},
+	"namespace_node":   {``},
+	"schema_version":   {``},
 }
 
 // alsoTuned are the functions that take other paths with fairness weights or a retention of 0.
 var alsoTuned = []string{"claim", "complete", "complete_many"}
 
-// scenario is one call whose transaction stays open.
-type scenario struct {
-	name  string
-	call  string
-	tuned bool
+// Scenario is one call of a function.
+type Scenario struct {
+	Name     string
+	Function string
+	// Call is a statement with placeholders for [Names.Fill].
+	Call string
+	// Writes reports whether the function is volatile.
+	Writes bool
+	// Tuned reports whether the call needs the settings of scenario.tune.
+	Tuned bool
 }
 
-// scenarios has the calls of every public function that the catalog lists as volatile.
-func scenarios(t *testing.T, db gen.DB) (found []scenario) {
+// All returns the scenarios of every public function in the catalog. Procedures have none, because they only call public functions.
+func All(t *testing.T, db gen.DB) (found []Scenario) {
 	t.Helper()
-	const writers = `select p.proname::text from pg_proc p
-		where p.pronamespace = 'pgqueue'::regnamespace and p.proname !~ '^_' and p.provolatile = 'v' and p.prokind = 'f'`
-	namespaced := values[string](t, db, writers+" and 'namespace' = any (p.proargnames)")
-	for _, function := range values[string](t, db, writers+" order by 1") {
+	rows, err := db.Query(t.Context(), `select p.proname::text, p.provolatile = 'v', ('namespace' = any (p.proargnames)) is true
+		from pg_proc p
+		where p.pronamespace = 'pgqueue'::regnamespace and p.proname !~ '^_' and p.prokind = 'f'
+		order by 1`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var function string
+	var writes, namespaced bool
+	_, err = pgx.ForEachRow(rows, []any{&function, &writes, &namespaced}, func() error {
 		if arguments[function] == nil {
 			t.Errorf("pgqueue.%s has no scenario", function)
 		}
 		for i, list := range arguments[function] {
-			if slices.Contains(namespaced, function) && !strings.Contains(list, "namespace =>") {
+			if namespaced && !strings.Contains(list, "namespace =>") {
 				list = strings.TrimPrefix(list+", namespace => '{ns}'", ", ")
 			}
-			s := scenario{name: fmt.Sprint(function, "_", i+1), call: fmt.Sprintf("select pgqueue.%s(%s)", function, list)}
+			s := Scenario{Name: fmt.Sprint(function, "_", i+1), Function: function, Writes: writes}
+			s.Call = fmt.Sprintf("select pgqueue.%s(%s)", function, list)
 			found = append(found, s)
 			if slices.Contains(alsoTuned, function) {
-				found = append(found, scenario{name: s.name + "_tuned", call: s.call, tuned: true})
+				s.Name, s.Tuned = s.Name+"_tuned", true
+				found = append(found, s)
 			}
 		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return found
 }
 
-// end is the statement that ends the scenario's transaction. A grant would change the database for later cases.
-func (s scenario) end() string {
-	if strings.HasPrefix(s.name, "grant_") {
-		return "rollback"
+// Names are the namespace, leases and tasks of a fixture.
+type Names map[string]string
+
+// Fill replaces each {name} in text.
+func (n Names) Fill(text string) string {
+	for name, value := range n {
+		text = strings.ReplaceAll(text, "{"+name+"}", value)
 	}
-	return "commit"
+	return text
 }

@@ -1,0 +1,98 @@
+create schema scenario;
+
+-- A session can move its own clock.
+create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
+	select clock_timestamp() + coalesce(nullif(current_setting('scenario.ahead', true), ''), '0')::interval
+$$;
+
+-- Enqueues an item of enqueue_many, which may also have a group_id.
+create function scenario.add(ns text, item jsonb) returns uuid language sql as $$
+	select r.task_id
+	from pgqueue.enqueue_many(jsonb_build_array('{"task_name": "t", "queue": "shared"}' || (item - 'group_id')),
+		group_id => (item ->> 'group_id')::uuid, namespace => ns) r
+$$;
+
+-- Enqueues a task in a queue of its own, and claims it.
+create function scenario.start(ns text, lease uuid, item jsonb) returns uuid language plpgsql as $$
+declare
+	queue text := gen_random_uuid();
+begin
+	perform scenario.add(ns, jsonb_build_object('queue', queue) || item);
+	return (select c.id from pgqueue.claim(lease, array[queue], namespace => ns) c);
+end
+$$;
+
+-- Turns on fairness weights and a retention of 0.
+create function scenario.tune(ns text) returns void language plpgsql as $$
+begin
+	perform pgqueue.set_fairness_weight('a', 2, ns), pgqueue.set_retention('0', task_name => 't', namespace => ns);
+end
+$$;
+
+-- Fills a namespace with work of every kind, as of ten minutes ago, and returns the names that scenarios use.
+-- The calling session owns "lease". A healthy worker owns "healthy", and "late" has expired but its worker is alive.
+create function scenario.fixture(ns text, tuned boolean) returns jsonb language plpgsql as $$
+declare
+	lease uuid;
+	healthy uuid;
+	late uuid;
+	dead uuid;
+	parent uuid;
+	running uuid;
+	running2 uuid;
+	failed uuid;
+	asleep uuid;
+	signalled uuid;
+	open_group uuid;
+begin
+	perform set_config('scenario.ahead', '-10 minutes', true);
+	lease := pgqueue.open_lease('stalled', '30 minutes', namespace => ns);
+	healthy := pgqueue.open_lease('healthy', '30 days', namespace => ns);
+	late := pgqueue.open_lease('late', '5 minutes', namespace => ns);
+	dead := pgqueue.open_lease('dead', '5 minutes', namespace => ns);
+	perform pgqueue.complete(scenario.start(ns, healthy, '{}'), 1, namespace => ns);
+	perform pgqueue.prune_step(ns), pgqueue.wake_step(ns);
+	perform scenario.start(ns, late, '{}'), scenario.start(ns, dead, '{}'), scenario.start(ns, lease, '{"metadata": "spare"}');
+
+	-- Running tasks of both workers, each with a follower, a task that needs its resource key, and a group.
+	parent := (pgqueue.open_group('{"task_name": "t", "queue": "shared", "active_key": "parent"}', ns)).task_id;
+	running := scenario.start(ns, lease, jsonb_build_object('active_key', 'mine', 'resource_keys', '["mine"]'::jsonb, 'group_id', parent));
+	running2 := scenario.start(ns, lease, '{}');
+	perform scenario.start(ns, healthy, jsonb_build_object('active_key', 'theirs', 'resource_keys', '["theirs"]'::jsonb, 'group_id', parent));
+	perform pgqueue.seal_group(parent, namespace => ns);
+	perform scenario.add(ns, jsonb_build_object('active_key', k, 'on_duplicate', 'LATEST')),
+		scenario.add(ns, jsonb_build_object('resource_keys', jsonb_build_array(k), 'queue', 'blocked'))
+	from unnest('{mine,theirs}'::text[]) k;
+	perform pgqueue.declare_scope('rated', rate => 1, per => '1 minute', namespace => ns);
+	perform scenario.add(ns, '{"resource_keys": ["rated"], "queue": "blocked"}') from generate_series(1, 2);
+	perform pgqueue.claim(healthy, '{blocked}', 10, namespace => ns);
+
+	-- An open group whose members existed before they joined.
+	open_group := (pgqueue.open_group('{"task_name": "t", "queue": "shared"}', ns)).task_id;
+	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
+	perform scenario.add(ns, jsonb_build_object('active_key', k, 'group_id', open_group)) from unnest('{reused,held}'::text[]) k;
+
+	failed := scenario.start(ns, healthy, '{"max_attempts": 1, "active_key": "failed"}');
+	perform pgqueue.fail(failed, 1, 'boom', namespace => ns);
+	asleep := scenario.start(ns, healthy, '{}');
+	perform pgqueue.await_signal(asleep, 1, 'go', '11 minutes', ns), pgqueue.snooze(asleep, 1, '1 minute', ns);
+	signalled := scenario.add(ns, '{}');
+	perform pgqueue.send_signal('early', task_id => signalled, namespace => ns);
+
+	perform scenario.add(ns, '{"window_key": "expired", "window_length": "1 minute"}'),
+		scenario.add(ns, '{"window_key": "open", "window_length": "1 day"}'),
+		scenario.add(ns, '{"resource_keys": ["new"]}'), scenario.add(ns, '{"queue": "spare"}'),
+		scenario.add(ns, '{"task_name": "declared", "payload": {"id": 1}}'),
+		scenario.add(ns, '{"queue": "fair"}');
+	perform scenario.add(ns, jsonb_build_object('queue', 'fair', 'fairness_key', k, 'delay', d))
+	from unnest('{a,b}'::text[]) k, unnest('{0 seconds,1 minute}'::text[]) d;
+	perform pgqueue.declare_task('declared', active_key_selector => '$.id', namespace => ns), pgqueue.pause_queue('paused', ns),
+		pgqueue.declare_schedule('due', '{"task_name": "t", "queue": "shared"}', every => '9 minutes', namespace => ns),
+		pgqueue.claim(healthy, '{idle}', 1, '11 minutes', ns);
+	if tuned then
+		perform scenario.tune(ns);
+	end if;
+	return jsonb_build_object('ns', ns, 'lease', lease, 'healthy', healthy, 'late', late, 'running', running, 'running2', running2,
+		'ready', scenario.add(ns, '{}'), 'failed', failed, 'asleep', asleep, 'group', open_group, 'parent', parent);
+end
+$$;
