@@ -137,6 +137,10 @@ tasks:
     dir: bench
     cmd: go run . {{.CLI_ARGS}}
 
+  bench:budgets:
+    desc: Check the server instructions of common calls against bench/budgets.txt (task bench:budgets -- --update)
+    cmd: bench/budgets {{.CLI_ARGS}}
+
   test:stalls:
     desc: Run every generated case of open transactions and frozen workers, not only a sample
     cmd: go test -count=1 ./integration/stall -all {{.CLI_ARGS}}

@@ -1,0 +1,46 @@
+-- The database in which bench/budgets counts instructions.
+
+-- The reference call: a PL/pgSQL function that inserts one row. Changing it requires new budgets.
+create table reference (key text primary key, payload jsonb, created_at timestamptz);
+create function reference(key text, payload jsonb) returns void language plpgsql set search_path = public as $$
+begin
+	insert into reference values (key, payload, now()) on conflict do nothing;
+end
+$$;
+
+select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true);
+select pgqueue.declare_task('windowed', timeout => '1 minute', window_key_required => true, window_length => '1 day');
+select pgqueue.declare_task('latest', timeout => '1 minute', active_key_required => true, on_duplicate => 'LATEST');
+select pgqueue.declare_task('selected', timeout => '1 minute', active_key_selector => '$.order_id',
+	resource_keys => array['tenant:{$.tenant}'], fairness_key => 'tenant:{$.tenant}');
+select pgqueue.declare_task('keyed', timeout => '1 minute', active_key_required => true, namespace => 'work');
+
+-- The arguments of the batches, so that building them is not counted. The first six only warm up, and are smaller to save time.
+create table batch as
+select n, count(*)::integer as size, array_agg(n || '-' || i) as keys,
+	jsonb_agg(jsonb_build_object('order_id', i, 'tenant', i % 50, 'note', 'deliver to the back door, ring twice, then wait')) as payloads,
+	jsonb_agg(jsonb_build_object('traceparent', '00-4bf92f3577b34da6a3ce929d0e0e4736-' || lpad((100 * n + i)::text, 16, '0') || '-01')) as metadata
+from generate_series(1, 26) n, generate_series(1, case when n <= 6 then 10 else 100 end) i
+group by n
+order by n;
+
+-- Held keys for the duplicates, and enough windows that no index gains a level while calls are counted.
+select pgqueue.enqueue('keyed', active_key => 'held-' || i) from generate_series(1, 200) i;
+select pgqueue.enqueue('windowed', window_key => 'held-' || i) from generate_series(1, 1000) i;
+
+-- Tasks to claim and to complete, in a namespace of their own so that the enqueues have no worker to notify.
+-- One at a time, they get ascending IDs, so that the indexes have the same layout in every run.
+select pgqueue.enqueue('keyed', b.payloads -> i, active_key => b.keys[i + 1], metadata => b.metadata -> i, namespace => 'work')
+from batch b, generate_series(0, b.size - 1) i;
+create table worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'work') as lease_id;
+create table running (size integer, n integer, ids uuid[], lease_numbers integer[], primary key (size, n),
+	check (size is not distinct from cardinality(ids)));
+insert into running
+select s.size, s.n, c.ids, c.lease_numbers
+from worker w,
+	(select 1, generate_series(1, 26) union all select 100, generate_series(1, 8)) s (size, n),
+	lateral (
+		select array_agg(t.id), array_agg(t.lease_number) from pgqueue.claim(w.lease_id, max_tasks => s.size, namespace => 'work') t where s.n > 0
+	) c (ids, lease_numbers);
+
+vacuum analyze;
