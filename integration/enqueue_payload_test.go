@@ -144,6 +144,22 @@ func TestP1_NumbersWrittenOut(t *testing.T) {
 	}
 }
 
+// P1: a zero can have 16,383 decimals. Only the message shows that the value was rejected before the server wrote it out.
+func TestP1_ZerosWrittenOut(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	zeros := func(zero string) string { return "[" + strings.Repeat(zero+",", 1000) + "1]" }
+	for _, call := range []string{"enqueue('t', $1::jsonb, namespace => $2)", "open_lease('w', details => $1::jsonb, namespace => $2)"} {
+		for _, zero := range []string{"0e-16383", "-0.0e-2000", `{"a": [0e-16383]}`} {
+			_, err := e.pool.Exec(t.Context(), "select pgqueue."+call, zeros(zero), e.ns)
+			refused(t, err, "with its numbers written out")
+		}
+	}
+	for _, zero := range []string{"0", "0e131000", "0e-1000"} {
+		exec(t, e.pool, "select pgqueue.enqueue('t', $1::jsonb, namespace => $2)", zeros(zero), e.ns)
+	}
+}
+
 // P2: a handler receives the stored JSON value, and numbers keep their digits.
 func TestP2_DigitsAreKept(t *testing.T) {
 	t.Parallel()

@@ -352,5 +352,5 @@ func TestInspect_LostWorkers(t *testing.T) {
 	clock.forward(t, 25*time.Hour)
 	list(0)
 	_, err = gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Details: json.RawMessage(`"` + strings.Repeat("x", 1000) + `"`), Namespace: &e.ns})
-	refused(t, err, "details have 1002 bytes")
+	refused(t, err, "details has 1002 bytes")
 }

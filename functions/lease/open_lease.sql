@@ -24,8 +24,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	if octet_length(open_lease.details::text) > 1000 then
-		raise exception using errcode = '22023', message = format('details have %s bytes, at most 1000 are allowed', octet_length(open_lease.details::text));
+	if pgqueue._size_error('details', open_lease.details, 1000) is not null then
+		raise exception using errcode = '22023', message = pgqueue._size_error('details', open_lease.details, 1000);
 	end if;
 	if coalesce(pgqueue._milliseconds(v_length) not between 100 and 2592000000, true) then
 		raise exception using errcode = '22023',
