@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -182,4 +183,23 @@ func TestS16_Explain(t *testing.T) {
 	if want := `["tenant:*","tenant:1","tenant:1 b","tenant:10"]`; show(keys) != want {
 		t.Errorf("the list begins with %s, want %s", show(keys), want)
 	}
+}
+
+// S14: a period of a day is 24 hours, also for a session whose clocks change in it.
+func TestS14_DayIsTheSameInEveryZone(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	start := time.Date(2026, 3, 28, 12, 0, 0, 0, time.UTC)
+	clock.stop(t, start)
+	berlin := e.session(t, readCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
+	exec(t, berlin, "select pgqueue.declare_scope('k', rate => 1, per => '1 day', namespace => $1::text)", e.ns)
+	lease := e.lease(t, 48*time.Hour)
+	e.starts(t, berlin, lease, e.keyed(t, "k"))
+	opens := value[time.Time](t, berlin, "select opens_at from pgqueue.explain_scope('k', $1::text)", e.ns)
+	if want := start.Add(24 * time.Hour); !opens.Equal(want) {
+		t.Errorf("the key opens at %s, want %s", opens.UTC(), want)
+	}
+	clock.forward(t, 23*time.Hour+30*time.Minute)
+	e.keyed(t, "k")
+	e.starts(t, berlin, lease)
 }

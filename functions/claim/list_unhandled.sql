@@ -30,7 +30,8 @@ begin
 		limit 1000
 	) n
 	where l.namespace = v_namespace and l.id = list_unhandled.lease_id and n.claimable and n.run_after <= v_since
-		and n.name <> all (l.task_names) and coalesce(l.queues, '{default}') && array[n.queue::text, '*'];
+		and n.name <> all (l.task_names) and coalesce(l.queues, '{default}') && array[n.queue::text, '*']
+	order by 1, 2;
 end
 $$;
 comment on function pgqueue.list_unhandled is

@@ -57,14 +57,14 @@ cross join lateral (
 ) d
 left join lateral (
 	select regexp_replace(min(a.error), '^(.{200}).+', '\1...') as error
-	from (select t.id from tried t where t.name = n.name and t.failed limit 100) f
+	from (select t.id from tried t where t.name = n.name and t.failed order by t.id desc limit 100) f
 	cross join lateral (
 		select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id order by h.lease_number desc limit 1
 	) a
 	group by left(a.error, 60)
-	order by count(*) desc
+	order by count(*) desc, 1
 	limit 1
 ) e on true
 where n.failed >= 5 and 10 * n.failed >= n.tried + d.deleted
-order by n.failed desc
+order by n.failed desc, n.name
 $$;

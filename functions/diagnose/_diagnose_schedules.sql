@@ -14,6 +14,6 @@ select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 	end
 from pgqueue.schedule s
 where s.namespace = p_namespace and s.due_at is not null and s.next_at < p_now - interval '1 minute'
-order by s.next_at
+order by s.next_at, s.name
 limit 3
 $$;

@@ -30,7 +30,7 @@ begin
 	left join lateral (select h.status from pgqueue.task h where h.namespace = v_namespace and h.id = w.task_id limit 1) t on true
 	where w.namespace = v_namespace and w.expires_at > v_now and isfinite(w.expires_at)
 		and w.task_name = coalesce(list_windows.task_name, w.task_name) and w.task_id = coalesce(list_windows.task_id, w.task_id)
-	order by w.expires_at
+	order by w.expires_at, w.task_name, w.window_key
 	limit v_max;
 end
 $$;

@@ -46,7 +46,7 @@ begin
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
-	return query select unnest(hand_back.task_ids) except select unnest(v_ids);
+	return query select unnest(hand_back.task_ids) except select unnest(v_ids) order by 1;
 end
 $$;
 comment on function pgqueue.hand_back is

@@ -17,7 +17,7 @@ declare
 	v_namespace text := pgqueue._authorized('list_abandoned_sessions', list_abandoned_sessions.namespace);
 	v_pids integer[] := pgqueue._abandoned_sessions(v_namespace, pgqueue._now(), true);
 begin
-	return query select unnest(v_pids);
+	return query select unnest(v_pids) order by 1;
 end
 $$;
 comment on function pgqueue.list_abandoned_sessions is

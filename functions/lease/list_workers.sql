@@ -26,7 +26,7 @@ begin
 	), newest as (
 		select distinct on (l.worker, l.instance) l.*, min(l.opened_at) over (partition by l.worker, l.instance) as first_opened_at
 		from listed l
-		order by l.worker, l.instance, l.expires_at is null, l.opened_at desc
+		order by l.worker, l.instance, l.expires_at is null, l.opened_at desc, l.id desc
 	)
 	select n.id, n.worker::text, n.first_opened_at, n.renewed_at, coalesce(n.expires_at, n.lost_at), (n.expires_at > v_now) is not true,
 		coalesce(r.running, 0), n.queues, n.task_names, n.details, r.longest, n.lost_at
@@ -44,7 +44,7 @@ begin
 		) t
 		group by l.worker, l.instance
 	) r on r.worker = n.worker and r.instance = n.instance
-	order by n.worker, n.first_opened_at;
+	order by n.worker, n.first_opened_at, n.id;
 end
 $$;
 comment on function pgqueue.list_workers is

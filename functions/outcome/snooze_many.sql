@@ -54,7 +54,7 @@ begin
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
-	return query select unnest(snooze_many.task_ids) except select unnest(v_done);
+	return query select unnest(snooze_many.task_ids) except select unnest(v_done) order by 1;
 end
 $$;
 comment on function pgqueue.snooze_many is

@@ -32,7 +32,8 @@ begin
 	if found then
 		raise exception using errcode = '22023', message = format('a schedule has an unknown field %s', to_jsonb(v_unknown));
 	end if;
-	select i -> 'name' into v_repeated from jsonb_array_elements(declare_schedules.schedules) i where i ? 'name' group by 1 having count(distinct i) > 1 limit 1;
+	select i -> 'name' into v_repeated from jsonb_array_elements(declare_schedules.schedules) i where i ? 'name' group by 1 having count(distinct i) > 1
+	order by 1 limit 1;
 	if found then
 		raise exception using errcode = '22023', message = format('two different schedules have the name %s', v_repeated);
 	end if;

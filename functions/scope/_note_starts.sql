@@ -10,9 +10,11 @@ declare
 	v_starts integer[];
 	v_old timestamptz[];
 begin
-	select array_agg(r.key), array_agg(date_bin(r.per / 100, p_now, timestamptz 'epoch') + r.per / 100), array_agg(cardinality(r.asking)), array_agg(p_now - 2 * r.per)
+	select array_agg(r.key), array_agg(date_bin(p.length / 100, p_now, timestamptz 'epoch') + p.length / 100),
+		array_agg(cardinality(r.asking)), array_agg(p_now - 2 * p.length)
 	into v_keys, v_times, v_starts, v_old
 	from unnest(p_rooms) r
+	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- see _rooms
 	where r.per is not null;
 	insert into pgqueue.resource_start as s (namespace, key, started_at, tasks, last_at)
 	select p_namespace, n.key, n.started_at, n.tasks, p_now

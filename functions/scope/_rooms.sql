@@ -7,7 +7,7 @@ stable
 as $$
 select a.key,
 	case when l.closed_until > p_now then 0 else least(l.capacity - cardinality(h.holders), l.rate - r.tasks) end,
-	case when l.closed_until > p_now then l.closed_until when l.rate <= r.tasks then r.since + l.per end,
+	case when l.closed_until > p_now then l.closed_until when l.rate <= r.tasks then r.since + p.length end,
 	l.per, k.place, h.holders, a.tasks, f.priority, f.run_after, f.id, w.waits_for is not null, l.capacity, l.rate, l.closed_until
 from unnest(p_asking) a
 left join lateral (select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = a.key limit 1) s on true
@@ -21,6 +21,8 @@ cross join lateral (
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
 	offset 0 -- evaluate it once
 ) l (capacity, rate, per, closed_until)
+-- In seconds, because the length of a day would depend on the session's time zone.
+cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
 	select o.ctid as place, o.holders, o.first_id, o.first_until from pgqueue.resource_key o where o.namespace = p_namespace and o.key = a.key limit 1
 ) k on true
@@ -46,10 +48,10 @@ left join lateral (
 ) w on true
 cross join lateral (
 	-- The starts within the rate's period. If p_now is so old that _note_starts may have deleted some, nothing may start.
-	select case when max(e.at) > p_now + l.per then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
+	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
 	-- started_at was rounded up for the period in force at the time, which may have been much longer.
 	cross join lateral (select least(o.started_at, o.last_at) as at) e
-	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - l.per and e.at > p_now - l.per
+	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
 ) r (tasks, since)
 $$;

@@ -35,7 +35,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_known text[] := enum_range(null::pgqueue.task_status)::text[] || array['RETRYING', 'SCHEDULED', 'BLOCKED'];
 	v_statuses text[] := coalesce(find_tasks.statuses, v_known);
-	v_unknown text[] := array(select unnest(v_statuses) except select unnest(v_known));
+	v_unknown text[] := array(select unnest(v_statuses) except select unnest(v_known) order by 1);
 	v_max integer := coalesce(find_tasks.max_tasks, 50);
 	v_limit interval := coalesce(find_tasks.time_limit, interval '20 milliseconds');
 	v_cause text := lower(btrim(find_tasks.cause));

@@ -23,7 +23,7 @@ begin
 	select f.tasks into v_tasks from pgqueue._failed_tasks(v_namespace, list_errors.since, list_errors.task_name, list_errors.queue, 10000) f;
 	return query
 	select f.error, count(*), min(f.finished_at), max(f.finished_at), array_agg(distinct f.name::text), array_agg(distinct f.queue::text),
-		(array_agg(f.id order by f.finished_at desc))[1]
+		(array_agg(f.id order by f.finished_at desc, f.id desc))[1]
 	from (
 		select t.id, t.name, t.queue, t.finished_at, pgqueue._error_kind(a.error) as error
 		from unnest(v_tasks) t
@@ -32,7 +32,7 @@ begin
 		) a
 	) f
 	group by f.error
-	order by count(*) desc, max(f.finished_at) desc;
+	order by count(*) desc, max(f.finished_at) desc, f.error;
 end
 $$;
 comment on function pgqueue.list_errors is

@@ -318,7 +318,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "starts dated too early for the rate",
-		Edits: []Edit{{"_note_starts", "timestamptz 'epoch') + r.per / 100", "timestamptz 'epoch')"}},
+		Edits: []Edit{{"_note_starts", "timestamptz 'epoch') + p.length / 100", "timestamptz 'epoch')"}},
 		Tests: "TestS14_",
 	},
 	{
