@@ -109,7 +109,6 @@
 {{ template "scope/_pass_on.sql" . }}
 {{ template "scope/_note_starts.sql" . }}
 {{ template "scope/_admit.sql" . }}
-{{ template "scope/_release_resource_keys.sql" . }}
 {{ template "scope/_scope_error.sql" . }}
 {{ template "scope/declare_scope.sql" . }}
 {{ template "scope/close_scope.sql" . }}
@@ -140,7 +139,6 @@
 {{ template "key/explain_key.sql" . }}
 {{ template "key/list_windows.sql" . }}
 {{ template "key/forget_window.sql" . }}
-{{ template "key/release_stale.sql" . }}
 {{ template "key/_take_keys.sql" . }}
 
 -- type
@@ -242,7 +240,6 @@
 -- claim
 {{ template "fairness/_take_rotation.sql" . }}
 {{ template "fairness/_save_rotation.sql" . }}
-{{ template "fairness/_release_rotations.sql" . }}
 {{ template "fairness/_promote.sql" . }}
 {{ template "fairness/_lane_heads.sql" . }}
 {{ template "claim/_mark_claim.sql" . }}
@@ -279,7 +276,7 @@
 {{ template "claim/resume_queue.sql" . }}
 
 -- lease
-{{ template "lease/_prune_leases.sql" . }}
+{{ template "lease/_unused_leases.sql" . }}
 {{ template "lease/_end_lease.sql" . }}
 {{ template "lease/_running_tasks.sql" . }}
 {{ template "lease/_lock_running.sql" . }}
@@ -364,8 +361,6 @@
 {{ template "statistics/_uncounted.sql" . }}
 {{ template "statistics/_count_later.sql" . }}
 {{ template "statistics/_count.sql" . }}
-{{ template "statistics/_count_logged.sql" . }}
-{{ template "statistics/_expire_statistics.sql" . }}
 {{ template "statistics/_miscounted.sql" . }}
 {{ template "statistics/recount_tasks.sql" . }}
 {{ template "statistics/_activity.sql" . }}
@@ -377,11 +372,19 @@
 {{ template "history/_archive.sql" . }}
 {{ template "history/_reopen.sql" . }}
 {{ template "history/_never_finished.sql" . }}
-{{ template "history/_mark_finished.sql" . }}
 
 -- maintenance
+{{ template "maintenance/_skipped.sql" . }}
+{{ template "maintenance/_continue_pass.sql" . }}
+{{ template "maintenance/_clean_up.sql" . }}
 {{ template "maintenance/_run_job.sql" . }}
 {{ template "maintenance/_run_batch.sql" . }}
+{{ template "maintenance/release_stale.sql" . }}
+{{ template "maintenance/_release_rotations.sql" . }}
+{{ template "maintenance/_release_resource_keys.sql" . }}
+{{ template "maintenance/_expire_statistics.sql" . }}
+{{ template "maintenance/_count_logged.sql" . }}
+{{ template "maintenance/_mark_finished.sql" . }}
 {{ template "maintenance/_end_superseded.sql" . }}
 {{ template "maintenance/_sweep_groups.sql" . }}
 {{ template "maintenance/_sweep_steps.sql" . }}

@@ -811,7 +811,7 @@ create table pgqueue.metrics ( -- view
 	oldest_ready_seconds double precision,
 	-- 1 if the queue is paused, otherwise 0.
 	paused integer,
-	-- Live worker sessions in the namespace; the same for all its queues.
+	-- Live workers in the namespace, as in list_workers; the same for all its queues.
 	workers bigint,
 	-- Expired worker sessions in the namespace that have not been reaped; the same for all its queues.
 	expired_leases bigint

@@ -1,5 +1,5 @@
--- Due tasks that wait although their members or their predecessor have ended. overdue: maintenance would release the task but is not running. Otherwise
--- maintenance has missed it, which is a fault. p_limit: see _dependent_tasks.
+-- Due tasks that wait although their members or their predecessor have ended. overdue: maintenance would release the task but is stalled or not
+-- running. Otherwise maintenance has missed it, which is a fault. p_limit: see _dependent_tasks.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)
 returns table (task_id uuid, details text, overdue boolean)
 language plpgsql

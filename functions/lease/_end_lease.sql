@@ -44,7 +44,9 @@ begin
 	set expires_at = null, length = case when v_fenced and v_closed_at is null then interval '0' else l.length end, closed_at = v_closed_at,
 		lost_at = coalesce(l.lost_at, case when l.expires_at <= p_now then l.expires_at end)
 	where l.namespace = p_namespace and l.id = p_lease_id;
-	perform pgqueue._prune_leases(p_namespace, p_lease_id, p_lease_id);
+	if pgqueue._unused_leases(p_namespace, p_lease_id, p_lease_id, 0, 1) <> '{}' then
+		delete from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id;
+	end if;
 exception when no_data_found then
 	null; -- nothing to change, so the locks are released
 end

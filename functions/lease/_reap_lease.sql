@@ -34,7 +34,11 @@ begin
 	end if;
 	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
 		-- A worker that has lost tasks must learn it from its next heartbeat, even if it is stalled in a claim now.
-		perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
+		begin
+			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
+		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
+			raise warning 'pgqueue.reap_lost: worker %, lease %: % (%)', p_lease.worker, p_lease.id, sqlerrm, sqlstate;
+		end;
 	end if;
 	return v_statuses;
 end

@@ -14,6 +14,7 @@ declare
 	v_chore pgqueue.chore;
 	v_max_bytes constant bigint := p_max * bigint '8192';
 	v_search record;
+	v_skipped bigint;
 	v_places tid[];
 	v_more boolean;
 	v_batch record;
@@ -27,6 +28,7 @@ begin
 		return false;
 	end if;
 	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);
+	v_skipped := pgqueue._skipped(p_namespace, 'archive');
 	with finished as materialized (
 		select t.ctid as place, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0) + coalesce(pg_column_size(t.progress), 0) as bytes
 		from pgqueue.task_live t
@@ -39,13 +41,15 @@ begin
 					select a.error_type from pgqueue.attempt a where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		order by t.lease_id
+		offset v_skipped
 		limit p_max
 		for update skip locked
 	)
 	select array_agg(f.place) filter (where f.earlier < v_max_bytes), count(*) = p_max or coalesce(max(f.earlier) >= v_max_bytes, false) into v_places, v_more
 	from (select o.place, sum(o.bytes) over (rows unbounded preceding) - o.bytes as earlier from finished o) f;
 	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_places::text[], v_now, v_chore.name <> 'archive');
-	v_more := v_more and cardinality(v_batch.failed) < cardinality(v_places) or v_search.marked and v_search.last_id is not null;
+	v_more := pgqueue._continue_pass(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
+	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then -- a substitute only logs its counts
 		v_more := true = any (array[v_more,
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);

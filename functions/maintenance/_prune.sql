@@ -15,8 +15,10 @@ as $$
 declare
 	v_after uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_part record;
+	v_batch record;
 	v_ids uuid[];
 	v_places tid[];
+	v_skipped bigint := pgqueue._skipped(p_namespace, 'delete windows');
 begin
 	tasks := bigint '0';
 	loop
@@ -38,14 +40,20 @@ begin
 		) t;
 		perform pgqueue._run_batch(p_namespace, 'archive', v_places::text[], p_now, p_substitute => true);
 	end loop;
-	delete from pgqueue.unique_window w
-	where w.namespace = p_namespace and w.ctid = any (array(
+	v_places := array(
 		select o.ctid from pgqueue.unique_window o
-		where o.namespace = p_namespace and o.expires_at <= p_now and isfinite(o.expires_at)
-			and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
-		order by o.expires_at limit p_max for update skip locked));
-	get diagnostics windows = row_count;
-	unfinished := unfinished or windows = p_max;
-	perform pgqueue._prune_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff');
+		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		order by o.expires_at offset v_skipped limit p_max for update skip locked);
+	v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_places::text[], p_now);
+	windows := v_batch.changed;
+	if pgqueue._continue_pass(p_namespace, 'delete windows', v_skipped, windows + cardinality(v_batch.failed) = p_max,
+			cardinality(v_batch.failed)) then
+		unfinished := true;
+	end if;
+	v_skipped := pgqueue._skipped(p_namespace, 'delete leases');
+	v_places := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
+		v_skipped, 10000);
+	v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_places::text[], p_now);
+	perform pgqueue._continue_pass(p_namespace, 'delete leases', v_skipped, cardinality(v_places) = 10000, cardinality(v_batch.failed));
 end
 $$;

@@ -16,34 +16,44 @@ declare
 	v_kind record;
 	v_places tid[];
 	v_batch record;
-	v_failed tid[] := array[]::tid[];
+	v_pass text;
+	v_skipped bigint;
+	v_more boolean;
 	v_ids uuid[];
 	v_tallies pgqueue._tally[];
 begin
 	tasks := bigint '0';
+	unfinished := false;
 	perform pgqueue._release_kept(p_namespace, p_max);
 	for v_kind in select k.* from pgqueue._expired_kinds(p_namespace, p_now, p_overrides) k order by k.cutoff desc, k.oldest loop
+		v_pass := format('prune %s %L %L', v_kind.status, v_kind.queue, v_kind.name);
 		while v_left > 0 loop
+			v_skipped := pgqueue._skipped(p_namespace, v_pass);
 			v_places := array(
 				select t.ctid
 				from pgqueue.task_history t
 				where t.namespace = p_namespace and t.kept_for is null and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status
-					and t.finished_at between v_kind.oldest and v_kind.cutoff and (t.ctid = any (v_failed)) is not true
+					and t.finished_at between v_kind.oldest and v_kind.cutoff
 				order by t.finished_at
+				offset v_skipped
 				limit v_left
 				for update skip locked);
-			exit when v_places = '{}';
 			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_places::text[], p_now);
 			v_ids := coalesce(v_batch.deleted, '{}');
-			v_failed := v_failed || v_batch.failed::tid[];
+			v_more := pgqueue._continue_pass(p_namespace, v_pass, v_skipped, cardinality(v_places) = v_left, cardinality(v_batch.failed));
+			exit when v_places = '{}';
 			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null, null)::pgqueue._tally;
 			tasks := tasks + cardinality(v_ids);
 			last_id := coalesce(v_ids[cardinality(v_ids)], last_id);
 			v_left := v_left - case when p_exhaustive then cardinality(v_ids) else cardinality(v_places) - cardinality(v_batch.failed) end;
-			exit when cardinality(v_ids) = cardinality(v_places);
+			exit when not v_more;
+			if not p_exhaustive then -- after failures, the next step continues with this kind
+				unfinished := true;
+				exit;
+			end if;
 		end loop;
 	end loop;
 	perform pgqueue._count_later(p_namespace, v_tallies);
-	unfinished := v_left <= 0;
+	unfinished := unfinished or v_left <= 0;
 end
 $$;

@@ -4,7 +4,9 @@ returns void
 language plpgsql
 as $$
 declare
+	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'release kept');
 	v_places tid[];
+	v_batch record;
 begin
 	with recursive holder (id) as (
 		select '00000000-0000-0000-0000-000000000000'::uuid
@@ -25,8 +27,10 @@ begin
 			where t.namespace = p_namespace and t.kept_for between f.id and f.id
 			order by t.kept_for for no key update skip locked
 		) k
+		offset v_skipped
 		limit p_max)
 	into v_places;
-	update pgqueue.task_history t set kept_for = null where t.namespace = p_namespace and t.ctid = any (v_places);
+	v_batch := pgqueue._run_batch(p_namespace, 'release kept', v_places::text[], null);
+	perform pgqueue._continue_pass(p_namespace, 'release kept', v_skipped, cardinality(v_places) = p_max, cardinality(v_batch.failed));
 end
 $$;

@@ -2,7 +2,7 @@
 -- fail, with a warning, so that one bad row does not stop maintenance. failed: those items. Other errors reach the caller.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_job text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
-	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out failed text[])
+	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint, out failed text[])
 returns record
 language plpgsql
 volatile
@@ -16,6 +16,7 @@ declare
 	v_error text;
 begin
 	more := false;
+	changed := bigint '0';
 	failed := array[]::text[];
 	while v_first <= v_count loop
 		v_size := v_last - v_first + 1;
@@ -25,6 +26,7 @@ begin
 			more := more or v_part.more is true;
 			deleted := deleted || v_part.deleted;
 			opens_at := least(opens_at, v_part.opens_at);
+			changed := changed + coalesce(v_part.changed, 0);
 			v_first := v_last + 1;
 			v_size := v_size * 2;
 		exception

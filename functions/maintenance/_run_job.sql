@@ -1,8 +1,9 @@
 -- Applies one maintenance job to a batch of items, for _run_batch. p_numbers has a number for each item, where the job needs one.
 -- woken: the queues to notify. more: the job has more work. deleted: task IDs. opens_at: when the next resource key opens.
+-- changed: see _clean_up.
 create or replace function pgqueue._run_job(
 	p_namespace text, p_job text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
-	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz)
+	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
 returns record
 language plpgsql
 volatile
@@ -11,14 +12,23 @@ declare
 	v_ids uuid[];
 	v_groups uuid[];
 	v_id uuid;
+	v_rows tid[];
 	v_end record;
 	v_free text[];
 	v_places integer[];
+	v_tallies pgqueue._tally[];
 begin
 	if p_job = 'archive' and p_substitute then -- items: places of locked tasks
 		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]));
 	elsif p_job = 'archive' then
 		perform pgqueue._count(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]), p_now);
+	elsif p_job = 'count' then -- items: places in count_log
+		v_rows := p_items::tid[];
+		with taken as (
+			delete from pgqueue.count_log l where l.namespace = p_namespace and l.ctid = any (v_rows) returning l.tallies
+		)
+		select array_agg(e.tally) into v_tallies from (select unnest(t.tallies) as tally from taken t) e;
+		perform pgqueue._count(p_namespace, v_tallies, p_now);
 	elsif p_job = 'prune' then
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
 	elsif p_job = 'release followers' then -- items: IDs of their settled predecessors
@@ -48,7 +58,7 @@ begin
 		woken := array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places) q);
 		more := v_free is not null;
 	else
-		raise exception using errcode = '42704', message = format('unknown maintenance job %s', p_job);
+		changed := pgqueue._clean_up(p_namespace, p_job, p_items::tid[]);
 	end if;
 end
 $$;

@@ -12,6 +12,8 @@ declare
 		case when p_after like '{%' then p_after::jsonb else '{}' end);
 	v_now timestamptz := pgqueue._now();
 	v_first_id uuid := pgqueue._first_id(v_now);
+	v_skipped_checks constant bigint := pgqueue._skipped(p_namespace, 'group checks');
+	v_skipped_members constant bigint := pgqueue._skipped(p_namespace, 'group members');
 	v_checks record;
 	v_untracked uuid[];
 	v_deleted uuid[];
@@ -22,7 +24,8 @@ begin
 	with taken as (
 		delete from pgqueue.group_check c
 		where c.namespace = p_namespace and c.ctid = any (array(
-			select o.ctid from pgqueue.group_check o where o.namespace = p_namespace order by o.task_id desc, o.id desc limit 1000 for update skip locked))
+			select o.ctid from pgqueue.group_check o where o.namespace = p_namespace
+			order by o.task_id desc, o.id desc offset v_skipped_checks limit 1000 for update skip locked))
 		returning c.task_id, c.as_member
 	)
 	select array_agg(k.task_id) filter (where k.as_member) as members, array_agg(k.task_id) filter (where not k.as_member) as groups, count(*) as taken
@@ -33,6 +36,7 @@ begin
 		from pgqueue.group_member m
 		where m.namespace = p_namespace and m.state = 'UNTRACKED'
 		order by m.group_id desc, m.joined_at desc, m.task_id desc
+		offset v_skipped_members
 		limit 1000);
 	select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000], (array_agg(m.task_id))[1000]
 	into v_deleted, v_last.group_id, v_last.joined_at, v_last.task_id
@@ -55,6 +59,10 @@ begin
 		perform pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)), true),
 			pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)), false);
 	end if;
+	perform pgqueue._continue_pass(p_namespace, 'group checks', v_skipped_checks, v_checks.taken = 1000,
+			(select count(*) from unnest(v_checks.members || v_checks.groups) i where i::text = any (v_batch.failed))),
+		pgqueue._continue_pass(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
+			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
 		-- Checks that met a lock were put back. If all did, repeating the step immediately would spin.
 		select count(*) < 1000 into unfinished

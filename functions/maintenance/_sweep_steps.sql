@@ -8,6 +8,7 @@ language plpgsql
 volatile
 as $$
 declare
+	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'step checks');
 	v_checks tid[];
 	v_ready uuid[];
 	v_deleted uuid[];
@@ -30,15 +31,15 @@ begin
 		where c.namespace = p_namespace
 			and (t.status is not null
 				or not p_substitute and (select true from pgqueue.task o where o.namespace = p_namespace and o.id = c.task_id limit 1) is null)
+		offset v_skipped
 		limit 500
 	) k;
-	if v_checks is null then
-		return;
-	end if;
 	v_batch := pgqueue._run_batch(p_namespace, 'resume', v_ready::text[], p_now);
 	woken := v_batch.woken;
 	v_failed := (v_batch.failed || (pgqueue._run_batch(p_namespace, 'delete steps', v_deleted::text[], p_now)).failed)::uuid[];
-	delete from pgqueue.step_check c where c.namespace = p_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
-	unfinished := unfinished and found;
+	if v_checks is not null then
+		delete from pgqueue.step_check c where c.namespace = p_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
+	end if;
+	unfinished := pgqueue._continue_pass(p_namespace, 'step checks', v_skipped, unfinished, cardinality(v_failed));
 end
 $$;

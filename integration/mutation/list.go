@@ -127,7 +127,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "session forgotten with its end",
-		Edits: []Edit{{"_prune_leases", "t.lease_id between l.id and l.id", "false"}},
+		Edits: []Edit{{"_unused_leases", "t.lease_id between l.id and l.id", "false"}},
 		Tests: "TestL15_",
 	},
 	{
@@ -192,7 +192,7 @@ var All = append([]Mutation{
 		Name: "stale keys released although their task waits",
 		Edits: []Edit{
 			{"release_stale", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
-			{"release_stale", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
+			{"_clean_up", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
 		},
 		Tests: "TestCase21_Case22_|TestA11_",
 	},

@@ -11,6 +11,7 @@ declare
 	v_keys text[];
 	v_unused text[];
 	v_fences numeric[];
+	v_places tid[];
 begin
 	if exists (select from pgqueue.resource_key s where s.namespace = p_namespace) then
 		v_chore := pgqueue._take_chore(p_namespace, 'resource keys', v_now);
@@ -24,11 +25,11 @@ begin
 	) w;
 	select array_agg(l.key), array_agg(extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000) into v_unused, v_fences
 	from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) l;
-	v_unused := array(
-		select u.key
+	v_places := array(
+		select u.place
 		from unnest(v_unused, v_fences) k (key, fence)
 		cross join lateral (
-			select s.key, s.holders
+			select s.ctid as place, s.holders
 			from pgqueue.resource_key s
 			where s.namespace = p_namespace and s.key = k.key and s.fence < k.fence and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
 			limit 1
@@ -38,16 +39,7 @@ begin
 			select from unnest(u.holders) i
 			cross join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = i limit 1) t
 			where t.status = 'RUNNING'));
-	delete from pgqueue.resource_start s
-	where s.namespace = p_namespace and s.ctid = any (array(
-		select k.place
-		from unnest(v_unused) i (key)
-		cross join lateral (select o.ctid as place from pgqueue.resource_start o where o.namespace = p_namespace and o.key = i.key offset 0) k));
-	delete from pgqueue.resource_key s
-	where s.namespace = p_namespace and s.ctid = any (array(
-		select k.place
-		from unnest(v_unused) i (key)
-		cross join lateral (select o.ctid as place from pgqueue.resource_key o where o.namespace = p_namespace and o.key = i.key limit 1) k));
+	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_places::text[], v_now);
 	v_chore.position := v_keys[p_limit];
 	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;
 end

@@ -17,14 +17,12 @@ begin
 	) t;
 	marked := false;
 	if v_places is not null then
-		update pgqueue.task_live t
-		set lease_id = pgqueue._no_lease()
-		where t.namespace = p_namespace and t.ctid = any (array(
+		v_places := array(
 			select o.ctid from pgqueue.task_live o
 			where o.namespace = p_namespace and o.ctid = any (v_places) and o.lease_id is null and o.status not in ('READY', 'RUNNING')
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
-			for no key update skip locked));
-		marked := found;
+			for no key update skip locked);
+		marked := (pgqueue._run_batch(p_namespace, 'mark finished', v_places::text[], null)).changed > 0;
 	end if;
 end
 $$;

@@ -6,13 +6,17 @@ volatile
 as $$
 declare
 	v_before timestamptz := pgqueue._now() - interval '30 days';
+	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'delete rotations');
+	v_batch record;
 	v_places tid[] := array(
 		select o.ctid
 		from pgqueue.rotation o
 		where o.namespace = p_namespace and o.used_at < v_before and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		offset v_skipped
 		limit p_max
 		for update skip locked);
 begin
-	delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (v_places);
+	v_batch := pgqueue._run_batch(p_namespace, 'delete rotations', v_places::text[], null);
+	perform pgqueue._continue_pass(p_namespace, 'delete rotations', v_skipped, cardinality(v_places) = p_max, cardinality(v_batch.failed));
 end
 $$;

@@ -19,7 +19,6 @@ declare
 	v_namespace text;
 	v_start uuid := gen_random_uuid();
 	v_places tid[];
-	v_deleted bigint;
 	v_total bigint := 0::bigint;
 begin
 	if v_max < 1 then
@@ -55,17 +54,7 @@ begin
 			limit 1
 			for update skip locked
 		) l;
-		-- Whoever puts a settled task back to READY locks its key's row first. These rows are locked here, so this second look decides.
-		delete from pgqueue.unique_lock l
-		where l.namespace = v_namespace and l.ctid = any (v_places)
-			and (
-				select true
-				from unnest(l.task_id || l.beside) i (id)
-				cross join lateral (
-					select from pgqueue.task_live t where t.namespace = v_namespace and t.id = i.id and t.status in ('READY', 'RUNNING') limit 1) p
-				limit 1) is null;
-		get diagnostics v_deleted = row_count;
-		v_total := v_total + v_deleted;
+		v_total := v_total + (pgqueue._run_batch(v_namespace, 'delete keys', v_places::text[], null)).changed;
 		perform pgqueue._release_resource_keys(v_namespace, v_max);
 		perform pgqueue._release_rotations(v_namespace, v_max);
 	end loop;

@@ -1,6 +1,6 @@
--- Deletes the closed leases in a range of IDs whose tasks are all archived. A lost worker stays listed for a day.
-create or replace function pgqueue._prune_leases(p_namespace text, p_first uuid, p_last uuid)
-returns void
+-- Locks, for deletion, closed leases in a range of IDs whose tasks are all archived. A lost worker stays listed for a day.
+create or replace function pgqueue._unused_leases(p_namespace text, p_first uuid, p_last uuid, p_offset bigint, p_max bigint)
+returns tid[]
 language plpgsql
 volatile
 set enable_seqscan = off
@@ -13,15 +13,14 @@ as $$
 declare
 	v_yesterday timestamptz := pgqueue._now() - interval '1 day';
 begin
-	with unnamed as materialized (
-		select l.ctid as place
+	return array(
+		select l.ctid
 		from pgqueue.lease l
 		where l.namespace = p_namespace and l.id between p_first and p_last and l.closed_at is not null and (l.lost_at > v_yesterday) is not true
 			and (select true from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id between l.id and l.id order by t.lease_id limit 1) is null
 		order by l.id
-		limit 10000
-		for update skip locked
-	)
-	delete from pgqueue.lease l using unnamed u where l.namespace = p_namespace and l.ctid = u.place;
+		offset p_offset
+		limit p_max
+		for update skip locked);
 end
 $$;

@@ -1,0 +1,29 @@
+-- Counts and deletes the oldest rows of count_log, about p_max entries. Returns whether more may be left. The caller holds the archive chore.
+create or replace function pgqueue._count_logged(p_namespace text, p_now timestamptz, p_max integer)
+returns boolean
+language plpgsql
+as $$
+declare
+	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'count');
+	v_places tid[];
+	v_full boolean;
+	v_batch record;
+begin
+	-- An entry takes about 100 bytes, and the size of an array is known without reading it.
+	select array_agg(l.place) filter (where l.earlier / 100 < p_max), count(*) = p_max or coalesce(max(l.earlier) / 100 >= p_max, false)
+	into v_places, v_full
+	from (
+		select o.place, sum(o.bytes) over (order by o.id) - o.bytes as earlier
+		from (
+			select c.id, c.ctid as place, pg_column_size(c.tallies) as bytes
+			from pgqueue.count_log c
+			where c.namespace = p_namespace
+			order by c.id
+			offset v_skipped
+			limit p_max
+		) o
+	) l;
+	v_batch := pgqueue._run_batch(p_namespace, 'count', v_places::text[], p_now);
+	return pgqueue._continue_pass(p_namespace, 'count', v_skipped, v_full, cardinality(v_batch.failed));
+end
+$$;

@@ -1,0 +1,163 @@
+package integration_test
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// M6: rows that fail stop no cleanup of the rows behind them, even if they fill several batches, and are handled once they can be.
+func TestM6_BadBatches(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	exec(t, e.pool, `create function pgqueue_test.reject() returns trigger language plpgsql as $$ begin raise exception 'bad row'; end $$`)
+	const (
+		finish  = "perform pgqueue.discard((pgqueue.enqueue(name, namespace => ns)).task_id, ns);"
+		archive = finish + "perform pgqueue._archive_step(ns, 'infinity', 10);"
+		keep    = "perform pgqueue.set_retention('100 years', '100 years', namespace => ns);"
+	)
+	// Each setup runs with the names bad1, bad2 and so on, and then good1 to good3. label is a row's name. pending selects unhandled rows.
+	for job, c := range map[string]struct {
+		setup, table, label, pending string
+		bad, maxTasks                int // by default 5 and 2
+	}{
+		"archiving": {setup: keep + finish, table: "task_live", label: "old.name"},
+		"tasks without a lease": {
+			setup: keep + finish + "update pgqueue.task_live t set lease_id = null where t.namespace = ns;", table: "task_live", label: "old.name",
+		},
+		"pruning": {
+			setup: `perform pgqueue.discard((pgqueue.enqueue('t', to_jsonb(name), namespace => ns)).task_id, ns);
+				perform pgqueue._archive_step(ns, 'infinity', 10);`,
+			table: "task_history", label: "old.payload #>> '{}'",
+		},
+		"tasks kept for a group": {
+			setup: keep + archive + "update pgqueue.task_history t set kept_for = t.id where t.namespace = ns;",
+			table: "task_history", label: "old.name", pending: "kept_for is not null",
+		},
+		"counting": {
+			setup: `perform pgqueue._count_later(ns, array[row('default', name, 'FAILED', 0, null, null, null, null)::pgqueue._tally]);
+				` + keep + finish,
+			table: "count_log", label: "(old.tallies[1]).name",
+		},
+		"statistics": {setup: archive, table: "statistic", label: "old.name"},
+		"totals": {
+			setup: archive + "perform pgqueue.prune('0', '0', namespace => ns), pgqueue._archive_step(ns, 'infinity', 10);",
+			table: "task_count", label: "old.name",
+		},
+		"windows": {
+			setup: "perform pgqueue.enqueue(name, window_key => 'k', window_length => '1 minute', namespace => ns);",
+			table: "unique_window", label: "old.task_name",
+		},
+		"active keys": {
+			setup: `insert into pgqueue.unique_lock (namespace, key, task_id)
+				values (ns, gen_random_uuid(), (case when name like 'bad%' then 'bad' else '000' end || repeat('0', 29))::uuid);`,
+			table: "unique_lock", label: "old.task_id::text", maxTasks: 100,
+		},
+		"resource keys": {
+			setup: `perform pgqueue.enqueue('t', resource_keys => array[name], namespace => ns);
+				perform pgqueue.complete(id, lease_number, namespace => ns) from pgqueue.claim(lease, namespace => ns);`,
+			table: "resource_key", label: "old.key",
+		},
+		"rotations": {
+			setup: `perform pgqueue.enqueue('t', queue => name, fairness_key => 'k', namespace => ns);
+				perform pgqueue.claim(lease, array[name], namespace => ns);`,
+			table: "rotation", label: "old.queue",
+		},
+		"closed leases": {
+			setup: `lease := pgqueue.open_lease(name, namespace => ns); perform pgqueue.enqueue('t', namespace => ns);
+				perform pgqueue.complete(id, lease_number, namespace => ns) from pgqueue.claim(lease, namespace => ns);
+				perform pgqueue.close_lease(lease, namespace => ns);`,
+			table: "lease", label: "old.worker", pending: "worker <> 'w'",
+		},
+		"expired leases": {setup: "perform pgqueue.open_lease(name, namespace => ns);", table: "lease", label: "old.worker", pending: "closed_at is null"},
+		"signals": {
+			setup: "perform pgqueue.send_signal('s', task_id => (pgqueue.enqueue(name, namespace => ns)).task_id, namespace => ns);",
+			table: "task_live", label: "old.name", pending: "generation is null", bad: 500,
+		},
+	} {
+		t.Run(job, func(t *testing.T) {
+			e := e.scope()
+			bad := cmp.Or(c.bad, 5)
+			for _, rows := range []string{fmt.Sprintf("'bad' || generate_series(1, %d)", bad), "'good' || generate_series(1, 3)"} {
+				exec(t, e.pool, `do $$ #variable_conflict use_variable
+					declare ns text := '`+e.ns+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); name text;
+					begin for name in select `+rows+` loop `+c.setup+` end loop; end $$`)
+				clock.forward(t, 2*time.Minute)
+			}
+			exec(t, e.pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
+				for each row when (`+c.label+` like 'bad%') execute function pgqueue_test.reject()`)
+			dropTrigger := func() { exec(t, e.pool, "drop trigger if exists reject on pgqueue."+c.table) }
+			defer dropTrigger()
+			clock.forward(t, 400*24*time.Hour)
+			pending := func(label string) int {
+				t.Helper()
+				return value[int](t, e.pool, "select count(*) from pgqueue."+c.table+" old where namespace = $1::text and "+
+					cmp.Or(c.pending, "true")+" and "+c.label+" "+label, e.ns)
+			}
+			maintainUntil := func(label string) {
+				t.Helper()
+				if pending(label) == 0 {
+					t.Fatalf("no row is %s", label)
+				}
+				for steps := 0; pending(label) > 0; steps++ {
+					if steps == 50 {
+						t.Fatalf("%d rows are left that are %s", pending(label), label)
+					}
+					exec(t, e.pool, "select pgqueue.maintain(max_tasks => $1, namespace => $2)", cmp.Or(c.maxTasks, 2), e.ns)
+				}
+			}
+			before := pending("like 'bad%'")
+			maintainUntil("not like 'bad%'")
+			if after := pending("like 'bad%'"); after != before {
+				t.Errorf("%d of %d bad rows are left", after, before)
+			}
+			dropTrigger()
+			maintainUntil("like 'bad%'")
+		})
+	}
+}
+
+// diagnose does not say that maintenance is not running while a substitute does the work of a stalled session.
+func TestDiagnoseKnowsSubstitutes(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
+	ids := e.graph(t, nil, []int{1})
+	e.complete(t, e.session(t, repeatableRead), e.wantDue(t, ids[0])[0])
+	clock.forward(t, time.Second)
+	stalled := e.session(t, readCommitted)
+	exec(t, stalled, "begin")
+	exec(t, stalled, "select pgqueue.wake_step($1)", e.ns)
+	e.keepBack(t, 1, "k")
+	clock.forward(t, 6*time.Minute)
+	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
+	exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the key after the substitute's step
+	if said := e.stuck(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
+		t.Errorf("diagnose says %q", said)
+	}
+	const keys = "select count(*) from pgqueue.diagnose(namespace => $1) where check_name = 'resource_keys' and severity <> 'OK'"
+	if value[int](t, e.pool, keys, e.ns) != 0 {
+		t.Error("diagnose reports a resource key that the substitute is about to wake")
+	}
+	checkInvariants(t, e.pool)
+}
+
+func TestMetricsCountWorkersNotLeases(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.enqueue('t', namespace => $1)", e.ns)
+	for _, details := range []string{`{"pgqueue_instance": "a"}`, `{"pgqueue_instance": "a"}`, `{"pgqueue_instance": "b"}`, `{}`, `{}`} {
+		exec(t, e.pool, "select pgqueue.open_lease('w', '1 hour', details => $1::text::jsonb, namespace => $2)", details, e.ns)
+	}
+	counted := value[int](t, e.pool, "select workers from pgqueue.metrics where namespace = $1::text", e.ns)
+	if listed := value[int](t, e.pool, "select count(*) from pgqueue.list_workers($1)", e.ns); counted != 4 || listed != 4 {
+		t.Errorf("metrics has %d workers and list_workers %d, want 4", counted, listed)
+	}
+}
