@@ -22,7 +22,6 @@ begin
 					where l.namespace = p_namespace and l.closed_at is null and l.expires_at > v_now
 						and (l.queues && array[q.name, '*']) is not false and (l.task_names <@ p_task_names) is not true))
 				and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
-			limit 1
 			for no key update skip locked
 		) k
 	), changed as (

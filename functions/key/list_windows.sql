@@ -26,10 +26,15 @@ begin
 	end if;
 	return query
 	select w.task_name::text, w.window_key::text, w.task_id, t.status, w.accepted_at, w.expires_at
-	from pgqueue.unique_window w
+	from (
+		select o.task_name, o.window_key, o.task_id, o.accepted_at, o.expires_at
+		from pgqueue.unique_window o
+		where o.namespace = v_namespace and o.expires_at > v_now and isfinite(o.expires_at)
+			and o.task_name = coalesce(list_windows.task_name, o.task_name) and o.task_id = coalesce(list_windows.task_id, o.task_id)
+		order by o.expires_at
+		fetch first (v_max) rows with ties
+	) w
 	left join lateral (select h.status from pgqueue.task h where h.namespace = v_namespace and h.id = w.task_id limit 1) t on true
-	where w.namespace = v_namespace and w.expires_at > v_now and isfinite(w.expires_at)
-		and w.task_name = coalesce(list_windows.task_name, w.task_name) and w.task_id = coalesce(list_windows.task_id, w.task_id)
 	order by w.expires_at, w.task_name, w.window_key
 	limit v_max;
 end
