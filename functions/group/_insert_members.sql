@@ -34,7 +34,8 @@ begin
 		left join lateral (
 			select u.task_name, u.task_status
 			from pgqueue.unique_window u
-			where u.namespace = p_namespace and u.task_id between i.task_id and i.task_id and u.task_status is not null and i.reused and t.id is null
+			where u.namespace = p_namespace and u.task_id between i.task_id and i.task_id and u.task_id <> '00000000-0000-0000-0000-000000000000'
+				and u.task_status is not null and i.reused and t.id is null
 			order by u.task_id
 			limit 1
 		) w on true;

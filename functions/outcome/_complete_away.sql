@@ -42,7 +42,7 @@ begin
 				-- A task with a key may have joined a group after the snapshot.
 				and not (v_snapshot and (t.lock_key is not null
 					or (select w.key from pgqueue.unique_window w
-						where w.namespace = p_namespace and w.task_id between u.id and u.id
+						where w.namespace = p_namespace and w.task_id between u.id and u.id and w.task_id <> '00000000-0000-0000-0000-000000000000'
 						order by w.task_id limit 1) is not null))
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1

@@ -42,7 +42,7 @@ begin
 			cross join lateral (
 				-- A locked window is being deleted or reused.
 				select o.ctid as place from pgqueue.unique_window o
-				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
+				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id and o.task_id <> '00000000-0000-0000-0000-000000000000'
 				order by o.task_id for no key update skip locked
 			) k
 		)
