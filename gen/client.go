@@ -81,7 +81,7 @@ func (a *args) encode(value any) any {
 	case []*time.Time:
 		return array(a, v, orNull(func(text []byte, t time.Time) []byte { return t.UTC().AppendFormat(text, time.RFC3339Nano) }))
 	case []*time.Duration:
-		return array(a, v, orNull(func(text []byte, d time.Duration) []byte { return append(text, Interval(d)...) }))
+		return array(a, v, orNull(intervals()))
 	}
 	return value
 }
@@ -95,6 +95,18 @@ func Interval(d time.Duration) string {
 	}
 	s := us / 1_000_000
 	return fmt.Sprintf("%s%02d:%02d:%02d.%06d", sign, s/3600, s/60%60, s%60, us%1_000_000)
+}
+
+// intervals returns a function that appends intervals. It formats a run of equal ones once: the items of a batch usually share their options.
+func intervals() func([]byte, time.Duration) []byte {
+	var last time.Duration
+	var formatted string
+	return func(text []byte, d time.Duration) []byte {
+		if formatted == "" || d != last {
+			last, formatted = d, Interval(d)
+		}
+		return append(text, formatted...)
+	}
 }
 
 // array is the text of an SQL array.

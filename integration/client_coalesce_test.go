@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -254,4 +255,72 @@ func TestNoCoalescing(t *testing.T) {
 	if n := value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task"); n != 16*5 {
 		t.Errorf("%d transactions for %d tasks", n, 16*5)
 	}
+}
+
+// batchCounter is a tracer that counts the calls of enqueue_arrays.
+type batchCounter struct{ atomic.Int64 }
+
+func (b *batchCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(query.SQL, "enqueue_arrays") {
+		b.Add(1)
+	}
+	return ctx
+}
+
+func (*batchCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+// Requests with window keys share transactions too. A window that a batch opened identifies the same request sent by itself, and a
+// conflict has the same error in both cases.
+func TestCoalescedWindowKeys(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	var batches batchCounter
+	pool := pgtest.New(t).Pool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = &batches })
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shapes := []pgqueue.Request{
+		{},
+		{Payload: json.RawMessage("null"), Metadata: json.RawMessage("null")},
+		{Payload: json.RawMessage(`{"n": 1.0}`), Metadata: json.RawMessage(`{"a": 1}`), Timeout: time.Minute},
+		{Queue: "other", Priority: new(0), ResourceKeys: []string{}, Delay: time.Hour},
+		{ResourceKeys: []string{"b", "a"}, FairnessKey: "f", RunAfter: time.Date(2040, 1, 1, 0, 0, 0, 999, time.UTC)},
+		{Unique: true, MaxAttempts: 3, Backoff: time.Second, Timeout: time.Hour},
+	}
+	const callers, rounds = 32, 6
+	request := func(n int) pgqueue.Request {
+		r := shapes[n%len(shapes)]
+		r.TaskName, r.WindowKey, r.Window = "send", fmt.Sprint(n), time.Hour
+		return r
+	}
+	conflicting := func(n int) pgqueue.Request {
+		r := request(n)
+		r.Payload = json.RawMessage(`"different"`)
+		return r
+	}
+	var receipts [callers * rounds]pgqueue.Receipt
+	var conflicts [callers * rounds]error
+	many(callers, func(caller int) {
+		for n := caller * rounds; n < (caller+1)*rounds; n++ {
+			var err error
+			if receipts[n], err = client.Enqueue(t.Context(), request(n)); err != nil || !receipts[n].Created() {
+				t.Errorf("request %d: %+v, %v", n, receipts[n], err)
+			}
+			_, conflicts[n] = client.Enqueue(t.Context(), conflicting(n))
+		}
+	})
+	if batches.Load() == 0 {
+		t.Error("no request was sent in a batch")
+	}
+	for n, first := range receipts {
+		if again, err := client.Enqueue(t.Context(), request(n)); err != nil || again.Created() || again.TaskID != first.TaskID {
+			t.Fatalf("request %d created %s, and then got %+v, %v", n, first.TaskID, again, err)
+		}
+		_, alone := client.Enqueue(t.Context(), conflicting(n))
+		if !errors.Is(alone, pgqueue.ErrConflict) || !errors.Is(conflicts[n], pgqueue.ErrConflict) || alone.Error() != conflicts[n].Error() {
+			t.Fatalf("conflict %d: %v by itself, %v in a batch", n, alone, conflicts[n])
+		}
+	}
+	checkInvariants(t, pool)
 }

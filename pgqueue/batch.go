@@ -2,10 +2,8 @@ package pgqueue
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -146,96 +144,4 @@ func batchGroup(requests []Request) (group *TaskID, err error) {
 		}
 	}
 	return group, nil
-}
-
-// arrays has the requests by columns, without those that none of them uses.
-func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
-	names := make([]string, len(requests))
-	for i := range requests {
-		names[i] = requests[i].TaskName
-	}
-	return gen.EnqueueArraysParams{
-		TaskNames:     names,
-		Payloads:      jsonArray(requests, func(r *Request) json.RawMessage { return r.Payload }),
-		Queues:        column(requests, func(r *Request) *string { return optional(r.Queue) }),
-		Priorities:    column(requests, func(r *Request) *int { return r.Priority }),
-		RunAfters:     column(requests, func(r *Request) *time.Time { return start(r.RunAfter) }),
-		Delays:        column(requests, func(r *Request) *time.Duration { return optional(r.Delay) }),
-		ActiveKeys:    column(requests, func(r *Request) *string { return optional(r.ActiveKey) }),
-		WindowKeys:    column(requests, func(r *Request) *string { return optional(r.WindowKey) }),
-		WindowLengths: column(requests, func(r *Request) *time.Duration { return optional(r.Window) }),
-		MaxAttempts:   column(requests, func(r *Request) *int { return optional(r.MaxAttempts) }),
-		Backoffs:      column(requests, func(r *Request) *time.Duration { return optional(r.Backoff) }),
-		MaxBackoffs:   column(requests, func(r *Request) *time.Duration { return optional(r.MaxBackoff) }),
-		Timeouts:      column(requests, func(r *Request) *time.Duration { return optional(r.Timeout) }),
-		Leases:        column(requests, func(r *Request) *time.Duration { return optional(r.Lease) }),
-		ResourceKeys:  resourceKeys(requests),
-		Metadata:      jsonArray(requests, func(r *Request) json.RawMessage { return r.Metadata }),
-		ScheduledAts:  column(requests, func(r *Request) *time.Time { return start(r.ScheduledAt) }),
-		OnDuplicates:  column(requests, (*Request).onDuplicate),
-		DelaysAtMost:  column(requests, func(r *Request) *time.Duration { return optional(r.DelayAtMost) }),
-		FairnessKeys:  column(requests, func(r *Request) *string { return optional(r.FairnessKey) }),
-		Uniques:       column(requests, func(r *Request) *bool { return optional(r.Unique) }),
-		Namespace:     &c.namespace,
-	}
-}
-
-// column has a value for each request, or is nil when there is none at all.
-func column[T any](requests []Request, value func(*Request) *T) []*T {
-	var values []*T
-	for i := range requests {
-		if v := value(&requests[i]); v != nil {
-			if values == nil {
-				values = make([]*T, len(requests))
-			}
-			values[i] = v
-		}
-	}
-	return values
-}
-
-// jsonArray is a column of JSON values as one JSON array.
-func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.RawMessage {
-	size, some := 2, false
-	for i := range requests {
-		v := value(&requests[i])
-		size += max(len(v), len("null")) + 1
-		some = some || v != nil
-	}
-	if !some {
-		return nil
-	}
-	text := make(json.RawMessage, 0, size)
-	text = append(text, '[')
-	for i := range requests {
-		if i > 0 {
-			text = append(text, ',')
-		}
-		if v := value(&requests[i]); v != nil {
-			text = append(text, v...)
-		} else {
-			text = append(text, "null"...)
-		}
-	}
-	return append(text, ']')
-}
-
-func resourceKeys(requests []Request) json.RawMessage {
-	var all [][]string
-	for i := range requests {
-		if keys := requests[i].ResourceKeys; keys != nil {
-			if all == nil {
-				all = make([][]string, len(requests))
-			}
-			all[i] = keys
-		}
-	}
-	if all == nil {
-		return nil
-	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		panic(err) // strings always marshal
-	}
-	return text
 }

@@ -69,9 +69,9 @@ type coalescedBatch struct {
 	waiting  int
 }
 
-// coalescible tells whether a request gains by company. Window keys and Latest take a slower path in a batch.
+// coalescible reports whether a request may share a batch. NoWait and GroupID apply to a whole call, and Latest takes a slower path in a batch.
 func (r *Request) coalescible() bool {
-	return !r.NoWait && r.WindowKey == "" && r.Window == 0 && !r.Latest && r.GroupID == TaskID{}
+	return !r.NoWait && !r.Latest && r.GroupID == TaskID{}
 }
 
 // enqueue sends a checked request.

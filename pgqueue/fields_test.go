@@ -63,3 +63,16 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 		}
 	}
 }
+
+func TestArgumentsDropNoField(t *testing.T) {
+	t.Parallel()
+	c := &Client{}
+	for name, r := range eachField[Request]() {
+		if name != "Unique" && reflect.DeepEqual(c.single(r), c.single(Request{})) { // Unique selects the function
+			t.Errorf("a single enqueue drops Request.%s", name)
+		}
+		if name != "GroupID" && name != "NoWait" && reflect.DeepEqual(c.arrays([]Request{r}), c.arrays([]Request{{}})) {
+			t.Errorf("a batch drops Request.%s", name)
+		}
+	}
+}

@@ -1,0 +1,210 @@
+package pgqueue
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// arguments converts requests to one of the three forms in which SQL takes them. Its bind method, in request.go, lists the fields.
+type arguments struct {
+	form     argumentForm
+	requests []Request // exactly one, except for arraysForm
+
+	single gen.TryEnqueueParams
+	arrays gen.EnqueueArraysParams
+	item   map[string]any
+}
+
+type argumentForm int
+
+const (
+	singleForm argumentForm = iota
+	arraysForm
+	itemForm
+)
+
+// single returns the arguments of try_enqueue and try_enqueue_unique.
+func (c *Client) single(r Request) gen.TryEnqueueParams {
+	a := arguments{form: singleForm, requests: []Request{r}}
+	a.single = gen.TryEnqueueParams{TaskName: r.TaskName, GroupID: optional(r.GroupID), Namespace: &c.namespace}
+	if r.NoWait {
+		a.single.Wait = new(false)
+	}
+	a.bind()
+	return a.single
+}
+
+// arrays returns the arguments of enqueue_arrays, without the arrays that no request uses.
+func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
+	a := arguments{form: arraysForm, requests: requests}
+	a.arrays = gen.EnqueueArraysParams{TaskNames: make([]string, len(requests)), Namespace: &c.namespace}
+	for i := range requests {
+		a.arrays.TaskNames[i] = requests[i].TaskName
+	}
+	a.bind()
+	return a.arrays
+}
+
+// item is the request as an item of enqueue_many. Items have no GroupID and NoWait: the caller must pass these on or reject them.
+func (r Request) item() (map[string]any, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	a := arguments{form: itemForm, requests: []Request{r}, item: map[string]any{"task_name": r.TaskName}}
+	a.bind()
+	return a.item, nil
+}
+
+func (r Request) itemJSON() (json.RawMessage, error) {
+	item, err := r.item()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(item)
+}
+
+// bindValue binds a field that a batch passes as an SQL array. get returns nil if the field is not set.
+func bindValue[T any](a *arguments, name string, single **T, array *[]*T, get func(*Request) *T) {
+	switch a.form {
+	case singleForm:
+		*single = get(&a.requests[0])
+	case arraysForm:
+		*array = column(a.requests, get)
+	case itemForm:
+		v := get(&a.requests[0])
+		if v == nil {
+			return
+		}
+		if d, ok := any(*v).(time.Duration); ok {
+			a.item[name] = interval(d)
+		} else {
+			a.item[name] = *v
+		}
+	}
+}
+
+// bindJSON binds a JSON field, which a batch passes as a JSON array.
+func bindJSON(a *arguments, name string, single, array *json.RawMessage, get func(*Request) json.RawMessage) {
+	switch a.form {
+	case singleForm:
+		*single = get(&a.requests[0])
+	case arraysForm:
+		*array = jsonArray(a.requests, get)
+	case itemForm:
+		if v := get(&a.requests[0]); v != nil {
+			a.item[name] = v
+		}
+	}
+}
+
+// bindStrings binds a list of strings, which a batch passes as a JSON array of arrays.
+func bindStrings(a *arguments, name string, single *[]string, array *json.RawMessage, get func(*Request) []string) {
+	switch a.form {
+	case singleForm:
+		*single = get(&a.requests[0])
+	case arraysForm:
+		*array = stringArrays(a.requests, get)
+	case itemForm:
+		if v := get(&a.requests[0]); v != nil {
+			a.item[name] = v
+		}
+	}
+}
+
+// column has a value for each request, or is nil when there is none at all.
+func column[T any](requests []Request, value func(*Request) *T) []*T {
+	var values []*T
+	for i := range requests {
+		if v := value(&requests[i]); v != nil {
+			if values == nil {
+				values = make([]*T, len(requests))
+			}
+			values[i] = v
+		}
+	}
+	return values
+}
+
+// jsonArray is a column of JSON values as one JSON array.
+func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.RawMessage {
+	size, some := 2, false
+	for i := range requests {
+		v := value(&requests[i])
+		size += max(len(v), len("null")) + 1
+		some = some || v != nil
+	}
+	if !some {
+		return nil
+	}
+	text := make(json.RawMessage, 0, size)
+	text = append(text, '[')
+	for i := range requests {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		if v := value(&requests[i]); v != nil {
+			text = append(text, v...)
+		} else {
+			text = append(text, "null"...)
+		}
+	}
+	return append(text, ']')
+}
+
+// stringArrays is a column of lists as one JSON array, or nil when no request has a list.
+func stringArrays(requests []Request, value func(*Request) []string) json.RawMessage {
+	var all [][]string
+	for i := range requests {
+		if list := value(&requests[i]); list != nil {
+			if all == nil {
+				all = make([][]string, len(requests))
+			}
+			all[i] = list
+		}
+	}
+	if all == nil {
+		return nil
+	}
+	text, err := json.Marshal(all)
+	if err != nil {
+		panic(err) // strings always marshal
+	}
+	return text
+}
+
+func put[T comparable](item map[string]any, name string, value T) {
+	if value != *new(T) {
+		item[name] = value
+	}
+}
+
+func intervalText(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return interval(d)
+}
+
+// interval is a length as the server reads it. PostgreSQL 14 takes no number above 2^31.
+func interval(d time.Duration) string {
+	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
+}
+
+// start cuts an instant to microseconds, which is what the database keeps. In the text of a batch the server would round it, and a
+// window key would stand for another request than in a call of its own.
+func start(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return new(t.UTC().Truncate(time.Microsecond))
+}
+
+func optional[T comparable](v T) *T {
+	if v == *new(T) {
+		return nil
+	}
+	return new(v) // with &v, each call would allocate
+}

@@ -1,0 +1,314 @@
+package pgqueue
+
+// This file holds every list of enqueue options: their fields, checks and SQL arguments.
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+)
+
+// Request describes an enqueue without a [TaskType]. Zero fields use the defaults of the type declared in the
+// database, or the built-in ones.
+type Request struct {
+	TaskName string
+	// Payload is any JSON value. Defaults to null.
+	Payload json.RawMessage
+	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a WindowKey.
+	Unique bool
+	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
+	// characters.
+	ActiveKey string
+	// WindowKey is an idempotency key that identifies this request for Window after it is first accepted.
+	WindowKey string
+	Window    time.Duration
+	// Latest is for work that must see the newest state, such as indexing. It replaces the payload of the active
+	// key's waiting task, or adds one follower behind its running task. With Delay it debounces: the task starts
+	// after that long without a request, but no later than DelayAtMost after the first.
+	Latest      bool
+	DelayAtMost time.Duration
+	// GroupID is an open group that the new or existing task joins; see Client.OpenGroup.
+	GroupID TaskID
+
+	// Queue defaults to "default".
+	Queue string
+	// Priority ranges from -100 to 100, and higher runs first. Defaults to 0.
+	Priority *int
+	// FairnessKey names whose work this is, such as "tenant:42". Within a queue and priority, the keys that have due
+	// tasks take turns; see Client.SetFairnessWeight. It has the same limits as ActiveKey.
+	FairnessKey string
+	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
+	RunAfter time.Time
+	Delay    time.Duration
+	// ScheduledAt is the task's logical time, passed to its handler. Defaults to the requested start.
+	ScheduledAt time.Time
+
+	// MaxAttempts defaults to 10, Backoff to 5 s (doubled with each attempt), MaxBackoff to 1 h, Timeout of an attempt to none.
+	MaxAttempts                  int
+	Backoff, MaxBackoff, Timeout time.Duration
+	// Lease is the minimum time a worker keeps this task without a heartbeat. Defaults to the worker's lease.
+	Lease time.Duration
+
+	// ResourceKeys name up to 16 resources that the task uses. It starts only when each has a free slot; see
+	// Client.DeclareScope.
+	ResourceKeys []string
+	Metadata     json.RawMessage
+	// NoWait returns ErrRace immediately if an uncommitted transaction holds the key.
+	NoWait bool
+
+	err error // see TaskType.Request
+	// byPayload makes Unique apply together with a window key; see TaskOptions.UniquePayload.
+	byPayload bool
+}
+
+// bind lists how each field reaches SQL: its name in a JSON item, its argument in a single call and its array in a batch. Unique, GroupID and
+// NoWait select the function or apply to the whole call, so the callers handle them too.
+func (a *arguments) bind() {
+	one, many := &a.single, &a.arrays
+	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
+	bindValue(a, "priority", &one.Priority, &many.Priorities, func(r *Request) *int { return r.Priority })
+	bindValue(a, "run_after", &one.RunAfter, &many.RunAfters, func(r *Request) *time.Time { return start(r.RunAfter) })
+	bindValue(a, "delay", &one.Delay, &many.Delays, func(r *Request) *time.Duration { return optional(r.Delay) })
+	bindValue(a, "scheduled_at", &one.ScheduledAt, &many.ScheduledAts, func(r *Request) *time.Time { return start(r.ScheduledAt) })
+	bindValue(a, "active_key", &one.ActiveKey, &many.ActiveKeys, func(r *Request) *string { return optional(r.ActiveKey) })
+	bindValue(a, "window_key", &one.WindowKey, &many.WindowKeys, func(r *Request) *string { return optional(r.WindowKey) })
+	bindValue(a, "window_length", &one.WindowLength, &many.WindowLengths, func(r *Request) *time.Duration { return optional(r.Window) })
+	bindValue(a, "on_duplicate", &one.OnDuplicate, &many.OnDuplicates, (*Request).onDuplicate)
+	bindValue(a, "delay_at_most", &one.DelayAtMost, &many.DelaysAtMost, func(r *Request) *time.Duration { return optional(r.DelayAtMost) })
+	bindValue(a, "max_attempts", &one.MaxAttempts, &many.MaxAttempts, func(r *Request) *int { return optional(r.MaxAttempts) })
+	bindValue(a, "backoff", &one.Backoff, &many.Backoffs, func(r *Request) *time.Duration { return optional(r.Backoff) })
+	bindValue(a, "max_backoff", &one.MaxBackoff, &many.MaxBackoffs, func(r *Request) *time.Duration { return optional(r.MaxBackoff) })
+	bindValue(a, "timeout", &one.Timeout, &many.Timeouts, func(r *Request) *time.Duration { return optional(r.Timeout) })
+	bindValue(a, "lease", &one.Lease, &many.Leases, func(r *Request) *time.Duration { return optional(r.Lease) })
+	bindValue(a, "fairness_key", &one.FairnessKey, &many.FairnessKeys, func(r *Request) *string { return optional(r.FairnessKey) })
+	bindValue(a, "unique", new(*bool), &many.Uniques, func(r *Request) *bool { return optional(r.Unique) })
+	bindJSON(a, "payload", &one.Payload, &many.Payloads, func(r *Request) json.RawMessage { return r.Payload })
+	bindJSON(a, "metadata", &one.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
+	bindStrings(a, "resource_keys", &one.ResourceKeys, &many.ResourceKeys, func(r *Request) []string { return r.ResourceKeys })
+}
+
+func (r *Request) onDuplicate() *string {
+	switch {
+	case r.Latest:
+		return new("LATEST")
+	case r.byPayload && r.Unique && r.ActiveKey == "" && r.WindowKey != "":
+		return new("BY_PAYLOAD")
+	}
+	return nil
+}
+
+// Check validates the request on the client. It catches values that PostgreSQL cannot represent, which would
+// abort the transaction before the server could validate them.
+func (r Request) Check() error {
+	if r.err != nil {
+		return r.err
+	}
+	for _, t := range []struct{ what, text string }{
+		{"active_key", r.ActiveKey}, {"window_key", r.WindowKey}, {"fairness_key", r.FairnessKey},
+	} {
+		if !utf8.ValidString(t.text) {
+			return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: %s is not valid UTF-8: %q", t.what, t.text), err: ErrInvalidKey}
+		}
+		if hasNUL(t.text) {
+			return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: %s has a control character: %q", t.what, t.text), err: ErrInvalidKey}
+		}
+	}
+	for _, t := range []struct{ what, text string }{{"task_name", r.TaskName}, {"queue", r.Queue}} {
+		if !utf8.ValidString(t.text) || hasNUL(t.text) {
+			return invalidArgument("%s is not valid text: %q", t.what, t.text)
+		}
+	}
+	for _, k := range r.ResourceKeys {
+		if !utf8.ValidString(k) || hasNUL(k) {
+			return invalidArgument("resource key is not valid text: %q", k)
+		}
+	}
+	if err := r.checkNumbers(); err != nil {
+		return err
+	}
+	if err := checkJSON("payload", r.Payload); err != nil {
+		return err
+	}
+	return checkJSON("metadata", r.Metadata)
+}
+
+// checkNumbers finds what would be cut off or wrapped around on its way to the database.
+func (r Request) checkNumbers() error {
+	if r.Window%time.Microsecond != 0 {
+		return &Error{Code: "PQ007", Message: fmt.Sprintf("invalid_window: window_length is %s, it must be in whole milliseconds", r.Window), err: ErrInvalidWindow}
+	}
+	for _, d := range []struct {
+		what   string
+		length time.Duration
+	}{{"backoff", r.Backoff}, {"max_backoff", r.MaxBackoff}, {"timeout", r.Timeout}, {"lease", r.Lease}} {
+		if d.length%time.Microsecond != 0 {
+			return invalidArgument("%s is %s, it must be in whole milliseconds", d.what, d.length)
+		}
+	}
+	for _, t := range []struct {
+		what string
+		time time.Time
+	}{
+		{"run_after", r.RunAfter},
+		{"scheduled_at", r.ScheduledAt},
+	} {
+		if year := t.time.UTC().Year(); year < 1 || year > 9999 {
+			return invalidArgument("%s is in the year %d, it must be from 1 to 9999", t.what, year)
+		}
+	}
+	if r.Priority != nil && int64(*r.Priority) != int64(int32(*r.Priority)) {
+		return invalidArgument("priority is %d, it must be from -100 to 100", *r.Priority)
+	}
+	if int64(r.MaxAttempts) != int64(int32(r.MaxAttempts)) {
+		return invalidArgument("max_attempts is %d, it must be from 1 to 10000", r.MaxAttempts)
+	}
+	return nil
+}
+
+// TaskOptions set the defaults and keys of a task type with arguments of type T. The zero value defines a type
+// without uniqueness.
+type TaskOptions[T any] struct {
+	// Queue defaults to "default".
+	Queue string
+	// Priority from -100 to 100, higher first. Defaults to 0.
+	Priority int
+	// MaxAttempts defaults to 10.
+	MaxAttempts int
+	// Backoff is the delay before the first retry. It doubles with each retry, up to MaxBackoff. The defaults are 5
+	// s and 1 h.
+	Backoff, MaxBackoff time.Duration
+	// Timeout limits each attempt by cancelling its context. Defaults to none.
+	Timeout time.Duration
+	// Lease is the minimum time a worker keeps a task without a heartbeat. Defaults to the worker's lease.
+	Lease time.Duration
+
+	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
+	// that task.
+	UniqueWhileActive func(args T) string
+	// UniquePayload derives the active key from name, queue and payload. It excludes UniqueWhileActive. Arguments with invalid UTF-8
+	// are rejected, because JSON would make different strings equal.
+	UniquePayload bool
+	// UniqueRequest returns the window key, an idempotency key. For Window after the first accepted request,
+	// repeating it returns the same task, and a different request with that key fails with ErrConflict.
+	UniqueRequest func(args T) string
+	Window        time.Duration
+	// Latest is for work that must see the newest state. An enqueue replaces the payload of a waiting task, or adds
+	// one follower behind a running task. It requires an active key.
+	Latest bool
+	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no enqueue has come for
+	// Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
+	Delay, DelayAtMost time.Duration
+
+	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
+	// starts only when each has a free slot. A key's concurrency limit is 1 unless Client.DeclareScope sets another.
+	ResourceKeys func(args T) []string
+	// FairnessKey returns whose work the task is, such as "tenant:42", or "" for no key. See Request.FairnessKey.
+	FairnessKey func(args T) string
+}
+
+// conflict describes the first conflict between the options, if any.
+func (o *TaskOptions[T]) conflict() string {
+	switch {
+	case o.UniquePayload && o.UniqueWhileActive != nil:
+		return "UniquePayload and UniqueWhileActive are mutually exclusive"
+	case (o.UniqueRequest != nil) != (o.Window > 0):
+		return "UniqueRequest and a positive Window must be set together"
+	case o.Latest && !o.UniquePayload && o.UniqueWhileActive == nil:
+		return "Latest needs UniqueWhileActive"
+	case o.DelayAtMost != 0 && (!o.Latest || o.Delay <= 0 || o.Delay > o.DelayAtMost):
+		return "DelayAtMost needs Latest and a positive Delay that does not exceed it"
+	}
+	return ""
+}
+
+// fill makes a request where it is to stay: one is large, and a batch has many.
+func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
+	payload, err := t.encode(args)
+	if err != nil {
+		r.err = fmt.Errorf("pgqueue: arguments of task %s: %w", t.name, err)
+		return
+	}
+	o := &t.options
+	*r = Request{
+		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
+		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
+		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost,
+	}
+	if o.UniqueWhileActive != nil {
+		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
+			*r = Request{err: emptyKey(t.name, "active_key")}
+			return
+		}
+	}
+	if o.UniqueRequest != nil {
+		if r.WindowKey = o.UniqueRequest(args); r.WindowKey == "" {
+			*r = Request{err: emptyKey(t.name, "window_key")}
+			return
+		}
+		r.Window = o.Window
+	}
+	if o.ResourceKeys != nil {
+		r.ResourceKeys = o.ResourceKeys(args)
+	}
+	if o.FairnessKey != nil {
+		r.FairnessKey = o.FairnessKey(args)
+	}
+	for _, option := range options {
+		option(r)
+	}
+	overridden := o.Delay > 0 && (r.Delay == 0 || r.Delay == o.Delay && !r.RunAfter.IsZero())
+	if overridden || r.Delay < 0 {
+		r.Delay, r.DelayAtMost = 0, 0
+	}
+}
+
+// EnqueueOption customizes a single enqueue.
+type EnqueueOption func(*Request)
+
+// WithQueue overrides the type's queue.
+func WithQueue(queue string) EnqueueOption { return func(r *Request) { r.Queue = queue } }
+
+// WithPriority overrides the type's priority. The range is -100 to 100, and higher runs first.
+func WithPriority(priority int) EnqueueOption { return func(r *Request) { r.Priority = &priority } }
+
+// WithRunAfter sets the task's earliest start time.
+func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAfter = t } }
+
+// WithDelay delays the task, by the server's clock. A negative delay counts as zero.
+func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
+
+// WithDelayAtMost bounds debouncing: repeated enqueues with WithDelay postpone the task to at most this long
+// after the first. See Request.Latest.
+func WithDelayAtMost(d time.Duration) EnqueueOption {
+	return func(r *Request) { r.DelayAtMost = d }
+}
+
+// WithGroup adds the task to an open group; see [Client.OpenGroup].
+func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = id } }
+
+// WithActiveKey sets the active key, for a type that does not compute one.
+func WithActiveKey(key string) EnqueueOption { return func(r *Request) { r.ActiveKey = key } }
+
+// WithWindowKey sets the window key, for a type that does not compute one. The window is rounded to
+// milliseconds.
+func WithWindowKey(key string, window time.Duration) EnqueueOption {
+	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
+}
+
+// WithResourceKeys adds resource keys to those of the type.
+func WithResourceKeys(keys ...string) EnqueueOption {
+	return func(r *Request) { r.ResourceKeys = slices.Concat(r.ResourceKeys, keys) }
+}
+
+// WithMaxAttempts overrides the type's attempt limit.
+func WithMaxAttempts(n int) EnqueueOption { return func(r *Request) { r.MaxAttempts = n } }
+
+// WithMetadata stores a JSON value with the task. It counts when requests with the same window key are compared.
+func WithMetadata(metadata json.RawMessage) EnqueueOption {
+	return func(r *Request) { r.Metadata = metadata }
+}
+
+// WithNoWait returns ErrRace immediately if an uncommitted transaction holds the key.
+func WithNoWait() EnqueueOption { return func(r *Request) { r.NoWait = true } }
