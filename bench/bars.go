@@ -15,152 +15,229 @@ type bar struct {
 	Met      bool     `json:"met"`
 }
 
-// bars compares with the targets what of them this run measured.
+// workloadBars has the function that lists each workload's targets.
+var workloadBars = map[string]func(group, *targets){
+	"W1": singleBars, "W2": duplicateBars, "W3": hotKeyBars, "W4": batchBars, "W5": drainBars, "W6": latencyBars,
+	"W7": backlogBars, "W8": snapshotBars, "W9": historyBars, "W10": pruningBars, "W11": sustainedBars, "W12": resourceKeyBars,
+	"W13": scheduleBars, "W14": awaitBars, "W15": groupBars, "W16": timerBars, "W17": steadyBars, "W18": fairnessBars,
+	"W19": stepBars, "W20": citusBars, "W23": liveBars,
+}
+
+// bars compares what this run measured with the targets.
 func bars(groups []group) []bar {
-	var list []bar
-	add := func(g group, what string, value float64, atLeast bool, target float64) {
-		b := bar{Workload: g.Workload, What: g.Name + ": " + what, Target: fmt.Sprintf("at most %g", target)}
-		if atLeast {
-			b.Target = fmt.Sprintf("at least %g", target)
-		}
-		if !math.IsNaN(value) {
-			b.Measured = &value
-			b.Met = value <= target
-			if atLeast {
-				b.Met = value >= target
-			}
-		}
-		list = append(list, b)
-	}
-	// of compares the queue's figure with another's.
-	of := func(g group, other string, m measure, atLeast bool, target float64, what string) {
-		add(g, fmt.Sprintf("%s, pgqueue / %s", what, other), ratio(g.samples(mine), g.samples(other), m), atLeast, target)
-	}
+	var t targets
 	for _, g := range groups {
-		switch g.Workload {
-		case "W1":
-			of(g, limit, rate, true, 0.75, "rate")
-			target := 2.0
-			if strings.HasSuffix(g.Name, ", 1 connection") { // a caller who is alone waits for a commit of its own, here as there
-				target = 1.3
-			}
-			of(g, peer, rate, true, target, "rate")
-			of(g, limit, wal, false, 1.7, "WAL")
-		case "W2":
-			of(g, limit, rate, true, 0.75, "rate")
-			of(g, peer, rate, true, 8, "rate")
-			add(g, "WAL bytes a call beyond the bare one's", median(pick(g.samples(mine), wal))-median(pick(g.samples(limit), wal)), false, 1)
-		case "W3":
-			of(g, bareHeldSystem().name, rate, true, 0.7, "rate")
-			of(g, peer, rate, true, 2.5, "rate")
-		case "W4":
-			of(g, limit, rate, true, 0.5, "rate")
-			of(g, peer, rate, true, 1.3, "rate")
-			of(g, graphileModule, rate, true, 1.15, "rate")
-			of(g, graphileSQLSystem().name, rate, true, 1.15, "rate")
-		case "W5":
-			of(g, peerTuned, rate, true, 2.6, "rate")
-			of(g, graphileModule, rate, true, 1.15, "rate")
-			of(g, graphileTunedSystem().name, rate, true, 1.15, "rate")
-			add(g, "rate, "+forgetful+" / "+graphileTunedSystem().name, ratio(g.samples(forgetful), g.samples(graphileTunedSystem().name), rate), true, 1.3)
-			of(g, limit, rate, true, 0.4, "rate")
-			add(g, "peak memory of the worker, MB", median(pick(g.samples(mine), extra("worker_peak_bytes")))/1e6, false, 60)
-		case "W6":
-			if g.Name == alternating {
-				for _, p := range []string{"p50", "p99"} {
-					lead := func(s sample) float64 { return s.Extra[p+"_ms"] / s.Extra["peer_"+p+"_ms"] }
-					add(g, p+", pgqueue / "+peerTuned, median(pick(g.samples(mine), lead)), false, 1)
-				}
-				continue
-			}
-			of(g, peerTuned, extra("p50_ms"), false, 1, "p50")
-			of(g, peerTuned, extra("p99_ms"), false, 1, "p99")
-			if g.Name == trickle {
-				of(g, limit, extra("p50_ms"), false, 2, "p50")
-				continue
-			}
-			of(g, limit, extra("p50_ms"), false, 1.5, "p50")
-			add(g, "p99, ms", median(pick(g.samples(mine), extra("p99_ms"))), false, 3)
-		case "W10":
-			add(g, "p99 beside the pruners / before", median(pick(g.samples(mine), extra("p99_ms")))/median(pick(g.samples(mine), extra("baseline_p99_ms"))), false, 2)
-		case "W11":
-			s := g.samples(mine)[0]
-			middle, last := len(s.Windows)/2, len(s.Windows)-1
-			add(g, "size of the tables, at the end / half-way", s.Megabytes[last]/s.Megabytes[middle], false, 1.1)
-			add(g, "rate, second half / first", median(s.Windows[middle:])/median(s.Windows[:middle]), true, 0.8)
-		case "W12":
-			switch g.Name {
-			case busyKey:
-				add(g, "p50, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 5)
-				add(g, "p99, ms", median(pick(g.samples(mine), extra("p99_ms"))), false, 50)
-			case ratedKey:
-				add(g, "most within a second", median(pick(g.samples(mine), extra("most_in_a_second"))), false, keyRate)
-				add(g, "share of what the rate allows", median(pick(g.samples(mine), extra("used"))), true, 0.95)
-			default:
-				add(g, "server CPU, without keys / each with a new one", ratio(g.samples(mine), g.samples(keyedTasks), server), true, 0.45)
-				add(g, "server CPU, alone / beside those that wait", ratio(g.samples(mine), g.samples(besideWaiting), server), true, 0.9)
-			}
-		case "W13":
-			switch g.Name {
-			case manyDue:
-				add(g, "the last one, seconds late", median(pick(g.samples(mine), extra("most_s"))), false, 15)
-			case fewDue:
-				add(g, "p99, seconds late", median(pick(g.samples(mine), extra("p99_s"))), false, 1)
-			case nextTime:
-				for _, v := range g.Variants {
-					most := 0.3
-					if v.Name == leapDay {
-						most = 10
-					}
-					add(g, v.Name+", ms a call", median(pick(v.Samples, extra("p50_ms"))), false, most)
-				}
-			}
-		case "W14":
-			add(g, "p50 after the outcome, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 60)
-			add(g, "queries a second", median(pick(g.samples(mine), extra("queries_per_second"))), false, 20)
-		case "W20":
-			citusBars(g, add)
-		case "W18":
-			fairnessBars(g, add)
-		case "W16":
-			add(g, "p50 after the due time, ms", median(pick(g.samples(mine), extra("p50_ms"))), false, 25)
-		case "W17":
-			own := func(name string) float64 { return median(pick(g.samples(mine), extra(name))) }
-			of(g, peerTuned, rate, true, 2, "rate")
-			of(g, graphileTunedSystem().name, rate, true, 1, "rate")
-			add(g, "rate, last minute / first", own("last_to_first_minute"), true, 0.9)
-			add(g, "peak table size, last quarter / second", own("table_growth"), false, 1.1)
-			add(g, "peak memory of the worker, MB", own("worker_peak_mb"), false, 50)
-			add(g, "pruning, seconds behind at the end", own("pruning_lag_s"), false, 60)
-			add(g, "archiving, seconds behind at the end", own("archiving_lag_s"), false, 60)
-		case "W19":
-			if g.Name != fiveSteps {
-				of(g, mine+alone, rate, true, 0.95, "rate")
-				continue
-			}
-			of(g, dbosSystem(true).name, rate, true, 1.5, "rate")
-			of(g, dbosSystem(false).name, rate, true, 1.5, "rate")
-		case "W15":
-			if g.Name == oneWorker {
-				add(g, "rate, members of one group / others", ratio(g.samples(grouped), g.samples(mine), rate), true, 0.85)
-				continue
-			}
-			others := median(pick(g.samples(mine), rate))
-			add(g, "rate, members of one group", median(pick(g.samples(grouped), rate)), true, min(1000, 0.8*others))
-		case "W7":
-			add(g, "rate, with / alone", ratio(g.samples(mine), g.samples(mine+alone), extra("handlers_per_second")), true, 0.95)
-		case "W8":
-			add(g, "rate of the last window, with / alone", ratio(g.samples(mine), g.samples(mine+alone), lastWindow), true, 0.85)
-			add(g, "rate, last window / first", median(pick(g.samples(mine), lastWindow))/median(pick(g.samples(mine), firstWindow)), true, 0.85)
-		case "W9":
-			if g.Name != steadyEnqueue && !strings.HasPrefix(g.Name, "claim") {
-				continue
-			}
-			low, high := growth(g, mine)
-			add(g, "rate, most rows / fewest", ratio(high, low, rate), true, 0.8)
+		if list := workloadBars[g.Workload]; list != nil {
+			t.group = g
+			list(g, &t)
 		}
 	}
-	return list
+	return t.bars
+}
+
+// targets collects bars.
+type targets struct {
+	group group // that the next bars belong to
+	bars  []bar
+}
+
+func (t *targets) add(target, what string, value float64, met bool) {
+	b := bar{Workload: t.group.Workload, What: t.group.Name + ": " + what, Target: target, Met: met}
+	if !math.IsNaN(value) {
+		b.Measured = &value
+	}
+	t.bars = append(t.bars, b)
+}
+
+func (t *targets) atLeast(target float64, what string, value float64) {
+	t.add(fmt.Sprintf("at least %g", target), what, value, value >= target)
+}
+
+func (t *targets) atMost(target float64, what string, value float64) {
+	t.add(fmt.Sprintf("at most %g", target), what, value, value <= target)
+}
+
+// ratioTo divides pgqueue's figure by another system's.
+func (t *targets) ratioTo(other string, m measure) float64 {
+	return ratio(t.group.samples(mine), t.group.samples(other), m)
+}
+
+func (t *targets) rateAtLeast(target float64, other string) {
+	t.atLeast(target, "rate, pgqueue / "+other, t.ratioTo(other, rate))
+}
+
+func (t *targets) ratioAtMost(target float64, other string, m measure, what string) {
+	t.atMost(target, what+", pgqueue / "+other, t.ratioTo(other, m))
+}
+
+// aheadOfPeers compares the rate of the headline request with that of the faster peer. It needs both.
+func (t *targets) aheadOfPeers(target float64, river, graphile string) {
+	t.atLeast(target, "headline rate, pgqueue / the faster peer", min(t.ratioTo(river, rate), t.ratioTo(graphile, rate)))
+}
+
+func singleBars(g group, t *targets) {
+	t.rateAtLeast(0.75, limit)
+	target := 2.0
+	if strings.HasSuffix(g.Name, ", 1 connection") { // a caller who is alone waits for a commit of its own, here as there
+		target = 1.3
+	}
+	t.rateAtLeast(target, peer)
+	t.ratioAtMost(1.7, limit, wal, "WAL")
+	switch g.Name {
+	case newSingles + producers{1, 1}.String():
+		t.aheadOfPeers(1, peer, graphileModule)
+	case newSingles + producers{8, 8}.String():
+		t.aheadOfPeers(1.5, peer, graphileModule)
+	}
+}
+
+func duplicateBars(g group, t *targets) {
+	t.rateAtLeast(0.75, limit)
+	t.rateAtLeast(8, peer)
+	t.atMost(1, "WAL bytes a call beyond the bare one's", median(pick(g.samples(mine), wal))-median(pick(g.samples(limit), wal)))
+}
+
+func hotKeyBars(g group, t *targets) {
+	t.rateAtLeast(0.7, bareHeldSystem().name)
+	t.rateAtLeast(2.5, peer)
+}
+
+func batchBars(g group, t *targets) {
+	t.rateAtLeast(0.5, limit)
+	t.rateAtLeast(1.3, peer)
+	t.rateAtLeast(1.15, graphileModule)
+	t.rateAtLeast(1.15, graphileSQLSystem().name)
+	if strings.HasPrefix(g.Name, newBatches) && g.payload == 0 {
+		t.aheadOfPeers(1, peer, graphileModule)
+	}
+}
+
+func drainBars(g group, t *targets) {
+	t.rateAtLeast(2.6, peerTuned)
+	t.rateAtLeast(1.15, graphileModule)
+	t.rateAtLeast(1.15, graphileTunedSystem().name)
+	t.atLeast(1.3, "rate, "+forgetful+" / "+graphileTunedSystem().name, ratio(g.samples(forgetful), g.samples(graphileTunedSystem().name), rate))
+	t.rateAtLeast(0.4, limit)
+	t.atMost(60, "peak memory of the worker, MB", median(pick(g.samples(mine), extra("worker_peak_bytes")))/1e6)
+}
+
+func latencyBars(g group, t *targets) {
+	if g.Name == alternating {
+		for _, p := range []string{"p50", "p99"} {
+			lead := func(s sample) float64 { return s.Extra[p+"_ms"] / s.Extra["peer_"+p+"_ms"] }
+			t.atMost(1, p+", pgqueue / "+peerTuned, median(pick(g.samples(mine), lead)))
+		}
+		return
+	}
+	t.ratioAtMost(1, peerTuned, extra("p50_ms"), "p50")
+	t.ratioAtMost(1, peerTuned, extra("p99_ms"), "p99")
+	if g.Name == trickle {
+		t.ratioAtMost(2, limit, extra("p50_ms"), "p50")
+		return
+	}
+	t.ratioAtMost(1.5, limit, extra("p50_ms"), "p50")
+	t.atMost(3, "p99, ms", median(pick(g.samples(mine), extra("p99_ms"))))
+}
+
+func backlogBars(g group, t *targets) {
+	t.atLeast(0.95, "rate, with / alone", ratio(g.samples(mine), g.samples(mine+alone), extra("handlers_per_second")))
+}
+
+func snapshotBars(g group, t *targets) {
+	t.atLeast(0.85, "rate of the last window, with / alone", ratio(g.samples(mine), g.samples(mine+alone), lastWindow))
+	t.atLeast(0.85, "rate, last window / first", median(pick(g.samples(mine), lastWindow))/median(pick(g.samples(mine), firstWindow)))
+}
+
+func historyBars(g group, t *targets) {
+	if g.Name != steadyEnqueue && !strings.HasPrefix(g.Name, "claim") {
+		return
+	}
+	low, high := growth(g, mine)
+	t.atLeast(0.8, "rate, most rows / fewest", ratio(high, low, rate))
+}
+
+func pruningBars(g group, t *targets) {
+	t.atMost(2, "p99 beside the pruners / before", median(pick(g.samples(mine), extra("p99_ms")))/median(pick(g.samples(mine), extra("baseline_p99_ms"))))
+}
+
+func sustainedBars(g group, t *targets) {
+	s := g.samples(mine)[0]
+	middle, last := len(s.Windows)/2, len(s.Windows)-1
+	t.atMost(1.1, "size of the tables, at the end / half-way", s.Megabytes[last]/s.Megabytes[middle])
+	t.atLeast(0.8, "rate, second half / first", median(s.Windows[middle:])/median(s.Windows[:middle]))
+}
+
+func resourceKeyBars(g group, t *targets) {
+	switch g.Name {
+	case busyKey:
+		t.atMost(5, "p50, ms", median(pick(g.samples(mine), extra("p50_ms"))))
+		t.atMost(50, "p99, ms", median(pick(g.samples(mine), extra("p99_ms"))))
+	case ratedKey:
+		t.atMost(keyRate, "most within a second", median(pick(g.samples(mine), extra("most_in_a_second"))))
+		t.atLeast(0.95, "share of what the rate allows", median(pick(g.samples(mine), extra("used"))))
+	default:
+		t.atLeast(0.45, "server CPU, without keys / each with a new one", ratio(g.samples(mine), g.samples(keyedTasks), server))
+		t.atLeast(0.9, "server CPU, alone / beside those that wait", ratio(g.samples(mine), g.samples(besideWaiting), server))
+	}
+}
+
+func scheduleBars(g group, t *targets) {
+	switch g.Name {
+	case manyDue:
+		t.atMost(15, "the last one, seconds late", median(pick(g.samples(mine), extra("most_s"))))
+	case fewDue:
+		t.atMost(1, "p99, seconds late", median(pick(g.samples(mine), extra("p99_s"))))
+	case nextTime:
+		for _, v := range g.Variants {
+			most := 0.3
+			if v.Name == leapDay {
+				most = 10
+			}
+			t.atMost(most, v.Name+", ms a call", median(pick(v.Samples, extra("p50_ms"))))
+		}
+	}
+}
+
+func awaitBars(g group, t *targets) {
+	t.atMost(60, "p50 after the outcome, ms", median(pick(g.samples(mine), extra("p50_ms"))))
+	t.atMost(20, "queries a second", median(pick(g.samples(mine), extra("queries_per_second"))))
+}
+
+func groupBars(g group, t *targets) {
+	if g.Name == oneWorker {
+		t.atLeast(0.85, "rate, members of one group / others", ratio(g.samples(grouped), g.samples(mine), rate))
+		return
+	}
+	others := median(pick(g.samples(mine), rate))
+	t.atLeast(min(1000, 0.8*others), "rate, members of one group", median(pick(g.samples(grouped), rate)))
+}
+
+func timerBars(g group, t *targets) {
+	t.atMost(25, "p50 after the due time, ms", median(pick(g.samples(mine), extra("p50_ms"))))
+}
+
+func steadyBars(g group, t *targets) {
+	own := func(name string) float64 { return median(pick(g.samples(mine), extra(name))) }
+	t.rateAtLeast(2, peerTuned)
+	t.rateAtLeast(1, graphileTunedSystem().name)
+	t.atLeast(0.9, "rate, last minute / first", own("last_to_first_minute"))
+	t.atMost(1.1, "peak table size, last quarter / second", own("table_growth"))
+	t.atMost(50, "peak memory of the worker, MB", own("worker_peak_mb"))
+	t.atMost(60, "pruning, seconds behind at the end", own("pruning_lag_s"))
+	t.atMost(60, "archiving, seconds behind at the end", own("archiving_lag_s"))
+}
+
+func stepBars(g group, t *targets) {
+	if g.Name != fiveSteps {
+		t.rateAtLeast(0.95, mine+alone)
+		return
+	}
+	t.rateAtLeast(1.5, dbosSystem(true).name)
+	t.rateAtLeast(1.5, dbosSystem(false).name)
+}
+
+func liveBars(g group, t *targets) {
+	t.aheadOfPeers(1.5, peerTuned, graphileTunedSystem().name)
 }
 
 const (

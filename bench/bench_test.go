@@ -158,3 +158,15 @@ func TestWorkloadsAreDistinct(t *testing.T) {
 		seen[w.id] = true
 	}
 }
+
+func TestHeadlineBars(t *testing.T) {
+	at := func(name string, rate float64) variant { return variant{Name: name, Samples: []sample{{Rate: rate}}} }
+	live := group{Workload: "W23", Variants: []variant{at(mine, 140), at(peerTuned, 50), at(graphileTunedSystem().name, 100)}}
+	if got := bars([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured == nil || *got[0].Measured != 1.4 {
+		t.Errorf("1.4 times the faster peer: %+v", got)
+	}
+	live.Variants = live.Variants[:2]
+	if got := bars([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured != nil {
+		t.Errorf("with one peer missing: %+v", got)
+	}
+}

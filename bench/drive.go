@@ -43,6 +43,7 @@ func drive(ctx context.Context, callers int, length time.Duration, seed uint64, 
 // enqueueCell enqueues for a time, and checks that the database holds what was made.
 type enqueueCell struct {
 	system system
+	label  string // of the database
 	producers
 	// prepare enqueues what is there before.
 	prepare func(ctx context.Context, q queue) (created int, err error)
@@ -52,7 +53,7 @@ type enqueueCell struct {
 }
 
 func (e *env) enqueue(ctx context.Context, c enqueueCell, round int) (s sample, err error) {
-	i, err := e.instance(ctx, c.system, "")
+	i, err := e.instance(ctx, c.system, c.label)
 	if err != nil {
 		return s, err
 	}

@@ -102,12 +102,21 @@ type graphileQueue struct {
 	preset json.RawMessage
 }
 
-func (q *graphileQueue) enqueue(ctx context.Context, number int) (created bool, err error) {
+func (q *graphileQueue) enqueue(ctx context.Context, number int) (bool, error) {
+	return graphileAddJob(ctx, q.pool.QueryRow, number)
+}
+
+func (q *graphileQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (bool, error) {
+	return graphileAddJob(ctx, tx.QueryRow, number)
+}
+
+// graphileAddJob sends only a key and a payload: graphile-worker has no timeouts or metadata.
+func graphileAddJob(ctx context.Context, queryRow func(context.Context, string, ...any) pgx.Row, number int) (created bool, err error) {
 	payload, err := json.Marshal(newOrder(number))
 	if err != nil {
 		return false, err
 	}
-	err = q.pool.QueryRow(ctx, `select revision = 0 from graphile_worker.add_job(identifier => $1, payload => $2, job_key => $3)`,
+	err = queryRow(ctx, `select revision = 0 from graphile_worker.add_job(identifier => $1, payload => $2, job_key => $3)`,
 		taskName, payload, newOrder(number).key()).Scan(&created)
 	return created, err
 }

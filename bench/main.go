@@ -17,6 +17,7 @@ import (
 type options struct {
 	selection
 	quick       bool
+	enqueues    bool
 	only        string
 	rounds      int
 	json        string
@@ -48,6 +49,7 @@ func parse(args []string) (options, error) {
 	var o options
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.BoolVar(&o.quick, "quick", false, "shorter cells and smaller tables: under 4 minutes, to steer by")
+	f.BoolVar(&o.enqueues, "enqueues", false, "measure the enqueue figures of the documentation, in under 8 minutes")
 	f.StringVar(&o.only, "only", "", "workloads to run, such as W1,W5 (default all)")
 	f.Func("cells", "run only the cells whose title matches this `regexp`, such as '8 connections'", o.cells.set)
 	f.Func("systems", "run only the systems whose name matches this `regexp`, such as '^pgqueue$|tuned'", o.systems.set)
@@ -80,6 +82,10 @@ func parse(args []string) (options, error) {
 	if o.naptime != 0 && (o.naptime < time.Second || o.databaseURL != "") {
 		return o, errors.New("--naptime must be at least 1s, and cannot be combined with --database-url")
 	}
+	if o.enqueues {
+		err := o.selectEnqueues()
+		return o, err
+	}
 	return o, nil
 }
 
@@ -99,6 +105,9 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	defer func() { err = errors.Join(err, e.close(context.WithoutCancel(ctx))) }()
 
+	if o.enqueues && !e.node() {
+		return errors.New("--enqueues needs " + graphileModule)
+	}
 	r := report{Started: began, Quick: o.quick, Systems: versions()}
 	if r.Server, err = e.describe(ctx); err != nil {
 		return err
@@ -115,6 +124,9 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	r.Seconds = time.Since(began).Seconds()
 	r.Bars = bars(r.Groups)
+	if o.enqueues {
+		r.Bars = measuredOnly(r.Bars)
+	}
 	err = r.writeMarkdown(os.Stdout)
 	if o.json != "" {
 		err = errors.Join(err, r.writeJSON(o.json))

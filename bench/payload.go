@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 )
@@ -31,3 +33,14 @@ func newOrder(number int) order {
 }
 
 func (o order) key() string { return fmt.Sprintf("order:%08d", o.Number) }
+
+// traceMetadata returns metadata with a new W3C trace context, as tracing middleware adds to each request.
+func traceMetadata() []byte {
+	var ids [24]byte
+	for i := 0; i < len(ids); i += 8 {
+		binary.LittleEndian.PutUint64(ids[i:], rand.Uint64())
+	}
+	text := append(make([]byte, 0, 80), `{"traceparent":"00-`...)
+	text = append(hex.AppendEncode(text, ids[:16]), '-')
+	return append(hex.AppendEncode(text, ids[16:]), `-01"}`...)
+}

@@ -31,14 +31,10 @@ func pgqueueTables(ctx context.Context, conn *pgx.Conn) ([]string, error) {
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-var (
-	plainOrder  = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{})
-	uniqueOrder = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{UniqueWhileActive: order.key})
-)
-
 type pgqueueQueue struct {
 	pool   *pgxpool.Pool
 	client *pgqueue.Client
+	kind   requestKind
 	// resourceKey names one for each task that load enqueues; nil for none.
 	resourceKey func() string
 	// grouped lets load enqueue a group: all tasks but one are its members.
@@ -46,27 +42,40 @@ type pgqueueQueue struct {
 }
 
 func openPgqueue(ctx context.Context, pool *pgxpool.Pool) (*pgqueueQueue, error) {
+	return openPgqueueFor(ctx, pool, headline)
+}
+
+func openPgqueueFor(ctx context.Context, pool *pgxpool.Pool, kind requestKind) (*pgqueueQueue, error) {
 	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Logger: quietLogger()})
 	if err != nil {
 		return nil, err
 	}
-	return &pgqueueQueue{pool: pool, client: client}, nil
+	q := &pgqueueQueue{pool: pool, client: client, kind: kind}
+	if kind.declare != nil {
+		err = kind.declare(ctx, q)
+	}
+	return q, err
 }
 
 func (q *pgqueueQueue) enqueue(ctx context.Context, number int) (bool, error) {
-	receipt, err := uniqueOrder.Enqueue(ctx, q.client, newOrder(number))
+	receipt, err := q.client.Enqueue(ctx, q.kind.request(number))
+	return receipt.Created(), err
+}
+
+func (q *pgqueueQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (bool, error) {
+	receipt, err := q.client.EnqueueTx(ctx, tx, q.kind.request(number))
 	return receipt.Created(), err
 }
 
 func (q *pgqueueQueue) enqueueMany(ctx context.Context, numbers []int) (int, error) {
-	orders := make([]order, len(numbers))
+	requests := make([]pgqueue.Request, len(numbers))
 	for i, n := range numbers {
-		orders[i] = newOrder(n)
+		requests[i] = q.kind.request(n)
 	}
-	receipts, err := uniqueOrder.EnqueueMany(ctx, q.client, orders)
+	outcomes, err := q.client.EnqueueMany(ctx, requests, pgqueue.BatchOptions{})
 	created := 0
-	for _, r := range receipts {
-		if r.Created() {
+	for i := range outcomes {
+		if outcomes[i].Created() {
 			created++
 		}
 	}
@@ -139,10 +148,12 @@ func (q *pgqueueQueue) work(ctx context.Context, config workConfig) error {
 		}
 	}
 	w := pgqueue.NewWorker(q.client, pgqueue.WorkerConfig{Concurrency: config.concurrency})
-	pgqueue.Handle(w, plainOrder, func(_ context.Context, task *pgqueue.Task[order]) error {
-		config.start(task.Args.Number)
-		return nil
-	})
+	for _, taskType := range []*pgqueue.TaskType[order]{plainOrder, headlineOrder} {
+		pgqueue.Handle(w, taskType, func(_ context.Context, task *pgqueue.Task[order]) error {
+			config.start(task.Args.Number)
+			return nil
+		})
+	}
 	return w.Run(ctx)
 }
 
@@ -167,7 +178,8 @@ func (q *pgqueueSQLQueue) enqueue(ctx context.Context, number int) (bool, error)
 	}
 	var id, disposition string
 	err = q.pool.QueryRow(ctx, `select task_id::text, disposition::text
-		from pgqueue.enqueue_unique(task_name => $1, payload => $2, active_key => $3)`, taskName, string(payload), o.key()).Scan(&id, &disposition)
+		from pgqueue.enqueue_unique(task_name => $1, payload => $2, active_key => $3, metadata => $4)`,
+		headlineOrder.Name(), string(payload), o.key(), string(traceMetadata())).Scan(&id, &disposition)
 	return disposition == "CREATED", err
 }
 

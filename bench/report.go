@@ -133,6 +133,10 @@ func (g group) remarks(v variant) string {
 	switch g.Workload {
 	case "W3":
 		say("%.0f %% of the calls made a task", 100*median(pick(v.Samples, extra("created_share"))))
+	case "W23":
+		say("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
+	case "W18":
+		say("%.2f of the rate without keys", ratio(v.Samples, g.samples(mine), rate))
 	case "W5":
 		say("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
 	case "W6":

@@ -14,18 +14,28 @@ import (
 	"github.com/riverqueue/river/rivertype"
 )
 
-func riverSystem() system { return riverWith(peer, 0) }
+const riverMinCooldown = river.FetchCooldownMin
+
+type riverOptions struct {
+	cooldown time.Duration // of inserts, which notify once in this time, and of fetches
+	window   time.Duration // if set, jobs are unique for this period instead of while pending
+	untraced bool          // unique jobs have no metadata
+}
+
+func riverSystem() system { return riverWith(peer, riverOptions{}) }
 
 // riverTunedSystem fetches as often as River allows: its default of 100 ms holds a worker of 100 to 1,000 jobs/s, and leaves jobs to the next poll.
-func riverTunedSystem() system { return riverWith(peerTuned, river.FetchCooldownMin) }
+func riverTunedSystem() system { return riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown}) }
 
-func riverWith(name string, cooldown time.Duration) system {
+func riverWindowSystem() system { return riverWith(peer+windowKeys, riverOptions{window: orderWindow}) }
+
+func riverWith(name string, options riverOptions) system {
 	return system{
 		name: name, module: "github.com/riverqueue/river",
 		install: installRiver, tables: named("river_job", "river_notification"),
 		open: func(_ context.Context, pool *pgxpool.Pool) (queue, error) {
-			client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Logger: quietLogger(), FetchCooldown: cooldown})
-			return &riverQueue{pool, client, cooldown}, err
+			client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{Logger: quietLogger(), FetchCooldown: options.cooldown})
+			return &riverQueue{options, pool, client}, err
 		},
 	}
 }
@@ -54,23 +64,38 @@ var riverUnique = river.UniqueOpts{ByArgs: true, ByState: []rivertype.JobState{
 }}
 
 type riverQueue struct {
-	pool     *pgxpool.Pool
-	client   *river.Client[pgx.Tx]
-	cooldown time.Duration // of inserts, which notify once in this time, and of fetches
+	riverOptions
+
+	pool   *pgxpool.Pool
+	client *river.Client[pgx.Tx]
+}
+
+// uniqueOpts is River's form of the headline request. It has no types to register, and its timeout, a minute by default, is set in the worker.
+func (q *riverQueue) uniqueOpts() *river.InsertOpts {
+	opts := &river.InsertOpts{UniqueOpts: riverUnique}
+	if q.window > 0 {
+		opts.UniqueOpts = river.UniqueOpts{ByArgs: true, ByPeriod: q.window}
+	}
+	if !q.untraced {
+		opts.Metadata = traceMetadata()
+	}
+	return opts
 }
 
 func (q *riverQueue) enqueue(ctx context.Context, number int) (bool, error) {
-	result, err := q.client.Insert(ctx, riverArgs(newOrder(number)), &river.InsertOpts{UniqueOpts: riverUnique})
-	if err != nil {
-		return false, err
-	}
-	return !result.UniqueSkippedAsDuplicate, nil
+	result, err := q.client.Insert(ctx, riverArgs(newOrder(number)), q.uniqueOpts())
+	return err == nil && !result.UniqueSkippedAsDuplicate, err
+}
+
+func (q *riverQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (bool, error) {
+	result, err := q.client.InsertTx(ctx, tx, riverArgs(newOrder(number)), q.uniqueOpts())
+	return err == nil && !result.UniqueSkippedAsDuplicate, err
 }
 
 func (q *riverQueue) enqueueMany(ctx context.Context, numbers []int) (int, error) {
 	params := make([]river.InsertManyParams, len(numbers))
 	for i, n := range numbers {
-		params[i] = river.InsertManyParams{Args: riverArgs(newOrder(n)), InsertOpts: &river.InsertOpts{UniqueOpts: riverUnique}}
+		params[i] = river.InsertManyParams{Args: riverArgs(newOrder(n)), InsertOpts: q.uniqueOpts()}
 	}
 	results, err := q.client.InsertMany(ctx, params)
 	created := 0

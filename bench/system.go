@@ -80,7 +80,8 @@ func batches(n int, f func(from, to int) error) error {
 func systems() []system {
 	return []system{
 		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueForgetfulSystem(),
-		riverSystem(), riverTunedSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),
+		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(),
+		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),
 		bareSystem(), bareLoopsSystem(), bareInsertSystem(), bareHeldSystem(),
 	}
 }

@@ -12,20 +12,19 @@ import (
 )
 
 const (
-	lastingCallers   = 64
-	lastingPending   = 1000 // at most: the tables are to grow by what is kept, not by what waits
-	lastingRetention = time.Minute
+	lastingCallers = 64
+	lastingPending = 1000 // at most: the tables are to grow by what is kept, not by what waits
 )
 
 // W11: a service as the README has it, in one process, that goes on until its tables have no reason to grow any more: it keeps
-// tasks for a minute, and nothing but its own worker deletes them.
+// tasks briefly, and nothing but its own worker deletes them.
 func workload11() workload {
 	return workload{"W11", "a service that goes on and on", func(e *env) []group {
 		if e.lasting == 0 {
 			return nil
 		}
 		return []group{{
-			Name: fmt.Sprintf("%d tasks, kept for %s after their end", e.lasting, lastingRetention), rounds: 1,
+			Name: fmt.Sprintf("%d tasks, kept for %s after their end", e.lasting, e.retention), rounds: 1,
 			Variants: []variant{{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.last(ctx) }}},
 		}}
 	}}
@@ -41,8 +40,7 @@ func (e *env) last(ctx context.Context) (s sample, err error) {
 		return s, err
 	}
 	defer pool.Close()
-	retention := lastingRetention
-	if err := q.(*pgqueueQueue).client.SetRetention(ctx, pgqueue.RetentionOptions{Retention: &retention}); err != nil {
+	if err := q.(*pgqueueQueue).client.SetRetention(ctx, pgqueue.RetentionOptions{Retention: &e.retention}); err != nil {
 		return s, err
 	}
 	start, err := e.read(ctx)

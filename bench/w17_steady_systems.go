@@ -25,11 +25,14 @@ const pastTasks = ` from (
 		jsonb_build_object('number', -n, 'customer', 'customer-' || n, 'note', $5::text) as payload
 	from generate_series($1::integer, $2::integer) n) p`
 
+// steadySystems send requests without options or metadata, like the tasks of the preloaded history.
 func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
 	graphile.open = graphileSQLSystem().open // its faster way to enqueue; the worker process finds the tuned system by name
+	own, river := pgqueueSystem(), riverTunedSystem()
+	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
 	return []steadySystem{{
-		system: pgqueueSystem(),
+		system: own,
 		preload: `insert into pgqueue.task_history (namespace, id, name, queue, priority, max_attempts, run_after, created_at, started_at, finished_at,
 				status, attempt, lease_number, lease_id, worker, lock_key, active_key, payload)
 			select 'default', pgqueue._new_id(at), 'order', 'default', 0, 10, at, at, at, at,
@@ -38,7 +41,7 @@ func steadySystems() []steadySystem {
 		scrape:  "select * from pgqueue.metrics; select * from pgqueue.counters",
 		ages:    "select greatest(now() - min(finished_at), '0'), greatest(now() - min(finished_at) filter (where claimable is not null), '0') from pgqueue.task",
 	}, {
-		system: riverTunedSystem(),
+		system: river,
 		preload: `insert into river_job (state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, kind, args,
 				unique_key, unique_states)
 			select 'completed', 1, 25, at, at, at, at, '{bench:1}', 'order', payload, sha256(key::bytea), b'11110001'`,

@@ -169,13 +169,13 @@ func (e *env) behind(state string, capacity int) variant {
 	})
 }
 
-func fairnessBars(g group, add func(g group, what string, value float64, atLeast bool, target float64)) {
+func fairnessBars(g group, t *targets) {
 	for _, v := range g.Variants {
 		switch g.Name {
 		case behindBacklog:
-			add(g, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))), false, 2)
+			t.atMost(2, v.Name+": claims until it starts", median(pick(v.Samples, extra("claims"))))
 		case weighted:
-			add(g, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))), false, 5)
+			t.atMost(5, v.Name+": largest error, %", 100*median(pick(v.Samples, extra("share_error"))))
 		}
 	}
 }

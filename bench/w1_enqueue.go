@@ -7,18 +7,19 @@ import (
 	"sync/atomic"
 )
 
+const newSingles = "new keys, "
+
 // W1: unique enqueue of new keys, one a call.
 func workload1() workload {
 	return workload{"W1", "unique enqueue, new keys", func(e *env) []group {
 		var groups []group
 		for _, p := range []producers{{1, 1}, {crowd, 1}, {8, 8}, {crowd, 8}} {
-			g := group{Name: "new keys, " + p.String(), rounds: e.rounds}
+			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
 					continue // it differs little from bare
 				}
-				c := enqueueCell{system: s, producers: p, call: func(q queue) call { return newKeys(q, new(atomic.Int64)) }, created: all}
-				g.Variants = append(g.Variants, e.enqueueVariant(c))
+				g.Variants = append(g.Variants, e.enqueueVariant(newKeysCell(s, p)))
 			}
 			groups = append(groups, g)
 		}
@@ -29,6 +30,12 @@ func workload1() workload {
 func (e *env) enqueueVariant(c enqueueCell) variant {
 	return variant{Name: c.system.name, run: func(ctx context.Context, round int) (sample, error) { return e.enqueue(ctx, c, round) }}
 }
+
+func newKeysCell(s system, p producers) enqueueCell {
+	return enqueueCell{system: s, producers: p, call: newKeysFromOne, created: all}
+}
+
+func newKeysFromOne(q queue) call { return newKeys(q, new(atomic.Int64)) }
 
 func newKeys(q queue, next *atomic.Int64) call {
 	return func(ctx context.Context, _ *rand.Rand) (tally, error) {

@@ -51,11 +51,11 @@ func workload20() workload {
 	}}
 }
 
-func citusBars(g group, add func(group, string, float64, bool, float64)) {
-	add(g, "coordinator's share of the CPU, "+twoNodes, median(pick(g.samples(twoNodes), extra("coordinator_share"))), false, 0.05)
-	add(g, "server CPU, 4 nodes / 2", ratio(g.samples(fourNodes), g.samples(twoNodes), server), false, 1.15)
+func citusBars(g group, t *targets) {
+	t.atMost(0.05, "coordinator's share of the CPU, "+twoNodes, median(pick(g.samples(twoNodes), extra("coordinator_share"))))
+	t.atMost(1.15, "server CPU, 4 nodes / 2", ratio(g.samples(fourNodes), g.samples(twoNodes), server))
 	if strings.HasPrefix(g.Name, lifeCells) {
-		add(g, "server CPU, 2 nodes / one server", ratio(g.samples(twoNodes), g.samples(oneServer), server), false, 2.2)
+		t.atMost(2.2, "server CPU, 2 nodes / one server", ratio(g.samples(twoNodes), g.samples(oneServer), server))
 	}
 }
 
@@ -169,7 +169,7 @@ func inGo(ctx context.Context, at citusTarget, background *errgroup.Group) (citu
 		return nil
 	})
 	background.Go(func() error { return w.Run(ctx) })
-	q, sent := &pgqueueQueue{client: client}, 0
+	q, sent := &pgqueueQueue{client: client, kind: withoutOptions}, 0
 	return func() (int, error) {
 		for range steadyBatch {
 			select {

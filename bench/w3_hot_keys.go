@@ -26,7 +26,11 @@ func workload3() workload {
 			g := group{Name: fmt.Sprintf("zipf(%.1f) over %d keys, %v, worker with %v handlers", zipf, hotKeys, p, hotHold), rounds: e.rounds}
 			for _, s := range []system{pgqueueSystem(), riverSystem(), bareHeldSystem()} {
 				g.Variants = append(g.Variants, variant{Name: s.name, run: func(ctx context.Context, round int) (sample, error) {
-					return e.hot(ctx, s, p, round)
+					measured, err := e.withWorker(ctx, s, p, hotHold, hotCall, round)
+					if err == nil && measured.Extra["created_share"] == 1 {
+						err = errors.New("no key was ever held")
+					}
+					return measured, err
 				}})
 			}
 			groups = append(groups, g)
@@ -35,7 +39,8 @@ func workload3() workload {
 	}}
 }
 
-func (e *env) hot(ctx context.Context, system system, p producers, round int) (s sample, err error) {
+// withWorker measures enqueues while a worker process runs handlers that take the time hold.
+func (e *env) withWorker(ctx context.Context, system system, p producers, hold time.Duration, calls func(queue) call, round int) (s sample, err error) {
 	i, err := e.instance(ctx, system, "")
 	if err != nil {
 		return s, err
@@ -55,7 +60,7 @@ func (e *env) hot(ctx context.Context, system system, p producers, round int) (s
 		return s, err
 	}
 	w, err := startWorker(ctx, workerSpec{
-		System: system.name, URL: i.url, Concurrency: workerConcurrency, Warm: warmTasks, Mark: math.MaxInt, Hold: hotHold,
+		System: system.name, URL: i.url, Concurrency: workerConcurrency, Warm: warmTasks, Mark: math.MaxInt, Hold: hold,
 	})
 	if err != nil {
 		return s, err
@@ -63,9 +68,12 @@ func (e *env) hot(ctx context.Context, system system, p producers, round int) (s
 	if err := i.vacuum(ctx); err != nil { // with the warm-up's tasks: a planner that saw empty tables is nobody's everyday
 		return s, w.abandon(err)
 	}
-	f := hotCall(q)
-	if err := w.begin(); err != nil {
+	f := calls(q)
+	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
 		return s, w.abandon(err)
+	}
+	if _, err := w.await(eventMark, 1); err != nil { // a worker can take longer to start than the cell lasts
+		return s, err
 	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)
 	if err != nil {
@@ -86,19 +94,19 @@ func (e *env) hot(ctx context.Context, system system, p producers, round int) (s
 	if err != nil {
 		return s, err
 	}
-	s.Extra = map[string]float64{"created_share": float64(done.created) / float64(done.sent)}
+	made := 1 + warm.created + done.created
+	s.Extra = map[string]float64{"created_share": float64(done.created) / float64(done.sent), "started_share": float64(last.Tasks) / float64(made)}
 
 	found, err := q.count(ctx)
 	if err != nil {
 		return s, err
 	}
-	made := warm.created + done.created
 	if found.pending != made-last.Tasks || found.settled != noHistory && found.settled != last.Tasks+warmTasks {
 		return s, fmt.Errorf("%s: %d tasks were made and %d handled, but %d are pending and %d settled",
 			system.name, made, last.Tasks, found.pending, found.settled)
 	}
-	if last.Tasks == 0 || made == done.sent+warm.sent {
-		return s, errors.New("no key was ever held, or the worker did nothing")
+	if last.Tasks == 1 {
+		return s, errors.New("the worker did nothing")
 	}
 	return s, i.leave(ctx, false)
 }

@@ -10,6 +10,8 @@ const (
 	bulk      = 1000
 	bulkHeld  = 20_000    // pending tasks that duplicates are taken from
 	bulkFirst = 1_000_000 // the number of the first new one
+
+	newBatches = "1,000 new keys a call, "
 )
 
 // W4: bulk enqueue of 1,000 tasks a call.
@@ -19,26 +21,31 @@ func workload4() workload {
 		for _, half := range []bool{false, true} {
 			groups = append(groups, e.bulkGroup(1, half), e.bulkGroup(8, half))
 		}
-		larger := e.bulkGroup(8, false, insertsOnlySystem())
+		larger := e.bulkGroup(8, false, pgqueueNoOptionsSystem(), insertsOnlySystem())
 		larger.Name, larger.payload = larger.Name+", 200-byte payloads", 200
 		return append(groups, larger)
 	}}
 }
 
 func (e *env) bulkGroup(connections int, half bool, more ...system) group {
-	name, created := "1,000 new keys a call, ", all
+	name, held := newBatches, 0
 	if half {
-		name, created = "1,000 keys a call, half of them duplicates, ", func(sent int) int { return sent / 2 }
+		name, held = "1,000 keys a call, half of them duplicates, ", bulk/2
 	}
 	p := producers{connections, connections}
 	g := group{Name: name + p.String(), rounds: e.rounds}
 	for _, s := range e.available(append([]system{pgqueueSystem(), riverSystem(), graphileSystem(), graphileSQLSystem(), bareSystem()}, more...)) {
-		g.Variants = append(g.Variants, e.enqueueVariant(enqueueCell{
-			system: s, producers: p, prepare: prepareBulk,
-			call: func(q queue) call { return bulkCall(q, half) }, created: created,
-		}))
+		g.Variants = append(g.Variants, e.bulkVariant(s, p, held))
 	}
 	return g
+}
+
+// bulkVariant sends batches in which the given number of keys are held by pending tasks.
+func (e *env) bulkVariant(s system, p producers, held int) variant {
+	return e.enqueueVariant(enqueueCell{
+		system: s, producers: p, prepare: prepareBulk,
+		call: func(q queue) call { return bulkCall(q, held) }, created: func(sent int) int { return sent / bulk * (bulk - held) },
+	})
 }
 
 func prepareBulk(ctx context.Context, q queue) (int, error) {
@@ -52,16 +59,11 @@ func prepareBulk(ctx context.Context, q queue) (int, error) {
 }
 
 // bulkCall puts the duplicates first and in order: otherwise those systems that lock what they find would deadlock.
-func bulkCall(q queue, half bool) call {
+func bulkCall(q queue, held int) call {
 	var next atomic.Int64
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {
-		fresh := bulk
-		keys := make([]int, 0, bulk)
-		if half {
-			fresh = bulk / 2
-			from := random.IntN(bulkHeld - bulk/2)
-			keys = append(keys, numbers(from, from+bulk/2)...)
-		}
+		from, fresh := random.IntN(bulkHeld-held), bulk-held
+		keys := numbers(from, from+held)
 		last := bulkFirst + int(next.Add(int64(fresh)))
 		keys = append(keys, numbers(last-fresh, last)...)
 		created, err := q.enqueueMany(ctx, keys)

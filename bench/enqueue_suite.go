@@ -1,0 +1,35 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// selectEnqueues selects what --enqueues runs: the cells and systems whose enqueue figures the documentation quotes.
+func (o *options) selectEnqueues() error {
+	if o.only != "" || o.cells.re != nil || o.systems.re != nil {
+		return errors.New("--enqueues cannot be combined with --only, --cells or --systems")
+	}
+	o.only = "W1,W2,W4,W11,W21,W22,W23"
+	return errors.Join(
+		o.cells.set(`^new keys, (1|8|64 callers on 8) |^duplicates of 1000 tasks, 8 |^1,000 new keys a call, . connections?$|kept for|^kinds|transaction`),
+		o.systems.set(`^(pgqueue(, (no options|window keys|key from the payload|LATEST))?|River.*|graphile.*)$`),
+	)
+}
+
+// enqueueScale fits --enqueues into 8 minutes. With quick, it only checks that every cell works.
+func enqueueScale(s scale, quick bool) scale {
+	s.rounds, s.cell, s.warm = 3, time.Second, 300*time.Millisecond
+	s.lasting, s.retention = 600_000, 20*time.Second
+	s.budget, s.weights = 450*time.Second, map[string]float64{"W1": 50, "W2": 20, "W4": 80, "W11": 80, "W21": 140, "W22": 25, "W23": 55}
+	if quick {
+		s.rounds, s.cell, s.warm, s.lasting = 1, 200*time.Millisecond, 100*time.Millisecond, 1000
+	}
+	return s
+}
+
+// measuredOnly drops the targets of systems that a run left out.
+func measuredOnly(list []bar) []bar {
+	return slices.DeleteFunc(list, func(b bar) bool { return b.Measured == nil })
+}
