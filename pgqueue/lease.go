@@ -13,13 +13,18 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
+// maxHeartbeats is how many heartbeats of a lease can be in flight.
+const maxHeartbeats = 3
+
 type lease struct {
 	id uuid.UUID
 	// asked is when open_lease was called. The first expiry counts from then.
 	asked time.Time
 	// expiry ends the contexts of its tasks before the database gives them to others, whether or not it can be reached.
 	expiry *time.Timer
-	lost   bool
+	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
+	renewed time.Time
+	lost    bool
 }
 
 // leases are those of one worker, and what runs under them. Usually there is one. When the answer to a claim or to an outcome was lost,
@@ -33,6 +38,8 @@ type leases struct {
 
 	// claiming is locked during a claim, so that reconcile can wait for its runs.
 	claiming sync.Mutex
+	// heartbeats are those in flight, including the overdue ones.
+	heartbeats sync.WaitGroup
 
 	mu      sync.Mutex
 	current *lease // claims go under it; nil while there is none
@@ -76,8 +83,6 @@ func (l *leases) left(asked time.Time) time.Duration {
 
 // closeAll hands back whatever is unfinished, and returns how much that was.
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
-	defer cancel()
 	for _, one := range l.list() {
 		one.expiry.Stop()
 		n, closeErr := l.close(ctx, one, nil)
@@ -104,6 +109,7 @@ func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (hande
 func (l *leases) keep(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
+	defer l.heartbeats.Wait()
 	reconciler.Go(func() { l.reconcile(ctx) })
 	usual, soon := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
 	for next := l.firstRenewal(usual); ; {
@@ -142,9 +148,25 @@ func (l *leases) reopen(ctx context.Context) bool {
 	return err == nil
 }
 
-// renew renews one lease.
+// renew sends a heartbeat for one lease, and waits until it is time to try another connection. The heartbeat stays in flight after that:
+// cancelling it would close its connection, and on a server that is only slow, each retry would take longer than the one before.
 func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
-	ctx, cancel := context.WithTimeout(ctx, l.w.callLimit())
+	result := make(chan bool, 1)
+	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, one) })
+	overdue := time.NewTimer(l.w.callLimit())
+	defer overdue.Stop()
+	select {
+	case healthy = <-result:
+		return healthy
+	case <-overdue.C:
+		l.w.warn("renew lease", context.DeadlineExceeded)
+		return false
+	}
+}
+
+// heartbeat renews one lease and applies the result.
+func (l *leases) heartbeat(ctx context.Context, one *lease) (healthy bool) {
+	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callLimit())
 	defer cancel()
 	asked := time.Now()
 	renewal, err := ownCall(ctx, l.w, func(db gen.DB) (gen.LeaseRenewal, error) {
@@ -154,7 +176,9 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return true // the worker ends
 	case err != nil:
-		l.w.warn("renew lease", err)
+		if ctx.Err() == nil { // otherwise renew has reported it
+			l.w.warn("renew lease", err)
+		}
 		return false
 	case !renewal.Renewed && l.retired(one) && !l.handling(one):
 		// close_lease closes a retired lease if the outcomes of the tasks to keep have just been committed. Nothing is lost.
@@ -165,10 +189,22 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 		l.remove(one)
 		return false
 	}
-	l.w.vitals.heartbeat.Store(&asked)
-	one.expiry.Reset(l.left(asked))
+	l.extend(one, asked)
 	l.cancel(ErrCancelled, func(r *run) bool { return slices.Contains(renewal.Cancelled, r.ID) })
 	return true
+}
+
+// extend records a successful heartbeat that was sent at asked, unless a later one has been recorded.
+func (l *leases) extend(one *lease, asked time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if asked.After(one.renewed) {
+		one.renewed = asked
+		one.expiry.Reset(l.left(asked))
+	}
+	if asked.After(value(l.w.vitals.heartbeat.Load())) {
+		l.w.vitals.heartbeat.Store(&asked)
+	}
 }
 
 // releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It comes

@@ -73,7 +73,7 @@ const (
 	// for closing the listener and the pools, that stays within the documented 15 s.
 	abandonTimeout = 5 * time.Second
 	flushTimeout   = 3 * time.Second
-	closeTimeout   = 4 * time.Second
+	closeTimeout   = 4 * time.Second // and what the other two have left
 )
 
 // Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] and start it with [Worker.Run].
@@ -232,6 +232,8 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	defer stopFetching()
 	draining, stopDraining := endsAfter(w.abandoned, fetching, w.config.DrainTimeout)
 	defer stopDraining()
+	drainEnded := make(chan time.Time, 1)
+	context.AfterFunc(draining, func() { drainEnded <- time.Now() })
 	for _, c := range w.chores() {
 		helpers.Go(func() { w.repeat(fetching, c) })
 	}
@@ -249,9 +251,13 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	prefetched := w.handBack()
 	w.drain(draining)
 	w.outcomes.flush(draining)
+	stopDraining()
 	stop()
 	helpers.Wait()
-	handedBack, closeErr := w.leases.closeAll(ctx)
+	// On an overloaded server, connecting and compiling close_lease can take longer than closeTimeout.
+	closing, stopClosing := context.WithDeadline(context.WithoutCancel(ctx), (<-drainEnded).Add(abandonTimeout+flushTimeout+closeTimeout))
+	defer stopClosing()
+	handedBack, closeErr := w.leases.closeAll(closing)
 	w.log.Info("worker ended", "tasks", w.ran.Load(), "failed", w.failed.Load(), "handed_back", handedBack+int64(prefetched),
 		"after", time.Since(begun).Round(time.Millisecond).String())
 	return errors.Join(err, closeErr)

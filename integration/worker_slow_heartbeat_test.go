@@ -1,0 +1,51 @@
+package integration_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// A heartbeat that is overdue keeps its connection while the next one is tried, and its late result counts.
+func TestSlowHeartbeatStillCounts(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	h := newHouse(t)
+	// The first heartbeat waits for a lock. All later ones fail, as does opening a second lease.
+	h.exec(t, `create sequence public.heartbeats;
+		create function public.delay_heartbeat() returns trigger language plpgsql as $$
+		begin
+			case nextval('public.heartbeats')
+				when 1 then null; -- open_lease
+				when 2 then perform pg_advisory_xact_lock(1);
+				else raise exception 'injected fault';
+			end case;
+			return null;
+		end $$;
+		create trigger delay_heartbeat before insert or update of renewed_at on pgqueue.lease execute function public.delay_heartbeat()`)
+	holder := h.conn(t)
+	exec(t, holder, "select pg_advisory_lock(1)")
+	w := h.noopWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second })
+	start(t, w)
+	h.awaitRow(t, "select from public.heartbeats where last_value > 2")
+	opened := w.Health().LastHeartbeat
+	exec(t, holder, "select pg_advisory_unlock(1)")
+	eventually(t, func() bool { return w.Health().LastHeartbeat.After(opened) }, func() string { return "the late heartbeat was dropped" })
+}
+
+// A shutdown whose tasks ended in time gives the rest of its time limit to closing the lease.
+func TestSlowCloseSucceeds(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "the test adds a trigger")
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, `create function public.delay_close() returns trigger language plpgsql as $$ begin perform pg_sleep(4.1); return null; end $$;
+		create trigger delay_close before update of closed_at on pgqueue.lease execute function public.delay_close()`)
+	if err := h.noopWorker().RunUntilEmpty(t.Context()); err != nil {
+		t.Error(err)
+	}
+	h.mustHaveNoLease(t)
+}
