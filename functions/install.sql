@@ -1,11 +1,11 @@
 -- Installs the functions of the queue, in order. This is the life of a task, with the functions that carry it on:
 --
 --   1. A producer enqueues a task, with or without keys: an active key allows one waiting or running task at a time, a window
---      key gives a repeated request the same task for a set time. Every enqueue passes one gate (_gate; _enqueue and _batch are its shortcuts
---      for simple requests and for many), which adds the defaults of the task's type, checks the arguments and makes the keys before it writes anything.
---   2. The gate looks at the keys. If one of them leads to an existing task, the producer gets that task, and the receipt says
---      REUSED.
---   3. Otherwise the gate takes the keys and inserts the task as READY, in the same transaction. The receipt says CREATED. When
+--      key gives a repeated request the same task for a set time. Each request is resolved once (_resolve): its type's
+--      defaults are added, its arguments checked and its keys computed before anything is written.
+--   2. _enqueue, or _batch for many requests, looks up the keys. If one of them leads to an existing task, the producer gets that task, and
+--      the receipt says REUSED.
+--   3. Otherwise it takes the keys and inserts the task as READY, in the same transaction. The receipt says CREATED. When
 --      two producers want one key at the same time, the primary key of the keys' table lets only one of them have it. If a
 --      worker waits for the queue, it is notified.
 --   4. A worker opens a lease (open_lease) and renews it in time (renew_lease) to show that it is alive. Under the lease it
@@ -34,6 +34,7 @@
 {{ template "common/_lockable.sql" . }}
 {{ template "common/_sha256.sql" . }}
 {{ template "common/_milliseconds.sql" . }}
+{{ template "common/_length.sql" . }}
 {{ template "common/_length_error.sql" . }}
 {{ template "common/_lease_lost.sql" . }}
 {{ template "common/_name_error.sql" . }}
@@ -42,12 +43,6 @@
 {{ template "common/_namespaces.sql" . }}
 {{ template "common/_refusal.sql" . }}
 {{ template "common/_raise.sql" . }}
-{{ template "common/_argument_error.sql" . }}
-{{ template "common/_plain.sql" . }}
-{{ template "common/_plain_key.sql" . }}
-{{ template "common/_plain_extras.sql" . }}
-{{ template "common/_policy.sql" . }}
-{{ template "common/_policy_hash.sql" . }}
 {{ template "common/_key_error.sql" . }}
 {{ template "common/_excerpt.sql" . }}
 {{ template "common/_listened.sql" . }}
@@ -123,14 +118,12 @@
 {{ template "key/_lock_key.sql" . }}
 {{ template "key/_window_key.sql" . }}
 {{ template "key/_derived_key.sql" . }}
-{{ template "key/_active_key.sql" . }}
 {{ template "key/_fingerprint.sql" . }}
-{{ template "key/_keeps_rules.sql" . }}
-{{ template "key/_in_order.sql" . }}
+{{ template "key/_hashed_resource_keys.sql" . }}
+{{ template "key/_same_request.sql" . }}
 {{ template "key/_holder.sql" . }}
-{{ template "key/_holders.sql" . }}
+{{ template "key/_key_states.sql" . }}
 {{ template "key/_take_over.sql" . }}
-{{ template "key/_take_window.sql" . }}
 {{ template "key/_restamp.sql" . }}
 {{ template "key/_reclaim_key.sql" . }}
 {{ template "key/unique_key.sql" . }}
@@ -141,18 +134,26 @@
 {{ template "key/forget_window.sql" . }}
 {{ template "key/_take_keys.sql" . }}
 
+-- request
+{{ template "request/_new_request.sql" . }}
+{{ template "request/_item.sql" . }}
+{{ template "request/_items_error.sql" . }}
+{{ template "request/_policy.sql" . }}
+{{ template "request/_policy_hash.sql" . }}
+{{ template "request/_fits.sql" . }}
+{{ template "request/_argument_error.sql" . }}
+{{ template "request/_mismatch.sql" . }}
+{{ template "request/_template_keys.sql" . }}
+{{ template "request/_apply_templates.sql" . }}
+{{ template "request/_declared_key.sql" . }}
+{{ template "request/_resolve_keys.sql" . }}
+{{ template "request/_resolve.sql" . }}
+{{ template "request/_resolve_all.sql" . }}
+
 -- type
-{{ template "type/_declared_fairness.sql" . }}
-{{ template "type/_declared_resources.sql" . }}
-{{ template "type/_declared.sql" . }}
-{{ template "type/_typed.sql" . }}
-{{ template "type/_mismatch.sql" . }}
-{{ template "type/_declared_key.sql" . }}
 {{ template "type/_selector.sql" . }}
 {{ template "type/declare_task.sql" . }}
 {{ template "type/adopt_pending.sql" . }}
-{{ template "type/_item.sql" . }}
-{{ template "type/_items_error.sql" . }}
 
 -- group
 {{ template "group/_not_open.sql" . }}
@@ -198,14 +199,14 @@
 {{ template "outcome/_revive.sql" . }}
 
 -- enqueue
-{{ template "enqueue/_window_answer.sql" . }}
-{{ template "enqueue/_only_reserved.sql" . }}
 {{ template "enqueue/_waited_for_row.sql" . }}
-{{ template "enqueue/_resolve.sql" . }}
+{{ template "enqueue/_replace_tasks.sql" . }}
 {{ template "enqueue/_supersede.sql" . }}
-{{ template "enqueue/_gate.sql" . }}
+{{ template "enqueue/_window_receipt.sql" . }}
+{{ template "enqueue/_take_window.sql" . }}
+{{ template "enqueue/_duplicate.sql" . }}
+{{ template "enqueue/_guarded_enqueue.sql" . }}
 {{ template "enqueue/_join.sql" . }}
-{{ template "enqueue/_guarded_gate.sql" . }}
 {{ template "enqueue/_race.sql" . }}
 {{ template "enqueue/_fresh_read.sql" . }}
 {{ template "enqueue/_changed.sql" . }}
@@ -220,18 +221,15 @@
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
-{{ template "batch/_creators.sql" . }}
-{{ template "batch/_batch_reserved.sql" . }}
+{{ template "batch/_take_batch_keys.sql" . }}
+{{ template "batch/_batch_duplicates.sql" . }}
+{{ template "batch/_batch_replacements.sql" . }}
+{{ template "batch/_strings_error.sql" . }}
+{{ template "batch/_strings.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
-{{ template "batch/_created_receipts.sql" . }}
-{{ template "batch/_batch_plain.sql" . }}
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}
 {{ template "batch/_array_length.sql" . }}
-{{ template "batch/_batch_create.sql" . }}
-{{ template "batch/_batch_look.sql" . }}
-{{ template "batch/_resolve_all.sql" . }}
-{{ template "batch/_batch_sequence.sql" . }}
 {{ template "batch/_create_tasks.sql" . }}
 {{ template "batch/enqueue_arrays.sql" . }}
 {{ template "batch/enqueue_many.sql" . }}

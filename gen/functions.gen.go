@@ -2220,10 +2220,8 @@ type EnqueueManyParams struct {
 // have succeeded, and is discarded if one does not. With "needs_success": false it starts whatever their outcome. A REUSED task
 // gains no dependencies; a REPLACED task adds them to its own.
 //
-// items: a JSON array of objects with the fields task_name, payload, queue, priority, run_after, delay, active_key, window_key,
-// window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate,
-// delay_at_most and fairness_key, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key
-// if neither key is given.
+// items: a JSON array of objects whose fields are the arguments of pgqueue.enqueue, except group_id, wait and namespace. Times
+// and intervals are strings. "unique": true derives the active key if neither key is given.
 //
 // group_id: an open group that all the tasks join.
 //

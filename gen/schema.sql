@@ -2261,7 +2261,10 @@ create table pgqueue.task_type ( -- table
 	-- When the type was declared.
 	declared_at timestamptz not null,
 	-- A literal key, or a template such as tenant:{$.tenant_id}.
-	fairness_key text
+	fairness_key text,
+	-- backoff, max_backoff, timeout and lease as tasks store them. Null if all have their default, or if the type was declared before schema
+	-- 14.
+	policy jsonb
 );
 
 -- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next

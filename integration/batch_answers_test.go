@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. On all paths:
-// a window makes the batch reserve its keys, and a new window for a held key makes it run item by item.
+// B1: one outcome for each item in input order; a later item that matches an earlier one is REUSED with its id. Also with
+// window keys, and with an item that links a new window to a held key and so is enqueued by itself.
 func TestB1_InputOrder(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -45,9 +45,9 @@ func TestB1_InputOrder(t *testing.T) {
 				all = append(all, batchItem{request: both})
 			}
 			got := e.enqueueMany(t, e.pool, all)
-			// The ids of a set-based batch begin alike.
-			if setBased := bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]); setBased != (path != "exact") {
-				t.Errorf("the first task is %s: the batch went another way", got[0].TaskID)
+			// Tasks that are inserted together have IDs with a common prefix.
+			if !bytes.Equal(got[0].TaskID[:12], got[2].TaskID[:12]) {
+				t.Errorf("tasks %s and %s were inserted separately", got[0].TaskID, got[2].TaskID)
 			}
 			for _, i := range []int{0, 2, 3, 4, 6, 7} {
 				wantCreated(t, got[i])

@@ -147,7 +147,7 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.release_stale(namespace => $1::text)", e.ns)
 	second := e.sendBatch(t, two, e.actives(low, middle, high))
 	exec(t, holdsHigh, "rollback")
-	// Now the first has the high key. Had it passed the low one by, it would want that, which the second has.
+	// Now the first has the high key. Had it not locked the low one, the second would have that by now.
 	for {
 		look, err := pgtest.Look(t.Context(), e.pool, one.PgConn().PID())
 		if err != nil {
@@ -220,9 +220,9 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 func TestB4_StaleKeyVanishes(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	// The batch must have passed the stale key before it waits.
+	// The batch has seen the stale key, but waits before it reaches it.
 	keys := value[[]string](t, e.pool, "select array(select k from unnest('{a,b,c}'::text[]) k order by pgqueue._lock_key('send', k))")
-	stale, busy := keys[0], keys[1]
+	busy, stale := keys[0], keys[1]
 	old := e.create(t, e.active(stale))
 	e.leaveStale(t, func() { e.discard(t, e.pool, old) })
 	first := e.session(t, readCommitted)

@@ -219,7 +219,7 @@ func (w *twin) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, gr
 		if states[i] == gen.TaskStatusRunning { // alone in its queue, so that both twins claim the same task
 			item.Queue, item.Delay, item.DelayAtMost = ptr(fmt.Sprint("running", i)), nil, nil
 		}
-		got, err := w.gate(ctx, item)
+		got, err := w.reference(ctx, item)
 		check(w.label(show(got)), err)
 		switch {
 		case got.Disposition != gen.DispositionCreated:
@@ -244,7 +244,7 @@ const differentialTypes = `
 	select pgqueue.declare_task('required', active_key_required => true, namespace => $1::text);
 	select pgqueue.declare_task('defaults', queue => 'typed', priority => 3, max_attempts => 4, backoff => '7 s', max_payload_bytes => 10, namespace => $1::text)`
 
-// B1, B2, B3: each enqueue path in one database, and _gate item by item in another, with the same clock and the same initial state,
+// B1, B2, B3: each enqueue path in one database, and _enqueue item by item in another, with the same clock and the same initial state,
 // return the same receipts and store the same rows, except for ids.
 func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	slow.Test(t)
@@ -254,12 +254,12 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			compareWithGate(t, path)
+			compareWithSingles(t, path)
 		})
 	}
 }
 
-func compareWithGate(t *testing.T, path enqueuePath) {
+func compareWithSingles(t *testing.T, path enqueuePath) {
 	t.Helper()
 	var twins [2]*env
 	var clocks [2]clock
@@ -295,7 +295,7 @@ func compareWithGate(t *testing.T, path enqueuePath) {
 		want := make([]gen.Receipt, len(items))
 		refused := -1
 		for i, item := range items {
-			if want[i], err = single.gate(ctx, item); err != nil {
+			if want[i], err = single.reference(ctx, item); err != nil {
 				rt.Fatalf("item %d: %v", i+1, err)
 			}
 			want[i].Ordinal = i + 1

@@ -21,14 +21,13 @@ type enqueuePath struct {
 	atomic bool
 }
 
-// gate enqueues an item through the general path: it is fully validated first, which disables the gate's own shortcuts.
-func (w *twin) gate(ctx context.Context, i batchItem) (gen.Receipt, error) {
+// reference enqueues an item through _enqueue, whose results every path must match.
+func (w *twin) reference(ctx context.Context, i batchItem) (gen.Receipt, error) {
 	rows, err := w.pool.Query(ctx, `
 		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
 			coalesce(g.status::text, ''), g.priority, g.run_after, g.attempt, g.created_at, g.error_code, g.error_message, g.error_detail,
 			g.conflicting_task_id, g.conflicting_holder_id
-		from pgqueue._resolve($1::text, pgqueue._item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1)) r,
-			unnest(array[case when (r.refusal).error_code is null then pgqueue._gate($1::text, r, true) else r.refusal end]) g`,
+		from pgqueue._enqueue($1::text, pgqueue._item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1), true) g`,
 		w.ns, show(i), show(w.group))
 	if err != nil {
 		return gen.Receipt{}, err
@@ -60,7 +59,7 @@ func (w *twin) arrays(ctx context.Context, items []batchItem, onConflict bool) (
 	return gen.EnqueueArrays(ctx, w.pool, p)
 }
 
-// asArrays omits the arrays that no item uses, as the fast path requires.
+// asArrays omits the arrays that no item uses, as the Go client does.
 func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
 	return gen.EnqueueArraysParams{
 		TaskNames:     itemColumn(items, func(i batchItem) string { return i.TaskName }),
@@ -105,7 +104,7 @@ func itemJSON(items []batchItem, field func(batchItem) any) json.RawMessage {
 	return nil
 }
 
-// The fast path of enqueue_arrays takes keys differently on Citus. Without a cluster, a placeholder setting selects that branch.
+// On Citus a batch always looks its keys up first. Without a cluster, a placeholder setting selects that branch.
 func TestB1_PlainBatchDuplicatesOnCitus(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

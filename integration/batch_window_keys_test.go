@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/pgqueue/pgqueue/gen"
 )
 
@@ -18,6 +20,54 @@ func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	got := e.enqueueMany(t, e.pool, []batchItem{{request: both}, {request: e.active("k")}})
 	wantReused(t, got[0], first, gen.DuplicateMatchWindow)
 	wantCreated(t, got[1])
+}
+
+// B1: it does conflict with the task that an earlier item creates.
+func TestB1_ReplayAfterNewHolder(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	both := e.window("w", time.Hour)
+	both.ActiveKey = ptr("k")
+	e.discard(t, e.pool, e.create(t, both))
+	got := e.enqueueMany(t, e.pool, []batchItem{{request: e.active("k")}, {request: both}}, continueOnConflict)
+	wantCreated(t, got[0])
+	wantRefusal(t, got[1], "PQ002")
+}
+
+// B1: a task that depends on an earlier item, and so is inserted after the others, keeps its place in the order of claims.
+func TestB1_DependentItemKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	first, conflicting := e.window("w", time.Hour), e.window("w", time.Hour)
+	conflicting.ActiveKey = ptr("k")
+	items := append([]batchItem{{request: first}, {request: conflicting}}, e.actives("k", "last")...)
+	got := e.enqueueMany(t, e.pool, items, continueOnConflict)
+	wantRefusal(t, got[1], "PQ001")
+	lease := e.lease(t, time.Hour)
+	for _, i := range []int{0, 2, 3} {
+		next := value[uuid.UUID](t, e.pool, "select id from pgqueue.claim($1::uuid, max_tasks => 1, namespace => $2::text)", lease, e.ns)
+		if next != wantCreated(t, got[i]) {
+			t.Errorf("task %s was claimed before item %d", next, i+1)
+		}
+	}
+}
+
+// W2: a batch's window does not begin before the batch has stopped waiting for its keys.
+func TestW2_BatchWindowBeginsAfterTheWait(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	other := e.session(t, readCommitted)
+	exec(t, other, "begin")
+	enqueue(t, other, e.active("k"))
+	r := e.window("w", time.Hour)
+	done := e.sendBatch(t, e.session(t, readCommitted), []batchItem{{request: r}, {request: e.active("k")}})
+	clock.forward(t, 2*time.Hour)
+	exec(t, other, "rollback")
+	got := wait(t, done)
+	if got.err != nil {
+		t.Fatal(got.err)
+	}
+	wantReused(t, e.enqueue(t, r), wantCreated(t, got.receipts[0]), gen.DuplicateMatchWindow)
 }
 
 // B1: the first item reopens an expired window, and later requests get its task.

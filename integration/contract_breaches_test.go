@@ -20,7 +20,7 @@ func TestContractsFindBreaches(t *testing.T) {
 	body := func(text string) string { return head + "begin " + text + " end $$" }
 	broken := map[string]string{
 		"a public function runs as its owner, who alone may touch the tables": "alter function pgqueue.claim security invoker",
-		"an internal function runs as its caller":                             "alter function pgqueue._gate security definer",
+		"an internal function runs as its caller":                             "alter function pgqueue._enqueue security definer",
 		"a procedure commits, so it cannot run as its owner: it touches no table and names operators in full": `create procedure pgqueue.careless()
 			language plpgsql as $$ begin delete from pgqueue.task; end $$`,
 		"a public function pins its search path":                                                                 "alter function pgqueue.claim set search_path = pg_catalog, public",

@@ -103,7 +103,7 @@ func TestHammerFindsFaults(t *testing.T) {
 			begin raise 'fault'; end $$;
 			create trigger fault before insert on pgqueue.task for each row execute function public.fault()`, "error: ERROR: fault"},
 		"no order among batches": {batches, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._take_keys'::regproc), E'order by i.lock_key, i.id\n\t\ton', E'order by i.id\n\t\ton'); end $$;`, "deadlocks [1-9]"},
+			execute replace(pg_get_functiondef('pgqueue._take_keys'::regproc), '(key, id) order by i.key', '(key, id) order by i.id'); end $$;`, "deadlocks [1-9]"},
 		"a place too many": {limits, `do $$ begin
 			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
 		"no rate": {limits, `do $$ begin

@@ -89,13 +89,13 @@ func TestD1_NoWayAround(t *testing.T) {
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~* 'insert\s+into\s+pgqueue\.task(_live)?\M'`)
-	if want := []string{"_batch_plain", "_create_tasks", "_enqueue", "_gate", "_reopen"}; !slices.Equal(got, want) { // _reopen only moves a task
+	if want := []string{"_create_tasks", "_enqueue", "_reopen"}; !slices.Equal(got, want) { // _reopen only moves a task
 		t.Errorf("tasks are inserted by %v, want %v", got, want)
 	}
 	got = value[[]string](t, e.pool, `
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
-		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_' and p.prosrc ~ '\m(_enqueue|_gate|_create_tasks|_batch)\M'`)
+		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_' and p.prosrc ~ '\m(_enqueue|_create_tasks|_batch)\M'`)
 	if want := []string{"enqueue", "enqueue_arrays", "enqueue_many", "enqueue_unique", "open_group", "run_schedule_now", "try_enqueue", "try_enqueue_unique"}; !slices.Equal(got, want) {
 		t.Errorf("tasks are enqueued by %v, want %v", got, want)
 	}

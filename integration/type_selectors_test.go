@@ -277,11 +277,11 @@ func TestD3_SelectorsRunOnce(t *testing.T) {
 	e := newEnv(t)
 	exec(t, e.pool, "create sequence public.ran")
 	exec(t, e.pool, "alter function pgqueue._declared_key rename to _declared_key_itself")
-	exec(t, e.pool, `create function pgqueue._declared_key(a text, b text, c boolean, d jsonpath, e jsonb, f text, out key text, out refusal pgqueue.receipt)
+	exec(t, e.pool, `create function pgqueue._declared_key(a text, b text, d jsonpath, e jsonb, f text, out key text, out refusal pgqueue.receipt)
 		returns record language plpgsql as $$
 		declare v record; begin
 			perform nextval('public.ran') where d is not null;
-			v := pgqueue._declared_key_itself(a, b, c, d, e, f);
+			v := pgqueue._declared_key_itself(a, b, d, e, f);
 			key := v.key; refusal := v.refusal;
 		end $$`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})

@@ -1,17 +1,22 @@
--- What is wrong with the arrays of enqueue_arrays; null when nothing is. p_lengths: the length of each array by its name, -1 for what should be a
--- JSON array and is not.
-create or replace function pgqueue._arrays_error(p_items integer, p_lengths jsonb)
+-- What is wrong with the arguments of enqueue_arrays; null if nothing is. p_lengths: the length of each array in p_names, or -1 for what
+-- should be a JSON array and is not.
+create or replace function pgqueue._arrays_error(p_namespace text, p_items integer, p_names text[], p_lengths integer[])
 returns text
 language plpgsql
 stable
 parallel safe
 as $$
 begin
-	return case when p_items is null then 'task_names is required' else coalesce(pgqueue._batch_size_error('items', p_items), (
-		select case when l.length = '-1' then format('%s must be a JSON array', l.name)
+	if p_items <= 250000 and (p_items = all (p_lengths)) is not false and p_namespace ~ '^[ -~]{1,48}$' then
+		return null;
+	end if;
+	return coalesce(pgqueue._name_error('namespace', p_namespace, 48), case when p_items is null then 'task_names is required' end,
+		pgqueue._batch_size_error('items', p_items), (
+		select case when l.length = -1 then format('%s must be a JSON array', l.name)
 			else format('%s has %s elements, task_names has %s: they must agree', l.name, l.length, p_items) end
-		from jsonb_each_text(p_lengths) l (name, length)
-		where l.length <> p_items::text
-		limit 1)) end;
+		from unnest(p_names, p_lengths) l (name, length)
+		where l.length <> p_items
+		order by length(l.name), l.name collate "C"
+		limit 1));
 end
 $$;

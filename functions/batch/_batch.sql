@@ -1,58 +1,121 @@
--- Answers the requests of a batch as if they were enqueued one after another. _batch_plain has had the simple ones before. There are two ways:
+-- Enqueues a batch with the same results as one request after another, and returns the receipts in order.
 --
--- The fast way (_batch_create) takes all keys in one statement and creates all tasks in another. It is for READ COMMITTED, without lock_timeout,
--- window keys and on_duplicate LATEST.
--- The exact way (_batch_sequence) reserves the keys, and sends the requests whose order matters through the gate. It is for everything else.
+-- 1. _batch_duplicates gives their receipts to the requests that write nothing.
+-- 2. _take_batch_keys locks every key of the others, in the lock order. This is the only step that waits for keys.
+-- 3. _create_tasks inserts the tasks of those that got their keys.
+-- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
+--    the rest go through _enqueue in order.
 --
--- A batch that may wait takes all its keys before it creates a task, in an order that all batches keep (_take_keys). So two batches never wait for
--- each other in a circle. If a key changes after that and would have to be taken out of order, the batch gives back what it has taken and begins
--- anew. The error PQP01 stands for this.
+-- If steps 1 to 3 meet an obstacle that the caller does not wait for, they are rolled back. Every request then goes through _enqueue
+-- without waiting, which reports the obstacle for the requests that it concerns.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
 volatile
 as $$
 declare
-	v_set boolean := (not p_wait or current_setting('lock_timeout') = '0') and not pg_is_in_recovery()
-		and current_setting('transaction_isolation') in ('read committed', 'read uncommitted');
-	v_id bytea := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
-	v_look record := pgqueue._batch_look(p_namespace, p_requests, v_id);
+	v_lock_timeout constant text := current_setting('lock_timeout');
+	-- Above READ COMMITTED a duplicate must probe its holder, which only _enqueue does.
+	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	-- For wait => false, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
+	v_patience integer := 10;
+	-- IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the batch. The counter
+	-- starts at random, because people tell tasks apart by the ends of their IDs.
+	v_prefix constant bytea := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
+	v_start constant integer := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
+	v_ids uuid[];
+	v_lock_keys uuid[];
+	v_windows uuid[];
+	v_refusals pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
+	v_creates boolean[];
+	v_all_new boolean;
+	v_now timestamptz;
 	v_context text;
+	v_n integer;
+	r pgqueue._request;
 begin
-	if not v_look.resolved then
-		p_requests := pgqueue._resolve_all(p_namespace, p_requests);
-		v_look := pgqueue._batch_look(p_namespace, p_requests, v_id);
+	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
+	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
+		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
+		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end
+	into v_ids, v_lock_keys, v_windows, v_refusals
+	from (select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal from (select unnest(p_requests)) u (r) offset 0) i;
+	if v_refusals is not null and v_windows is null and not p_continue then -- no earlier request can conflict
+		perform pgqueue._raise_item(v_refusals);
 	end if;
-	if v_set and not v_look.exact then
-		if not p_continue and v_look.refused then
-			perform pgqueue._raise_item(a) from unnest(v_look.answers) a where a.error_code is not null limit 1;
-		elsif v_look.free @> '{true}' then
-			v_receipts := pgqueue._batch_create(p_namespace, p_requests, v_id, v_look.ids, v_look.lock_keys, v_look.free, v_look.answers, p_wait);
-		else
-			v_receipts := v_look.answers;
-		end if;
+
+	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key
+	-- exists. Citus runs it as COPY, which hides the error's code.
+	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and (v_lock_timeout = '0' or not p_wait)
+		and current_setting('citus.version', true) is null;
+	if v_all_new and v_lock_keys[1] is not null then
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_lock_keys[1];
+		v_all_new := not found;
 	end if;
-	while v_receipts is null loop
-		-- Keys are taken in this subtransaction, not in one within it. A session that waits for a key taken further inside would go on waiting after
-		-- this block was rolled back, until the whole transaction ends.
+	while not pg_is_in_recovery() loop
+		-- Keys are taken in this subtransaction, not in a nested one: whoever waited for them there would go on waiting after a rollback.
 		begin
-			v_receipts := array(
-				select s from pgqueue._batch_sequence(p_namespace, p_requests, v_look.ids, v_look.lock_keys, v_look.free, p_wait, not v_set, p_continue) s);
-		exception
-			when sqlstate 'PQP01' then
-				v_look := pgqueue._batch_look(p_namespace, p_requests, v_id);
-			when lock_not_available or serialization_failure or unique_violation then
-				get stacked diagnostics v_context = pg_exception_context;
-				if not p_wait or sqlstate = '55P03' and not pgqueue._waited_for_row(v_context) then
+			if not p_wait then
+				perform pgqueue._swap_lock_timeout(v_patience || 'ms');
+			end if;
+			if v_all_new then
+				insert into pgqueue.unique_lock (namespace, key, task_id)
+				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
+			else
+				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals, not v_snapshot);
+				v_creates := pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts);
+				v_receipts := case when v_snapshot then v_refusals else v_receipts end;
+			end if;
+			if not p_wait then
+				perform pgqueue._swap_lock_timeout(v_lock_timeout);
+			end if;
+			-- Until now other tasks may have had the keys, and the new ones must be dated after them.
+			v_now := pgqueue._now();
+			if v_all_new or true = any (v_creates) then
+				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now);
+			end if;
+			exit;
+		exception when lock_not_available or serialization_failure or unique_violation then
+			get stacked diagnostics v_context = pg_exception_context;
+			v_receipts := v_refusals;
+			v_now := null;
+			if v_all_new then
+				v_all_new := false;
+			elsif sqlstate = '55P03' and not pgqueue._waited_for_row(v_context) then
+				if p_wait or v_patience * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
 					raise;
-				elsif sqlstate = '55P03' and not p_continue then
-					perform pgqueue._raise(pgqueue._race('lock_timeout', null, null, sqlerrm));
 				end if;
-				-- Try again without waiting: the gate then reports the obstacle for each item that it concerns.
-				p_wait := false;
+				v_patience := least(4 * v_patience, 1000);
+			elsif sqlstate = '55P03' and p_wait and not p_continue then
+				perform pgqueue._raise(pgqueue._race('lock_timeout', null, null, sqlerrm));
+			else
+				exit;
+			end if;
 		end;
 	end loop;
+	if v_all_new and v_now is not null then
+		return v_receipts;
+	end if;
+
+	v_receipts := coalesce(v_receipts, array_fill(null::pgqueue.receipt, array[cardinality(p_requests)]));
+	if v_now is not null and not v_snapshot and array_position(v_receipts, null) is not null then
+		v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
+		if array_position(v_receipts, null) is not null then
+			v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, true);
+		end if;
+	end if;
+	foreach v_n in array array_positions(v_receipts, null) loop
+		r := p_requests[v_n];
+		r.resolved := true;
+		r.task_id := case when v_now is not null then v_ids[v_n] end;
+		r.batch_time := v_now;
+		v_receipts[v_n] := pgqueue._numbered(pgqueue._enqueue(p_namespace, r, p_wait and v_now is not null and not v_snapshot), v_n);
+		exit when not p_continue and (v_receipts[v_n]).error_code is not null;
+	end loop;
+	if not p_continue then
+		perform pgqueue._raise_item(v_receipts);
+	end if;
 	return v_receipts;
 end
 $$;

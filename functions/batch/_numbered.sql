@@ -1,8 +1,8 @@
--- Sets the position of a receipt's item in its batch.
+-- Sets the position of a receipt's request in its batch.
 create or replace function pgqueue._numbered(p_receipt pgqueue.receipt, p_ordinal integer)
 returns pgqueue.receipt
 language plpgsql
-immutable
+immutable strict
 parallel safe
 as $$
 begin

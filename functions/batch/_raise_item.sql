@@ -1,12 +1,17 @@
--- Fails a batch with the refusal of one of its items.
-create or replace function pgqueue._raise_item(p_receipt pgqueue.receipt)
+-- Fails a batch with the first refusal among its receipts, if there is one.
+create or replace function pgqueue._raise_item(p_receipts pgqueue.receipt[])
 returns void
 language plpgsql
 immutable
 as $$
+declare
+	v_receipt pgqueue.receipt;
 begin
-	p_receipt.error_message := format('item %s: %s', p_receipt.ordinal, p_receipt.error_message);
-	p_receipt.error_detail := coalesce(p_receipt.error_detail, '{}') || jsonb_build_object('ordinal', p_receipt.ordinal);
-	perform pgqueue._raise(p_receipt);
+	select r.* into v_receipt from unnest(p_receipts) r where r.error_code is not null limit 1;
+	if found then
+		v_receipt.error_message := format('item %s: %s', v_receipt.ordinal, v_receipt.error_message);
+		v_receipt.error_detail := coalesce(v_receipt.error_detail, '{}') || jsonb_build_object('ordinal', v_receipt.ordinal);
+		perform pgqueue._raise(v_receipt);
+	end if;
 end
 $$;

@@ -38,58 +38,38 @@ set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue_arrays', enqueue_arrays.namespace);
-	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._arrays_error(
-		cardinality(enqueue_arrays.task_names), jsonb_build_object(
-		'queues', cardinality(enqueue_arrays.queues), 'priorities', cardinality(enqueue_arrays.priorities),
-		'run_afters', cardinality(enqueue_arrays.run_afters), 'delays', cardinality(enqueue_arrays.delays),
-		'active_keys', cardinality(enqueue_arrays.active_keys), 'window_keys', cardinality(enqueue_arrays.window_keys),
-		'window_lengths', cardinality(enqueue_arrays.window_lengths), 'max_attempts', cardinality(enqueue_arrays.max_attempts),
-		'backoffs', cardinality(enqueue_arrays.backoffs), 'max_backoffs', cardinality(enqueue_arrays.max_backoffs),
-		'timeouts', cardinality(enqueue_arrays.timeouts), 'leases', cardinality(enqueue_arrays.leases),
-		'scheduled_ats', cardinality(enqueue_arrays.scheduled_ats), 'on_duplicates', cardinality(enqueue_arrays.on_duplicates),
-		'delays_at_most', cardinality(enqueue_arrays.delays_at_most), 'uniques', cardinality(enqueue_arrays.uniques),
-		'payloads', pgqueue._array_length(enqueue_arrays.payloads), 'metadata', pgqueue._array_length(enqueue_arrays.metadata),
-		'fairness_keys', cardinality(enqueue_arrays.fairness_keys), 'resource_keys', pgqueue._array_length(enqueue_arrays.resource_keys))));
-	v_no_string constant jsonpath := jsonpath '$[*] ? (@.type() != "string" && @.type() != "null")';
-	v_ids uuid[];
-	v_created_at timestamptz;
+	v_error text := pgqueue._arrays_error(v_namespace, cardinality(task_names),
+		'{queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs, max_backoffs, timeouts,
+			leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys, payloads, metadata, resource_keys}',
+		array[cardinality(queues), cardinality(priorities), cardinality(run_afters), cardinality(delays), cardinality(active_keys),
+			cardinality(window_keys), cardinality(window_lengths), cardinality(max_attempts), cardinality(backoffs), cardinality(max_backoffs),
+			cardinality(timeouts), cardinality(leases), cardinality(scheduled_ats), cardinality(on_duplicates), cardinality(delays_at_most),
+			cardinality(uniques), cardinality(fairness_keys), pgqueue._array_length(payloads), pgqueue._array_length(metadata),
+			pgqueue._array_length(resource_keys)]);
 	v_receipts pgqueue.receipt[];
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	if num_nonnulls(enqueue_arrays.run_afters, enqueue_arrays.delays, enqueue_arrays.window_keys, enqueue_arrays.window_lengths, enqueue_arrays.backoffs,
-			enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases, enqueue_arrays.resource_keys, enqueue_arrays.scheduled_ats,
-			enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.group_id, enqueue_arrays.fairness_keys) = 0 then
-		select b.ids, b.created_at, b.receipts into v_ids, v_created_at, v_receipts
-		from pgqueue._batch_plain(v_namespace, enqueue_arrays.task_names, enqueue_arrays.payloads, enqueue_arrays.queues, enqueue_arrays.priorities,
-			enqueue_arrays.active_keys, enqueue_arrays.max_attempts, enqueue_arrays.metadata, coalesce(enqueue_arrays.wait, true)) b;
-	end if;
-	if v_ids is not null then
-		perform pgqueue._notify(v_namespace, q)
-		from (select distinct coalesce(n, 'default') as queue from unnest(coalesce(enqueue_arrays.queues, '{default}')) n) c
-		cross join lateral pgqueue._listened(v_namespace, c.queue, v_created_at, v_created_at) q;
-		return query select r.* from pgqueue._created_receipts(v_ids, null, enqueue_arrays.queues, enqueue_arrays.priorities, v_created_at) r;
-		return;
-	elsif v_receipts is null then
-		v_receipts := pgqueue._batch(v_namespace, array(
-			select row(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key, i.window_length,
-				i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease,
-				case when jsonb_typeof(i.resource_keys) = 'array' and not i.resource_keys @? v_no_string then array(select jsonb_array_elements_text(i.resource_keys)) end,
-				i.metadata, i.scheduled_at, i.on_duplicate, i.delay_at_most, null, enqueue_arrays.group_id is not null, null, i.is_unique, i.ordinal, false,
-				case when jsonb_typeof(i.resource_keys) not in ('array', 'null') or i.resource_keys @? v_no_string then pgqueue._refusal('22023',
-					format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(i.resource_keys))) end, i.fairness_key)::pgqueue._request
-			from rows from (
-				unnest(enqueue_arrays.task_names, enqueue_arrays.queues, enqueue_arrays.priorities, enqueue_arrays.run_afters, enqueue_arrays.delays,
-					enqueue_arrays.active_keys, enqueue_arrays.window_keys, enqueue_arrays.window_lengths, enqueue_arrays.max_attempts,
-					enqueue_arrays.backoffs, enqueue_arrays.max_backoffs, enqueue_arrays.timeouts, enqueue_arrays.leases, enqueue_arrays.scheduled_ats,
-					enqueue_arrays.on_duplicates, enqueue_arrays.delays_at_most, enqueue_arrays.uniques, enqueue_arrays.fairness_keys),
-				jsonb_array_elements(enqueue_arrays.payloads), jsonb_array_elements(enqueue_arrays.resource_keys),
-				jsonb_array_elements(enqueue_arrays.metadata)
-			) with ordinality i (task_name, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff,
-				max_backoff, timeout, lease, scheduled_at, on_duplicate, delay_at_most, is_unique, fairness_key, payload, resource_keys, metadata, ordinal)
-		), coalesce(enqueue_arrays.wait, true), coalesce(enqueue_arrays.continue_on_conflict, false));
-	end if;
+	-- In a select list the arrays stream. In FROM each would be copied first.
+	v_receipts := pgqueue._batch(v_namespace, array(
+		select pgqueue._new_request(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key,
+			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._strings(i.resource_keys), i.metadata,
+			i.scheduled_at, i.on_duplicate, i.delay_at_most, p_fairness_key => i.fairness_key, p_unique => i.is_unique, p_ordinal => i.ordinal,
+			p_grouped => enqueue_arrays.group_id is not null, p_refusal => pgqueue._strings_error(i.resource_keys))
+		from (
+			select generate_series(1, cardinality(enqueue_arrays.task_names)) as ordinal, unnest(enqueue_arrays.task_names) as task_name,
+				jsonb_array_elements(enqueue_arrays.payloads) as payload, unnest(enqueue_arrays.queues) as queue,
+				unnest(enqueue_arrays.priorities) as priority, unnest(enqueue_arrays.run_afters) as run_after,
+				unnest(enqueue_arrays.delays) as delay, unnest(enqueue_arrays.active_keys) as active_key,
+				unnest(enqueue_arrays.window_keys) as window_key, unnest(enqueue_arrays.window_lengths) as window_length,
+				unnest(enqueue_arrays.max_attempts) as max_attempts, unnest(enqueue_arrays.backoffs) as backoff,
+				unnest(enqueue_arrays.max_backoffs) as max_backoff, unnest(enqueue_arrays.timeouts) as timeout,
+				unnest(enqueue_arrays.leases) as lease, jsonb_array_elements(enqueue_arrays.resource_keys) as resource_keys,
+				jsonb_array_elements(enqueue_arrays.metadata) as metadata, unnest(enqueue_arrays.scheduled_ats) as scheduled_at,
+				unnest(enqueue_arrays.on_duplicates) as on_duplicate, unnest(enqueue_arrays.delays_at_most) as delay_at_most,
+				unnest(enqueue_arrays.uniques) as is_unique, unnest(enqueue_arrays.fairness_keys) as fairness_key
+		) i), coalesce(enqueue_arrays.wait, true), coalesce(enqueue_arrays.continue_on_conflict, false));
 	if enqueue_arrays.group_id is not null then
 		perform pgqueue._add_members(v_namespace, enqueue_arrays.group_id, v_receipts);
 	end if;

@@ -62,7 +62,7 @@ comment on function pgqueue.enqueue_many is
 'Enqueues a batch of tasks, with the same results as enqueuing them one by one in input order. Returns one receipt per item, in that order. An item with the same key as an earlier one gets that item''s task as REUSED. A call accepts at most 250,000 items and 250,000 references in after.
 To declare dependencies, set an item''s after field to the 1-based positions of earlier items. Its task starts once theirs have succeeded, and is discarded if one does not. With "needs_success": false it starts whatever their outcome. A REUSED task gains no dependencies; a REPLACED task adds them to its own.
 
-items: a JSON array of objects with the fields task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff, max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most and fairness_key, as in pgqueue.enqueue. Times and intervals are strings. "unique": true derives the active key if neither key is given.
+items: a JSON array of objects whose fields are the arguments of pgqueue.enqueue, except group_id, wait and namespace. Times and intervals are strings. "unique": true derives the active key if neither key is given.
 group_id: an open group that all the tasks join.
 continue_on_conflict: if false (default), the first rejected item fails the call, nothing is written, and DETAIL has its position as ordinal. If true, a rejected item''s error is returned in its receipt and the other items are enqueued.
 wait: see pgqueue.enqueue. namespace: default ''default''.

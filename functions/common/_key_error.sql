@@ -2,7 +2,7 @@
 create or replace function pgqueue._key_error(p_kind text, p_key text)
 returns pgqueue.receipt
 language plpgsql
-stable
+stable strict
 parallel safe
 as $$
 declare

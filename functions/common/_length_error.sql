@@ -6,5 +6,5 @@ stable
 parallel safe
 as $$
 select format('%s is %s, it must be positive, at most 3650 days, in whole milliseconds, without months and years', p_what, p_value)
-where p_value is not null and coalesce(pgqueue._milliseconds(p_value) not between 1 and 315360000000, true)
+where pgqueue._length(p_value) = 0
 $$;

@@ -7,9 +7,8 @@ immutable
 parallel safe
 as $$
 select case
-	when extract(year from p_value) = 0 and extract(month from p_value) = 0
-		and abs(extract(day from p_value)) < 1000000
-		and extract(epoch from p_value) * 1000 = trunc(extract(epoch from p_value) * 1000)
-	then (extract(epoch from p_value) * 1000)::bigint
+	when date_trunc('month', p_value) = interval '0' and date_trunc('milliseconds', p_value) = p_value
+		and abs(date_part('day', p_value)) < 1000000
+	then (date_part('epoch', p_value) * 1000)::bigint
 end
 $$;

@@ -1,79 +1,106 @@
--- The fast path for one task without rare options. The public functions send all other requests to the gate themselves.
+-- Enqueues one request: resolves it, takes its window key and then its active key, and inserts the task. If a key leads to an existing
+-- task, that task is returned instead. A refusal is returned, not raised.
 --
--- It looks up the key, if there is one, and then either inserts the task or reads the holder. Anything else goes to the gate: a declared type, an invalid
--- argument, or a key that is not simply held or free.
---
--- Each transaction compiles every expression that it reaches, including the branches not taken, and that costs more than evaluating it. So each
--- argument and operator counts here: measure changes with bench/instructions.
+-- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
+-- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded, and with p_snapshot if reads may be out of date.
+-- As in _resolve, each expression that a request reaches has a cost: measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(
-	p_namespace text, p_task_name text, p_payload jsonb, p_queue text, p_priority integer, p_active_key text, p_max_attempts integer, p_resource_keys text[],
-	p_metadata jsonb, p_unique boolean)
+	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_snapshot boolean default false)
 returns pgqueue.receipt
 language plpgsql
 volatile
 as $$
 declare
-	v_plain boolean;
-	v_key uuid;
-	v_now timestamptz;
+	r alias for p_request;
+	v_type pgqueue.task_type;
+	v_holder record;
+	v_receipt pgqueue.receipt;
+	v_stale uuid;
+	v_follows uuid;
 	v_begun timestamptz;
+	v_now timestamptz;
 	v_id uuid;
-	v_metadata jsonb;
-	v record;
+	v_waits text[];
+	v_waits_for text;
+	v_also_waits_for text[];
 begin
-	if num_nonnulls(p_priority, p_max_attempts, p_metadata, p_resource_keys) = 0 then -- the planner removes the checks of constant nulls
-		v_plain := pgqueue._plain(p_namespace, p_task_name, p_queue, p_active_key, null, null, p_payload, 0);
-	elsif p_metadata is null and p_resource_keys is null then
-		v_plain := pgqueue._plain(p_namespace, p_task_name, p_queue, p_active_key, p_priority, p_max_attempts, p_payload, 0);
-	else
-		v_plain := pgqueue._plain(p_namespace, p_task_name, p_queue, p_active_key, p_priority, p_max_attempts, p_payload, 0)
-			and pgqueue._plain_extras(p_metadata, p_resource_keys);
-		v_metadata := nullif(p_metadata, 'null');
+	if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
+			or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
+		return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
+	elsif r.group_id is not null then
+		return pgqueue._join(p_namespace, r, p_wait, p_guarded, p_snapshot);
+	elsif r.resolved is null then
+		select y.* into v_type from pgqueue.task_type y where y.namespace = p_namespace and y.name = r.task_name;
+		r := pgqueue._resolve(p_namespace, r, v_type);
 	end if;
-	if v_plain and current_setting('transaction_isolation') || current_setting('lock_timeout') = 'read committed0' and not pg_is_in_recovery() then
-		perform from pgqueue.task_type y where y.namespace = p_namespace and y.name = p_task_name;
-		if not found and p_active_key is not null then
-			v_key := pgqueue._lock_key(p_task_name, p_active_key);
-			perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_key; -- not the holder yet, because most keys are new
+	if (r.refusal).error_code is not null then
+		return r.refusal;
+	elsif r.window_hash is not null then
+		v_begun := pgqueue._now();
+		v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
+		v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_snapshot);
+		if v_receipt.ordinal is not null then
+			return v_receipt;
 		end if;
-		if not found then
-			if v_key is null then
-				v_now := pgqueue._now();
-				v_id := pgqueue._new_id(v_now);
-			else
-				v_begun := pgqueue._now();
-				v_id := pgqueue._new_id(v_begun);
-				insert into pgqueue.unique_lock (namespace, key, task_id)
-				values (p_namespace, v_key, v_id)
-				on conflict do nothing;
-				-- Until now another task may have had the key, and the new one must be dated after it.
-				v_now := pgqueue._now();
-				if found and v_now - v_begun >= interval '1 millisecond' then
-					v_id := pgqueue._new_id(v_now);
-					perform pgqueue._restamp(p_namespace, v_key, null, null, v_id, v_now);
+	end if;
+
+	while r.lock_key is not null loop
+		-- Most keys are new, so the holder is read only if there is one.
+		select l.task_id into v_stale from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = r.lock_key;
+		if found then
+			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
+			if v_holder.status in ('READY', 'RUNNING') then
+				if not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then
+					return v_holder.receipt;
 				end if;
-			end if;
-			if v_key is null or found then
-				insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, lock_key, active_key,
-					payload, metadata, resource_keys)
-				values (p_namespace, v_id, p_task_name, coalesce(p_queue, 'default'), 'READY', true, coalesce(p_priority, 0), coalesce(p_max_attempts, 10),
-					v_now, v_now, v_key, p_active_key, coalesce(p_payload, 'null'), v_metadata, p_resource_keys);
-				return row(1, v_id, 'CREATED', null, false, coalesce(p_queue, 'default'), 'READY', coalesce(p_priority, 0), v_now, 0, v_now,
-					null, null, null, null, null)::pgqueue.receipt;
-			end if;
-		elsif v_key is not null then
-			-- Not by _holder, which also answers for keys whose task is gone: a duplicate would cost an eighth more.
-			select row(1, h.id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
-				null, null, null, null, null)::pgqueue.receipt as receipt into v
-			from pgqueue.task_live h
-			where h.namespace = p_namespace and h.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_key)
-				and h.status in ('READY', 'RUNNING');
-			if found then
-				return v.receipt;
+				v_stale := null;
+				v_follows := v_holder.task_id;
 			end if;
 		end if;
+		if v_id is null then
+			v_begun := pgqueue._now();
+			v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
+		end if;
+		if coalesce(v_stale, v_follows) is null then
+			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
+			exit when found;
+		elsif v_stale is not null then
+			exit when pgqueue._take_over(p_namespace, r.lock_key, v_stale, v_id);
+		else
+			v_receipt := pgqueue._duplicate(p_namespace, r, v_holder.receipt, v_id, p_snapshot);
+			exit when v_receipt.disposition = 'CREATED';
+			if v_receipt.ordinal is not null then
+				return v_receipt;
+			end if;
+			v_follows := null;
+		end if;
+	end loop;
+
+	-- Until now another task may have had the keys, and the new one must be dated after it.
+	v_now := pgqueue._now();
+	if (v_now - v_begun < interval '1 millisecond') is not true then
+		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
+		if v_begun is not null then
+			perform pgqueue._restamp(p_namespace, r, v_id, v_now);
+		end if;
 	end if;
-	return pgqueue._gate(p_namespace, row(p_task_name, p_payload, p_queue, p_priority, null, null, p_active_key, null, null, p_max_attempts, null, null, null, null,
-		p_resource_keys, p_metadata, null, null, null, null, null, null, p_unique, 1, false, null, null)::pgqueue._request, true);
+	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.awaits, v_follows) > 0 then
+		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
+		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
+		r.run_after := coalesce(r.run_after, r.batch_time);
+		if num_nonnulls(r.awaits, v_follows) > 0 then
+			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits)]);
+			v_waits_for := v_waits[1];
+			v_also_waits_for := nullif(v_waits[2:], '{}');
+		end if;
+	end if;
+	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
+		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane)
+	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
+		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
+		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
+		r.fairness_key, pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true));
+	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
+		0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end
 $$;

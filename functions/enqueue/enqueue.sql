@@ -1,27 +1,4 @@
-create or replace function pgqueue.enqueue(
-	task_name text,
-	payload jsonb default null,
-	queue text default null,
-	priority integer default null,
-	run_after timestamptz default null,
-	delay interval default null,
-	active_key text default null,
-	window_key text default null,
-	window_length interval default null,
-	max_attempts integer default null,
-	backoff interval default null,
-	max_backoff interval default null,
-	timeout interval default null,
-	lease interval default null,
-	resource_keys text[] default null,
-	metadata jsonb default null,
-	scheduled_at timestamptz default null,
-	on_duplicate text default null,
-	delay_at_most interval default null,
-	group_id uuid default null,
-	wait boolean default null,
-	namespace text default null,
-	fairness_key text default null)
+create or replace function pgqueue.enqueue({{ template "enqueue parameters" }})
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -32,21 +9,12 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue', enqueue.namespace);
-	v_receipt pgqueue.receipt;
+	v_receipt pgqueue.receipt := pgqueue._enqueue(v_namespace, pgqueue._new_request(
+		{{ template "request arguments" }}), wait);
 begin
-	if enqueue.wait is not false and num_nonnulls(enqueue.run_after, enqueue.delay, enqueue.window_key, enqueue.window_length, enqueue.backoff,
-			enqueue.max_backoff, enqueue.timeout, enqueue.lease, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most, enqueue.group_id, enqueue.fairness_key) = 0
-			then
-		v_receipt := pgqueue._enqueue(v_namespace, enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.active_key,
-			enqueue.max_attempts, enqueue.resource_keys, enqueue.metadata, false);
-	else
-		v_receipt := pgqueue._gate(v_namespace, row(enqueue.task_name, enqueue.payload, enqueue.queue, enqueue.priority, enqueue.run_after,
-			enqueue.delay, enqueue.active_key, enqueue.window_key, enqueue.window_length, enqueue.max_attempts, enqueue.backoff, enqueue.max_backoff,
-			enqueue.timeout, enqueue.lease, enqueue.resource_keys, enqueue.metadata, enqueue.scheduled_at, enqueue.on_duplicate, enqueue.delay_at_most,
-			enqueue.group_id, null, null, false, 1, false, null, enqueue.fairness_key)::pgqueue._request, coalesce(enqueue.wait, true));
-	end if;
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
+		perform pgqueue._notify(v_namespace, q)
+		from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	elsif v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	end if;

@@ -25,7 +25,7 @@ begin
 	r := pgqueue._item(open_group.task, 1);
 	r.awaits := 'open';
 	r.group_id := open_group.group_id;
-	v_receipt := case when (r.refusal).error_code is null then pgqueue._gate(v_namespace, r, coalesce(open_group.wait, true)) else r.refusal end;
+	v_receipt := case when (r.refusal).error_code is null then pgqueue._enqueue(v_namespace, r, open_group.wait) else r.refusal end;
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition <> 'REUSED' and open_group.task -> 'needs_success' = 'true' then

@@ -1,27 +1,4 @@
-create or replace function pgqueue.try_enqueue(
-	task_name text,
-	payload jsonb default null,
-	queue text default null,
-	priority integer default null,
-	run_after timestamptz default null,
-	delay interval default null,
-	active_key text default null,
-	window_key text default null,
-	window_length interval default null,
-	max_attempts integer default null,
-	backoff interval default null,
-	max_backoff interval default null,
-	timeout interval default null,
-	lease interval default null,
-	resource_keys text[] default null,
-	metadata jsonb default null,
-	scheduled_at timestamptz default null,
-	on_duplicate text default null,
-	delay_at_most interval default null,
-	group_id uuid default null,
-	wait boolean default null,
-	namespace text default null,
-	fairness_key text default null)
+create or replace function pgqueue.try_enqueue({{ template "enqueue parameters" }})
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -32,22 +9,12 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('try_enqueue', try_enqueue.namespace);
-	v_receipt pgqueue.receipt;
+	v_receipt pgqueue.receipt := pgqueue._enqueue(v_namespace, pgqueue._new_request(
+		{{ template "request arguments" }}), wait);
 begin
-	if try_enqueue.wait is not false and num_nonnulls(try_enqueue.run_after, try_enqueue.delay, try_enqueue.window_key, try_enqueue.window_length,
-			try_enqueue.backoff, try_enqueue.max_backoff, try_enqueue.timeout, try_enqueue.lease, try_enqueue.scheduled_at, try_enqueue.on_duplicate,
-			try_enqueue.delay_at_most, try_enqueue.group_id, try_enqueue.fairness_key) = 0 then
-		v_receipt := pgqueue._enqueue(v_namespace, try_enqueue.task_name, try_enqueue.payload, try_enqueue.queue, try_enqueue.priority,
-			try_enqueue.active_key, try_enqueue.max_attempts, try_enqueue.resource_keys, try_enqueue.metadata, false);
-	else
-		v_receipt := pgqueue._gate(v_namespace, row(try_enqueue.task_name, try_enqueue.payload, try_enqueue.queue, try_enqueue.priority,
-			try_enqueue.run_after, try_enqueue.delay, try_enqueue.active_key, try_enqueue.window_key, try_enqueue.window_length, try_enqueue.max_attempts,
-			try_enqueue.backoff, try_enqueue.max_backoff, try_enqueue.timeout, try_enqueue.lease, try_enqueue.resource_keys, try_enqueue.metadata,
-			try_enqueue.scheduled_at, try_enqueue.on_duplicate, try_enqueue.delay_at_most, try_enqueue.group_id, null, null, false, 1, false,
-			null, try_enqueue.fairness_key)::pgqueue._request, coalesce(try_enqueue.wait, true));
-	end if;
 	if v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
+		perform pgqueue._notify(v_namespace, q)
+		from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	end if;
 	return v_receipt;
 end

@@ -7,6 +7,7 @@ stable
 parallel safe
 as $$
 begin
-	return encode(sha256(convert_to(jsonb_build_array(p_namespace, p_task_name, p_queue, p_payload)::text, 'UTF8')), 'hex');
+	return encode(sha256(convert_to(
+		jsonb_build_array(p_namespace, p_task_name, coalesce(p_queue, 'default'), coalesce(p_payload, 'null'))::text, 'UTF8')), 'hex');
 end
 $$;

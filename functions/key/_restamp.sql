@@ -1,18 +1,20 @@
--- Rewrites keys that this transaction holds with a task ID and window start of p_now. Either key may be null.
--- Those values are chosen before a key is taken, and must be accurate to a millisecond afterwards, whatever delayed the write.
-create or replace function pgqueue._restamp(p_namespace text, p_lock uuid, p_window uuid, p_length interval, p_task_id uuid, p_now timestamptz)
+-- Rewrites a request's keys, which this transaction holds, with a task ID and a window start of p_now. Both are chosen before a key is
+-- taken, and must be accurate to a millisecond afterwards, whatever delayed the write.
+create or replace function pgqueue._restamp(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql
 volatile
 as $$
+declare
+	r alias for p_request;
 begin
-	if p_lock is not null then
-		update pgqueue.unique_lock l set task_id = p_task_id where l.namespace = p_namespace and l.key = p_lock;
+	if r.lock_key is not null then
+		update pgqueue.unique_lock l set task_id = p_task_id where l.namespace = p_namespace and l.key = r.lock_key;
 	end if;
-	if p_window is not null then
+	if r.window_hash is not null then
 		update pgqueue.unique_window w
-		set task_id = p_task_id, accepted_at = p_now, expires_at = pgqueue._later(p_now, p_length)
-		where w.namespace = p_namespace and w.key = p_window;
+		set task_id = p_task_id, policy_hash = r.policy_hash, accepted_at = p_now, expires_at = pgqueue._later(p_now, r.window_length)
+		where w.namespace = p_namespace and w.key = r.window_hash;
 	end if;
 end
 $$;

@@ -1,40 +1,43 @@
--- Takes active keys for tasks that are about to get them, and returns the ids of those that got theirs. p_wanted: which of the ids want their key;
--- null for all. p_latest: which of them want the key's row also while a task holds it; they get no more than its lock. If two ids want the same key, the lower id gets it.
+-- Takes active keys for tasks that are about to get them, and returns the IDs that got theirs. Among IDs with the same key, the lowest
+-- gets it. p_wanted: which IDs want their key; null for all.
 --
--- First it takes the keys that have no row, in one statement and in the order of their bytes; then the stale ones, in the same order. So whoever
--- waits in one of these rounds has taken only lower keys in it, and no two callers wait for each other in a circle.
-create or replace function pgqueue._take_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[], p_wanted boolean[], p_latest boolean[] default null)
+-- One statement inserts or locks the row of every wanted key, in byte order. So callers cannot wait for each other in a cycle, even if
+-- rows come and go meanwhile, and the caller never has to wait for one of these keys again.
+create or replace function pgqueue._take_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql
 volatile
 as $$
 declare
+	v_ids uuid[];
+	v_keys uuid[];
 	v_taken uuid[];
-	v_all boolean;
 	v_stale record;
 begin
+	select array_agg(k.id), array_agg(k.key) into v_ids, v_keys
+	from (
+		select distinct on (i.key) i.id, i.key
+		from unnest(p_ids, p_lock_keys, p_wanted) i (id, key, wanted)
+		where i.wanted is not false and i.key is not null
+		order by i.key, i.id
+	) k;
+	if v_keys is null then
+		return null;
+	end if;
 	with taken as (
-		insert into pgqueue.unique_lock (namespace, key, task_id)
-		select p_namespace, i.lock_key, i.id
-		from unnest(p_ids, p_lock_keys, p_wanted) i (id, lock_key, wanted)
-		where i.wanted is not false and i.lock_key is not null
-		order by i.lock_key, i.id
-		on conflict do nothing
-		returning task_id
+		insert into pgqueue.unique_lock as l (namespace, key, task_id)
+		select p_namespace, i.key, i.id from unnest(v_keys, v_ids) i (key, id) order by i.key
+		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id -- only locks an existing row
+		returning l.task_id
 	)
-	select coalesce(array_agg(t.task_id), '{}'),
-		count(*) = cardinality(p_ids) or count(*) = (select count(*) from unnest(p_lock_keys, p_wanted) i (lock_key, wanted) where i.wanted is not false and i.lock_key is not null)
-	into v_taken, v_all
-	from taken t;
-	if not v_all then
+	select array_agg(t.task_id) into v_taken from taken t;
+	if cardinality(v_taken) is distinct from cardinality(v_ids) then
 		for v_stale in
-			select distinct on (h.key) h.key as lock_key, p_ids[h.ordinal] as id, h.task_id as holder_id
-			from pgqueue._holders(p_namespace, p_lock_keys) h
-			where p_wanted[h.ordinal] is not false and h.task_id is not null and (p_latest[h.ordinal] or not h.pending)
-				and h.task_id not in (select t from unnest(v_taken) t)
-			order by h.key, 2
+			select v_keys[k.ordinal] as key, v_ids[k.ordinal] as id, k.holder_id
+			from pgqueue._key_states(p_namespace, v_keys, null) k
+			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop
-			if pgqueue._take_over(p_namespace, v_stale.lock_key, v_stale.holder_id, v_stale.id) then
+			if pgqueue._take_over(p_namespace, v_stale.key, v_stale.holder_id, v_stale.id) then
 				v_taken := v_taken || v_stale.id;
 			end if;
 		end loop;

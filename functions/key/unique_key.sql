@@ -16,8 +16,7 @@ declare
 	v_queue text;
 begin
 	select t.queue into v_queue from pgqueue.task_type t where t.namespace = v_namespace and t.name = unique_key.task_name;
-	return pgqueue._derived_key(v_namespace, unique_key.task_name, coalesce(unique_key.queue, v_queue, 'default'),
-		coalesce(unique_key.payload, 'null'));
+	return pgqueue._derived_key(v_namespace, unique_key.task_name, coalesce(unique_key.queue, v_queue), unique_key.payload);
 end
 $$;
 comment on function pgqueue.unique_key is

@@ -17,7 +17,7 @@ begin
 	if v_task is null then
 		perform pgqueue._unknown_schedule(run_schedule_now.name);
 	end if;
-	v_receipt := pgqueue._gate(v_namespace, pgqueue._item(v_task, 1), true);
+	v_receipt := pgqueue._enqueue(v_namespace, pgqueue._item(v_task, 1), true);
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition = 'CREATED' then

@@ -15,8 +15,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('reschedule', reschedule.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, jsonb_populate_record(null::pgqueue._request, jsonb_build_object(
-		'task_name', 'reschedule', 'priority', reschedule.priority, 'run_after', reschedule.run_after, 'delay', reschedule.delay)));
+	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('reschedule',
+		p_priority => reschedule.priority, p_run_after => reschedule.run_after, p_delay => reschedule.delay));
 	v_due timestamptz;
 	v_waits_for text;
 	v_queue text;

@@ -32,7 +32,8 @@ begin
 		select t.id, d.refusal, case when v_type.active_selector::text = '$'
 			then pgqueue._derived_key(v_namespace, v_type.name, t.queue, t.payload) else d.key end as key
 		from pgqueue.task_live t
-		cross join lateral pgqueue._declared_key(v_type.name, 'active_key', false, nullif(v_type.active_selector::text, '$')::jsonpath, t.payload, null) d
+		left join lateral pgqueue._declared_key(v_type.name, 'active_key', v_type.active_selector, t.payload, null) d
+			on v_type.active_selector::text <> '$'
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
 		order by t.id
 		offset 0

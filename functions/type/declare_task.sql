@@ -34,12 +34,13 @@ declare
 	v_length_error text := pgqueue._length_error('window_length', declare_task.window_length);
 	v_refusal pgqueue.receipt;
 	v_now timestamptz := pgqueue._now();
+	v_policy jsonb := pgqueue._policy(declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease);
 	v_template text;
 begin
-	v_refusal := pgqueue._argument_error(v_namespace, jsonb_populate_record(null::pgqueue._request, jsonb_build_object(
-		'task_name', declare_task.task_name, 'queue', declare_task.queue, 'priority', declare_task.priority,
-		'max_attempts', declare_task.max_attempts, 'backoff', declare_task.backoff, 'max_backoff', declare_task.max_backoff,
-		'timeout', declare_task.timeout, 'lease', declare_task.lease, 'on_duplicate', declare_task.on_duplicate)));
+	v_refusal := pgqueue._argument_error(v_namespace, pgqueue._new_request(declare_task.task_name, p_queue => declare_task.queue,
+		p_priority => declare_task.priority, p_max_attempts => declare_task.max_attempts, p_backoff => declare_task.backoff,
+		p_max_backoff => declare_task.max_backoff, p_timeout => declare_task.timeout, p_lease => declare_task.lease,
+		p_on_duplicate => declare_task.on_duplicate));
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	end if;
@@ -83,12 +84,12 @@ begin
 			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
 	end if;
 	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
-		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key)
+		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,
 		coalesce(declare_task.active_key_required, false) or v_active_selector is not null, v_active_selector,
 		v_window_required, v_window_selector, declare_task.window_length, declare_task.resource_keys, declare_task.on_duplicate, v_now,
-		declare_task.fairness_key)
+		declare_task.fairness_key, v_policy)
 	on conflict on constraint task_type_pkey do update
 	set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts,
 		backoff = excluded.backoff, max_backoff = excluded.max_backoff, timeout = excluded.timeout, lease = excluded.lease,
@@ -98,7 +99,7 @@ begin
 		active_required = excluded.active_required, active_selector = excluded.active_selector,
 		window_required = excluded.window_required, window_selector = excluded.window_selector,
 		window_length = excluded.window_length, on_duplicate = excluded.on_duplicate,
-		declared_at = excluded.declared_at;
+		policy = excluded.policy, declared_at = excluded.declared_at;
 end
 $$;
 comment on function pgqueue.declare_task is

@@ -14,7 +14,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "holder locked at READ COMMITTED",
-		Edits: []Edit{{"_enqueue", "return v.receipt;", "perform from pgqueue.task t where t.namespace = p_namespace and t.id = (v.receipt).task_id for share;\n\t\t\treturn v.receipt;"}},
+		Edits: []Edit{{"_enqueue", "return v_holder.receipt;", "perform from pgqueue.task t where t.namespace = p_namespace and t.id = v_holder.task_id for share; return v_holder.receipt;"}},
 		Tests: "TestA13_",
 	},
 	{
@@ -49,12 +49,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "closed window instead of half open",
-		Edits: []Edit{{"_window_answer", "pgqueue._now() < p_seen.expires_at", "pgqueue._now() <= p_seen.expires_at"}},
+		Edits: []Edit{{"_window_receipt", "pgqueue._now() < p_state.expires_at", "pgqueue._now() <= p_state.expires_at"}},
 		Tests: "TestW2_HalfOpen",
 	},
 	{
 		Name:  "expired window taken without comparing whose it was",
-		Edits: []Edit{{"_take_window", " and w.accepted_at = p_expired", ""}},
+		Edits: []Edit{{"_take_window", " and (w.expires_at <= v_now) is true", ""}},
 		Tests: "TestC5_",
 	},
 	{
@@ -70,8 +70,7 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_gate", "exit when v_now - v_begun < interval '1 millisecond';", "exit;"},
-			{"_enqueue", "if found and v_now - v_begun", "if false and v_now - v_begun"},
+			{"_enqueue", "v_now := pgqueue._now();", "v_now := coalesce(v_begun, pgqueue._now());"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},
@@ -87,12 +86,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "no probe of the holder at REPEATABLE READ",
-		Edits: []Edit{{"_gate", "elsif p_snapshot and pgqueue._changed", "elsif false and pgqueue._changed"}},
+		Edits: []Edit{{"_duplicate", "elsif p_snapshot and pgqueue._changed", "elsif false and pgqueue._changed"}},
 		Tests: "TestIsolation",
 	},
 	{
 		Name:  "no probe of the window at REPEATABLE READ",
-		Edits: []Edit{{"_window_answer", "if p_snapshot and p_seen.key is not null and", "if false and"}},
+		Edits: []Edit{{"_window_receipt", "if p_snapshot and p_state.expires_at is not null and", "if false and"}},
 		Tests: "TestI8_",
 	},
 	{
@@ -102,7 +101,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "fresh read that believes in any holder",
-		Edits: []Edit{{"_guarded_gate", "if v_fresh.task_id = (v_receipt.error_detail ->> 'holder_id')::uuid then", "if v_fresh is not null then"}},
+		Edits: []Edit{{"_guarded_enqueue", "if v_fresh.task_id = (v_receipt.error_detail ->> 'holder_id')::uuid then", "if v_fresh is not null then"}},
 		Tests: "TestFreshRead",
 	},
 	{
@@ -143,19 +142,19 @@ var All = append([]Mutation{
 	{
 		Name: "batch that takes its keys in no order",
 		Edits: []Edit{
-			{"_take_keys", "order by i.lock_key, i.id\n\t\ton conflict", "order by i.id\n\t\ton conflict"},
-			{"_batch_plain", "order by i.key;", "order by i.id;"},
+			{"_take_keys", "(key, id) order by i.key", "(key, id) order by i.id"},
+			{"_batch", "order by i.key;", "order by i.id;"},
 		},
 		Tests: "TestB4_",
 	},
 	{
-		Name:  "type forgotten by the short way of one task",
-		Edits: []Edit{{"_enqueue", "and y.name = p_task_name;", "and false;"}},
+		Name:  "type ignored by a single enqueue",
+		Edits: []Edit{{"_enqueue", "and y.name = r.task_name;", "and false;"}},
 		Tests: "TestD1_",
 	},
 	{
-		Name:  "types forgotten by the short way of a batch",
-		Edits: []Edit{{"_batch_plain", "and not exists (select from pgqueue.task_type y where y.namespace = p_namespace and y.name in (select n from unnest(p_task_names) n))", ""}},
+		Name:  "types ignored by a batch",
+		Edits: []Edit{{"_resolve_all", "t.name = n.name", "false"}},
 		Tests: "TestD1_",
 	},
 	{
@@ -164,14 +163,14 @@ var All = append([]Mutation{
 		Tests: "TestM3_",
 	},
 	{
-		Name:  "stale key of a batch that has vanished taken for its own",
-		Edits: []Edit{{"_batch_create", "if v_look.unclear then", "if false then"}},
+		Name:  "batch that inserts a task without its key",
+		Edits: []Edit{{"_take_batch_keys", "i.wanted and i.has_window and i.has_key", "i.wanted and i.has_window"}},
 		Tests: "TestB4_",
 	},
 	{
 		Name:  "batch that takes a key out of order",
-		Edits: []Edit{{"_only_reserved", "if p_reserved is not null and", "if false and"}},
-		Tests: "TestB4_",
+		Edits: []Edit{{"_take_keys", "on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id", "on conflict do nothing"}},
+		Tests: "TestB4_ComesBack",
 	},
 	{
 		Name:  "retry beside a newer task that the key does not know of",
@@ -185,7 +184,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key's length counted in characters",
-		Edits: []Edit{{"_plain", "octet_length(p_active_key)", "length(p_active_key)"}},
+		Edits: []Edit{{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}},
 		Tests: "TestK_",
 	},
 	{
@@ -343,7 +342,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "keys of the payload instead of those given",
-		Edits: []Edit{{"_declared_resources", "select unnest(p_request.resource_keys)", "select null where false"}},
+		Edits: []Edit{{"_apply_templates", "select unnest(r.resource_keys) collate \"C\" union ", ""}},
 		Tests: "TestS12_",
 	},
 	{
@@ -387,7 +386,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "follower that does not wait",
-		Edits: []Edit{{"_gate", "pgqueue._task_wait(v_follows)", "null"}},
+		Edits: []Edit{{"_enqueue", "pgqueue._task_wait(v_follows)", "null"}},
 		Tests: "TestF2_",
 	},
 	{
@@ -397,7 +396,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "task put off without end",
-		Edits: []Edit{{"_supersede", "least(v_start, pgqueue._later(t.created_at, v_at_most))", "v_start"}},
+		Edits: []Edit{{"_replace_tasks", "least(i.start, pgqueue._later(t.created_at, i.at_most))", "i.start"}},
 		Tests: "TestF4_",
 	},
 	{

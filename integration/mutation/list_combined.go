@@ -4,7 +4,7 @@ package mutation
 var combined = []Mutation{
 	{
 		Name:  "replacement that drops the request's group",
-		Edits: []Edit{{"_supersede", "v_waits || pgqueue._group_wait(p_holder_id, r.awaits)", "v_waits"}},
+		Edits: []Edit{{"_replace_tasks", "v_waits || pgqueue._group_wait(v.id, v.awaits)", "v_waits"}},
 		Tests: "TestF7_",
 	},
 	{
@@ -73,13 +73,13 @@ var combined = []Mutation{
 		Tests: "TestL20_",
 	},
 	{
-		Name:  "batch that creates tasks out of order",
-		Edits: []Edit{{"_creators", " and o.first_with_key", ""}},
-		Tests: "TestB1_ReplayBeforeNewHolder",
+		Name:  "batch that ignores an earlier item's task for a window's receipt",
+		Edits: []Edit{{"_batch_duplicates", "over (partition by i.lock_key order by i.ordinal)", "over (partition by i.ordinal)"}},
+		Tests: "TestB1_ReplayAfterNewHolder",
 	},
 	{
 		Name:  "batch whose window keeps its old task",
-		Edits: []Edit{{"_take_windows", "do update set task_id = excluded.task_id", "do nothing"}},
+		Edits: []Edit{{"_take_windows", "set task_id = excluded.task_id, ", "set "}},
 		Tests: "TestB1_ExpiredWindow",
 	},
 }

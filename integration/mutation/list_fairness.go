@@ -44,7 +44,7 @@ var fairness = []Mutation{
 	},
 	{
 		Name:  "replacement that keeps the old fairness key",
-		Edits: []Edit{{"_supersede", "fairness_key = coalesce(r.fairness_key, t.fairness_key),", ""}},
+		Edits: []Edit{{"_replace_tasks", "fairness_key = coalesce(i.fairness_key, t.fairness_key),", ""}},
 		Tests: "TestJ6_",
 	},
 }

@@ -9,7 +9,7 @@ var steps = []Mutation{
 	},
 	{
 		Name:  "replacement that keeps its idempotency keys",
-		Edits: []Edit{{"_supersede", "generation = p_id, ", ""}},
+		Edits: []Edit{{"_replace_tasks", "generation = i.generation, ", ""}},
 		Tests: "TestE1_E3_",
 	},
 	{

@@ -97,7 +97,7 @@ func TestN3_NewNode(t *testing.T) {
 			denied(stranger, call)
 		}
 		exec(t, tenant, "select pgqueue.enqueue('t', namespace => 'a')")
-		for _, call := range []string{"enqueue('t', namespace => 'b')", "pause_queue('default', namespace => 'a')", "grant_admin('tenant')", "_holders('b', '{}')"} {
+		for _, call := range []string{"enqueue('t', namespace => 'b')", "pause_queue('default', namespace => 'a')", "grant_admin('tenant')", "_key_states('b', '{}', '{}')"} {
 			denied(tenant, call)
 		}
 		if got := value[int](t, admin, "select count(*) from pgqueue.diagnose() d where d::text like '%PUBLIC%Citus node%'"); got != warnings {

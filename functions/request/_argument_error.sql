@@ -1,4 +1,5 @@
--- The first rule that the arguments of an enqueue break, as a refusal; null when they break none. Called before anything is written.
+-- The first rule that the arguments of an enqueue break, as a refusal; null when they break none.
+-- It is expensive to compile, so _resolve calls it only for a request that fails its quick checks.
 create or replace function pgqueue._argument_error(p_namespace text, p_request pgqueue._request, p_max_bytes integer default 1048576)
 returns pgqueue.receipt
 language plpgsql

@@ -6,11 +6,7 @@ stable
 parallel safe
 as $$
 declare
-	v_types constant jsonb := jsonb '{"task_name": "string", "payload": "value", "queue": "string", "priority": "number",
-		"run_after": "string", "delay": "string", "active_key": "string", "window_key": "string", "window_length": "string",
-		"max_attempts": "number", "backoff": "string", "max_backoff": "string", "timeout": "string", "lease": "string",
-		"resource_keys": "array of strings", "metadata": "value", "scheduled_at": "string", "on_duplicate": "string", "delay_at_most": "string", "unique": "boolean",
-		"fairness_key": "string", "after": "array of numbers", "needs_success": "boolean"}';
+	v_types constant jsonb := jsonb '{ {{- template "item members" }}, "unique": "boolean", "after": "array of numbers", "needs_success": "boolean"}';
 	v_wrong record;
 begin
 	if jsonb_typeof(p_items) is distinct from 'array' then

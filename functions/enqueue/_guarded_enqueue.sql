@@ -1,7 +1,7 @@
--- Calls the gate within an exception block. At REPEATABLE READ and SERIALIZABLE, what another transaction did to the keys after the snapshot is an
+-- Calls _enqueue within an exception block. At REPEATABLE READ and SERIALIZABLE, what another transaction did to the keys after the snapshot is an
 -- error; with lock_timeout or wait => false, so is a wait that takes too long. The block undoes what the call has written, and the error is returned
 -- as a refusal, so the caller's transaction stays usable.
-create or replace function pgqueue._guarded_gate(p_namespace text, p_request pgqueue._request, p_wait boolean)
+create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -25,12 +25,16 @@ begin
 			if not p_wait then
 				perform pgqueue._limit_waits(v_patience || 'ms');
 			end if;
-			v_receipt := pgqueue._gate(p_namespace, p_request, p_wait, true, v_snapshot);
-			if not p_wait then
+			v_receipt := pgqueue._enqueue(p_namespace, p_request, p_wait, true, v_snapshot);
+			if v_receipt.error_code = '40001' then
+				raise sqlstate 'PQP00'; -- gives back a window key that was taken before the race showed
+			elsif not p_wait then
 				perform pgqueue._limit_waits(v_lock_timeout);
 			end if;
 			exit;
 		exception
+			when sqlstate 'PQP00' then
+				exit;
 			when lock_not_available then
 				get stacked diagnostics v_context = pg_exception_context;
 				if pgqueue._waited_for_row(v_context) then

@@ -1,7 +1,6 @@
--- The resource keys of a request whose type declares some: its own, and those made from the payload. One of them is null where a path finds nothing, or no
--- text, number or boolean.
--- The order of the result is part of stored window fingerprints, and depends on this query's plan: do not change its row estimates.
-create or replace function pgqueue._declared_resources(p_declared text[], p_request pgqueue._request)
+-- A request's resource keys in the order that schemas up to 13 gave them if its type declared some, for _same_request. That order comes
+-- from this query's hash table, whose size depends on the row estimates: do not change the query.
+create or replace function pgqueue._hashed_resource_keys(p_declared text[], p_request pgqueue._request)
 returns text[]
 language sql
 stable

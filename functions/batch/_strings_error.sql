@@ -1,0 +1,14 @@
+-- The refusal of an element of enqueue_arrays' resource_keys that is not an array of strings; null if it is one.
+create or replace function pgqueue._strings_error(p_value jsonb)
+returns pgqueue.receipt
+language plpgsql
+stable strict
+parallel safe
+as $$
+begin
+	if jsonb_typeof(p_value) not in ('array', 'null') or p_value @? '$[*] ? (@.type() != "string" && @.type() != "null")' then
+		return pgqueue._refusal('22023', format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(p_value)));
+	end if;
+	return null;
+end
+$$;

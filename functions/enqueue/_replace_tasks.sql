@@ -1,0 +1,69 @@
+-- Gives LATEST requests to the READY tasks that hold their active keys, and returns the receipts of those that were replaced. A holder
+-- that has started or is locked is left out. The keys are distinct, and the caller has locked their rows.
+-- p_generations: a new ID for each request, which marks the payload as a different one.
+create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
+returns pgqueue.receipt[]
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_now constant timestamptz := pgqueue._now();
+	v_receipts pgqueue.receipt[];
+	v_started uuid[];
+	v_waits text[];
+	v record;
+begin
+	for v in
+		with locked as materialized (
+			select r.*, h.*, coalesce(r.run_after, pgqueue._later(v_now, r.delay)) as start,
+				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start, -- the new payload inherits no wait
+				case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end as at_most
+			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
+			cross join lateral (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1) l
+			cross join lateral (
+				select o.ctid as place, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended
+				from pgqueue.task_live o
+				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+				limit 1
+				for no key update skip locked
+			) h
+		)
+		update pgqueue.task_live t
+		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys, policy = i.policy,
+			max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
+			suspended_in = nullif(t.suspended_in, t.lease_number),
+			run_after = case when i.start is null then i.kept_start else least(i.start, pgqueue._later(t.created_at, i.at_most)) end,
+			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),
+			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
+			fairness_key = coalesce(i.fairness_key, t.fairness_key),
+			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), coalesce(i.start, i.kept_start) <= v_now)
+		from locked i
+		where t.namespace = p_namespace and t.ctid = i.place
+		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at, t.lease_number,
+			t.waits_for, t.also_waits_for
+	loop
+		v_receipts := array_append(v_receipts, row(v.ordinal, v.id, 'REPLACED', 'ACTIVE', false, v.queue, 'READY', v.priority, v.run_after,
+			v.attempt, v.created_at, null, null, null, null, null)::pgqueue.receipt);
+		if v.lease_number > 0 then
+			v_started := array_append(v_started, v.id);
+		end if;
+		if v.run_after < v.old_start or v.queue <> v.old_queue then
+			perform pgqueue._notify(p_namespace, q) from pgqueue._listened(p_namespace, v.queue, v_now, v.run_after) q;
+		end if;
+		if v.awaits is not null or pgqueue._is_wait(v.waits_for, 'key') then
+			-- The group changes, so a retried task no longer waits for one failed member: the group is decided again.
+			v_waits := pgqueue._waits(v.waits_for, v.also_waits_for);
+			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
+			perform pgqueue._set_waits(p_namespace, v.id, v_waits || pgqueue._group_wait(v.id, v.awaits));
+		end if;
+	end loop;
+	if v_started is not null then
+		perform pgqueue._delete_steps(p_namespace, v_started);
+	end if;
+	return v_receipts;
+end
+$$;

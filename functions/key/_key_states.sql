@@ -1,0 +1,33 @@
+-- Reads pairs of an active key and a window key under one snapshot: one row per pair, in order. Either key may be null.
+-- LIMIT 1 makes each lookup an index probe, whatever the planner knows about the tables.
+create or replace function pgqueue._key_states(p_namespace text, p_lock_keys uuid[], p_windows uuid[])
+returns setof pgqueue._key_state
+language sql
+stable
+as $$
+select k.ordinal::integer, l.task_id, (h.status in ('READY', 'RUNNING')) is true, l.beside,
+	row(k.ordinal, l.task_id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
+		null, null, null, null, null)::pgqueue.receipt,
+	w.expires_at, w.fingerprint, w.policy_hash,
+	case when w.task_id is not null then
+		row(k.ordinal, w.task_id, 'REUSED', 'WINDOW', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at,
+			null, null, null, null, null)::pgqueue.receipt end
+from unnest(p_lock_keys, p_windows) with ordinality k (lock_key, window_hash, ordinal)
+left join (
+	lateral (select u.task_id, u.beside from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = k.lock_key limit 1) l
+	left join lateral (
+		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at
+		from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.task_id limit 1
+	) h on true
+) on true
+left join (
+	lateral (
+		select u.task_id, u.expires_at, u.fingerprint, u.policy_hash
+		from pgqueue.unique_window u where u.namespace = p_namespace and u.key = k.window_hash limit 1
+	) w
+	left join lateral (
+		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at
+		from pgqueue.task o where o.namespace = p_namespace and o.id = w.task_id limit 1
+	) t on true
+) on true
+$$;

@@ -1,0 +1,43 @@
+-- For _resolve: adds the fairness key and the resource keys that a type declares. The resource keys are sorted, because their order is
+-- part of a window's fingerprint.
+create or replace function pgqueue._apply_templates(p_request pgqueue._request, p_type pgqueue.task_type)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	y alias for p_type;
+	v_template text;
+	v_keys text[];
+begin
+	if r.fairness_key is null and y.fairness_key is not null then
+		v_keys := pgqueue._template_keys(y.fairness_key, r.payload);
+		if (cardinality(v_keys) = 1 and v_keys[1] <> '') is not true then
+			r.refusal := pgqueue._refusal('PQ005',
+				format('key_selector_failed: fairness_key %s of task %s must select one string, number or boolean, and not be empty',
+					to_jsonb(y.fairness_key), to_jsonb(r.task_name)),
+				jsonb_build_object('what', 'fairness_key', 'selector', y.fairness_key));
+			return r;
+		end if;
+		r.fairness_key := v_keys[1];
+	end if;
+	if y.resource_keys is null then
+		return r;
+	end if;
+	v_keys := '{}'::text[];
+	foreach v_template in array y.resource_keys loop
+		v_keys := v_keys || pgqueue._template_keys(v_template, r.payload);
+	end loop;
+	if array_position(v_keys, null) is not null then
+		r.refusal := pgqueue._refusal('PQ005',
+			format('key_selector_failed: resource_keys %s of task %s: a path finds nothing in the payload, or no string, number or boolean',
+				to_jsonb(y.resource_keys), to_jsonb(r.task_name)),
+			jsonb_build_object('what', 'resource_keys', 'selector', y.resource_keys));
+	elsif r.resource_keys is not null or cardinality(v_keys) > 1 then
+		v_keys := array(select unnest(r.resource_keys) collate "C" union select unnest(v_keys) collate "C" order by 1);
+	end if;
+	r.resource_keys := v_keys;
+	return r;
+end
+$$;

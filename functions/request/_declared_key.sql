@@ -1,0 +1,49 @@
+-- An active or window key that a type requires: selected from the payload or, without a selector, given by the caller. A selected string
+-- is the key itself, a number or boolean gives its JSON text, and an object or array the SHA-256 of its canonical JSON.
+create or replace function pgqueue._declared_key(
+	p_task_name text, p_what text, p_selector jsonpath, p_payload jsonb, p_given text, out key text, out refusal pgqueue.receipt)
+returns record
+language plpgsql
+stable
+as $$
+declare
+	v_found jsonb;
+	v_failed text;
+begin
+	if p_selector is null then
+		key := p_given;
+		if key is null then
+			refusal := pgqueue._refusal('PQ004', format('uniqueness_required: task %s must carry %s', to_jsonb(p_task_name), p_what),
+				jsonb_build_object('what', p_what));
+		end if;
+		return;
+	elsif p_selector::text ~ E'^[$]([.]"[^"\\\\]*")*$' then
+		-- A lax path of member names cannot fail. It needs no subtransaction, which costs two round trips on Citus.
+		v_found := jsonb_path_query_array(coalesce(p_payload, 'null'), p_selector);
+	else
+		begin
+			v_found := jsonb_path_query_array(coalesce(p_payload, 'null'), p_selector);
+		exception when data_exception then
+			v_failed := sqlerrm;
+		end;
+	end if;
+	if jsonb_array_length(v_found) is distinct from 1 and v_found is distinct from '[]' then
+		refusal := pgqueue._refusal('PQ005',
+			format('key_selector_failed: selector %s of %s for task %s: %s', p_selector, p_what, to_jsonb(p_task_name),
+				coalesce(v_failed, format('it selects %s values, and must select one', jsonb_array_length(v_found)))),
+			jsonb_build_object('what', p_what, 'selector', p_selector::text));
+		return;
+	elsif jsonb_typeof(v_found -> 0) = any ('{object,array}') then
+		key := encode(pgqueue._sha256(v_found -> 0), 'hex');
+	else
+		key := v_found ->> 0;
+	end if;
+	if key is null then
+		refusal := pgqueue._refusal('PQ004',
+			format('uniqueness_required: selector %s of %s for task %s finds nothing in the payload', p_selector, p_what, to_jsonb(p_task_name)),
+			jsonb_build_object('what', p_what, 'selector', p_selector::text));
+	elsif p_given <> key then
+		refusal := pgqueue._mismatch(p_task_name, p_what, p_given, key);
+	end if;
+end
+$$;

@@ -1,0 +1,12 @@
+-- Whether the text of a JSON value is within a size limit; null for no value. It saves small values the call of _size_error.
+create or replace function pgqueue._fits(p_value jsonb, p_max_bytes integer)
+returns boolean
+language sql
+stable
+parallel safe
+as $$
+select case
+	when pg_column_size(p_value #> '{}') > 4000 then pgqueue._size_error('', p_value, p_max_bytes) is null
+	else octet_length(p_value::text) <= p_max_bytes
+end
+$$;

@@ -1,0 +1,12 @@
+-- The stored policy: milliseconds, without the defaults, so that equal policies are stored alike. Null if only defaults are left.
+-- An invalid setting appears as 0.
+create or replace function pgqueue._policy(p_backoff interval, p_max_backoff interval, p_timeout interval, p_lease interval)
+returns jsonb
+language sql
+stable
+parallel safe
+as $$
+select nullif(jsonb_strip_nulls(jsonb_build_object(
+	'backoff', nullif(pgqueue._length(p_backoff), 5000), 'max_backoff', nullif(pgqueue._length(p_max_backoff), 3600000),
+	'timeout', pgqueue._length(p_timeout), 'lease', pgqueue._length(p_lease))), '{}')
+$$;

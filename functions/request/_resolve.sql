@@ -1,0 +1,79 @@
+-- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved here once.
+-- If the request is invalid, its refusal reports the first broken rule. p_type is null for a type that is not declared.
+--
+-- PL/pgSQL compiles an expression anew in each transaction that reaches it, which costs more than evaluating it. So each group of options
+-- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
+create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	y alias for p_type;
+	v_asked text; -- on_duplicate as the caller passed it
+	v_key text;
+	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
+		and concat(p_namespace, r.task_name, r.active_key) !~ E'[\u0001-\u001f\u007f-\u009f]'
+		and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
+begin
+	if num_nonnulls(r.queue, r.priority, r.max_attempts, y.queue, y.priority, y.max_attempts) > 0 then
+		v_valid := v_valid and (r.priority <@ int4range '[-100,100]' and r.max_attempts <@ int4range '[1,10000]'
+			and octet_length(r.queue) <= 200 and r.queue !~ E'^[*]?$|[\u0001-\u001f\u007f-\u009f]') is not false;
+		r.queue := coalesce(r.queue, y.queue);
+		r.priority := coalesce(r.priority, y.priority);
+		r.max_attempts := coalesce(r.max_attempts, y.max_attempts);
+	end if;
+	if r.metadata is not null then
+		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
+	end if;
+	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
+		-- Compared byte for byte, because an invalid month equals 30 days.
+		if y.policy is not null and record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
+				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then
+			r.policy := y.policy;
+		else
+			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout),
+				coalesce(r.lease, y.lease));
+			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
+		end if;
+	end if;
+	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.refusal,
+			y.on_duplicate, y.fairness_key, y.resource_keys) > 0 then
+		if (r.refusal).error_code is not null then
+			return r;
+		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
+			v_valid := v_valid and (r.run_after is null or r.delay is null) and (r.delay between interval '0' and interval '1000 years'
+				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at) < '10000-01-01 UTC') is not false;
+		end if;
+		if num_nonnulls(r.on_duplicate, r.delay_at_most, y.on_duplicate) > 0 then
+			v_asked := r.on_duplicate;
+			r.on_duplicate := coalesce(nullif(v_asked, 'BY_PAYLOAD'), y.on_duplicate);
+			v_valid := v_valid and (r.on_duplicate = any ('{REUSE,LATEST}')) is not false
+				and (r.delay_at_most is null or (r.delay <= r.delay_at_most and r.on_duplicate = 'LATEST') is true);
+		end if;
+		if num_nonnulls(y.fairness_key, y.resource_keys) > 0 then
+			r := pgqueue._apply_templates(r, y);
+		end if;
+		if r.fairness_key is not null then
+			r.refusal := coalesce(pgqueue._key_error('fairness_key', r.fairness_key), r.refusal);
+		end if;
+		if r.resource_keys is not null then
+			foreach v_key in array r.resource_keys loop
+				v_valid := v_valid and (octet_length(v_key) <= 512 and v_key !~ E'^$|[*\u0001-\u001f\u007f-\u009f]') is true
+					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
+			end loop;
+		end if;
+	end if;
+	if v_valid is not true then
+		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
+	end if;
+	if v_valid and num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector, nullif(v_asked, 'LATEST')) = 0
+			and (r.active_key is not null or num_nonnulls(v_asked, nullif(r."unique", false), nullif(y.active_required, false)) = 0) then
+		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
+	elsif (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
+		r := pgqueue._resolve_keys(p_namespace, r, y, v_asked);
+	end if;
+	return r;
+end
+$$;

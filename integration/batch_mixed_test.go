@@ -1,0 +1,113 @@
+package integration_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// contendedItem draws a request from a few keys of every kind. Its windows expire within the time of a few calls.
+func (e *env) contendedItem(rng *rand.Rand) batchItem {
+	key, window := fmt.Sprint(rng.IntN(6)), fmt.Sprint(rng.IntN(6))
+	item := batchItem{request: e.window(window, time.Duration(1+rng.IntN(20))*time.Millisecond)}
+	switch rng.IntN(7) {
+	case 0:
+		item.request = e.active(key)
+	case 1:
+		item.request = e.active(key)
+		item.OnDuplicate = ptr("LATEST")
+	case 2:
+		item.ActiveKey = &key
+	case 3:
+		item.ActiveKey, item.OnDuplicate = &window, ptr("LATEST")
+	case 4:
+		item.request = e.typed("declared", fmt.Sprintf(`{"key": %s, "window": %s}`, key, window))
+	}
+	return item
+}
+
+// enqueueContended makes one call, through a random enqueue function.
+func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Rand) ([]gen.Receipt, error) {
+	items := make([]batchItem, 1+rng.IntN(8))
+	activeOnly := rng.IntN(4) == 0
+	for i := range items {
+		if items[i] = e.contendedItem(rng); activeOnly {
+			items[i].request = e.active(fmt.Sprint(rng.IntN(6)))
+		}
+	}
+	waits := ptr(rng.IntN(8) > 0)
+	switch rng.IntN(4) {
+	case 0:
+		items[0].Wait = waits
+		receipt, err := gen.TryEnqueue(ctx, conn, gen.TryEnqueueParams(items[0].request))
+		return []gen.Receipt{receipt}, err
+	case 1:
+		p := e.asArrays(items)
+		p.ContinueOnConflict, p.Wait = ptr(true), waits
+		return gen.EnqueueArrays(ctx, conn, p)
+	}
+	p := e.batch(items, continueOnConflict)
+	p.Wait = waits
+	return gen.EnqueueMany(ctx, conn, p)
+}
+
+// B4: no mix of single and batch enqueues deadlocks, while windows expire and workers and maintenance delete the rows of keys.
+func TestB4_EveryPathBesideMaintenance(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	e.declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: ptr("$.key"), WindowKeySelector: ptr("$.window"),
+		WindowLength: ptr(5 * time.Millisecond)})
+	over, stop := context.WithCancel(t.Context())
+	var background, producers sync.WaitGroup
+	worker, maintainer := e.session(t, readCommitted), e.session(t, readCommitted)
+	background.Go(func() { e.settleAll(t, over, worker, 0) })
+	background.Go(func() {
+		for i := 0; over.Err() == nil; i++ {
+			_, err := gen.Prune(t.Context(), maintainer, gen.PruneParams{Namespace: &e.ns})
+			if err == nil {
+				_, err = gen.ForgetWindow(t.Context(), maintainer, gen.ForgetWindowParams{TaskName: "send", WindowKey: fmt.Sprint(i % 6), Namespace: &e.ns})
+			}
+			if err != nil {
+				t.Errorf("maintenance: %v", err)
+				return
+			}
+		}
+	})
+	var seen sync.Map
+	for seed, conn := range []*pgx.Conn{
+		e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted),
+		e.session(t, readCommitted), e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1min")),
+	} {
+		rng := rand.New(rand.NewPCG(uint64(seed), 0)) //nolint:gosec // a seeded test
+		producers.Go(func() {
+			for call := 0; call < 150**long && !t.Failed(); call++ {
+				receipts, err := e.enqueueContended(t.Context(), conn, rng)
+				if err != nil {
+					t.Errorf("session %d, call %d: %v", seed, call, err)
+				}
+				for _, r := range receipts {
+					seen.Store(r.Disposition, true)
+				}
+			}
+		})
+	}
+	producers.Wait()
+	stop()
+	background.Wait()
+	for _, disposition := range []gen.Disposition{gen.DispositionCreated, gen.DispositionReused, gen.DispositionReplaced} {
+		if _, ok := seen.Load(disposition); !ok {
+			t.Errorf("no request was %s", disposition)
+		}
+	}
+	checkInvariants(t, e.pool)
+}
