@@ -1,0 +1,235 @@
+package plans_test
+
+import (
+	"context"
+	_ "embed"
+	"flag"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/integration/scenario"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/sql"
+)
+
+var explain = flag.Bool("explain", false, "log the plans of a call that fails, with auto_explain")
+
+//go:embed testdata/fill.sql
+var fillSQL string
+
+func TestMain(m *testing.M) {
+	pgtest.Main(m, pgtest.Options{Migrate: func(ctx context.Context, conn *pgx.Conn) error {
+		if err := sql.Migrate(ctx, conn); err != nil {
+			return err
+		}
+		_, err := conn.Exec(ctx, scenario.Fixture+fillSQL+`;
+			do $$
+			declare
+				v_table regclass;
+			begin
+				for v_table in select c.oid from pg_class c where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' loop
+					execute format('alter table %s set (autovacuum_enabled = false)', v_table);
+				end loop;
+			end
+			$$`)
+		return err
+	}})
+}
+
+const (
+	// filled is the number of rows of each kind.
+	filled = 500
+	// maxRows limits what a call reads from one table or index.
+	maxRows = 250
+	// maxPages limits the index pages that a call passes over, which is how a scan shows that filters on a later column.
+	maxPages = 3
+	// rowsPerPage is a low estimate for an index.
+	rowsPerPage = 20
+)
+
+// namespace has the greatest length, so that its index entries fill many pages.
+var namespace = strings.Repeat("n", 48)
+
+// scan is why a function reads more than maxRows, and how much: passes times the rows of one kind. task_live has four kinds.
+type scan struct {
+	passes int64
+	reason string
+}
+
+// scans has the functions whose job is to read a whole namespace, or a batch that is larger than the fill. They must still be linear.
+var scans = map[string]scan{
+	"check_invariants":        {60, "checks every row against each rule"},
+	"diagnose":                {40, "counts pending tasks, and samples up to 5,000 rows for each check"},
+	"recount_tasks":           {8, "counts every task"},
+	"queue_stats":             {8, "counts the tasks that are not archived"},
+	"queue_activity":          {8, "counts the tasks that are not archived"},
+	"count_waiting":           {8, "counts the pending tasks"},
+	"list_fairness_keys":      {8, "counts the pending tasks"},
+	"list_errors":             {8, "groups the failed tasks"},
+	"list_causes":             {12, "groups the failed tasks, and searches the pending ones for retries"},
+	"expand_id":               {8, "searches all IDs for a suffix"},
+	"adopt_pending":           {16, "searches the pending tasks for a type"},
+	"list_schedules":          {2, "returns every schedule"},
+	"declare_schedules":       {3, "searches the schedules for an owner"},
+	"close_lease":             {3, "notifies the workers of every queue"},
+	"list_scopes":             {3, "ranks every resource key that has a limit or waiting tasks"},
+	"list_workers":            {3, "counts the running tasks, and searches the closed leases for lost workers"},
+	"list_abandoned_sessions": {3, "searches the closed leases for lost workers"},
+	"list_stuck_handlers":     {3, "samples 2,000 running tasks"},
+	"list_unhandled":          {3, "samples the newest 1,000 tasks"},
+	"explain_key":             {16, "searches the newest 5,000 tasks for a free key"},
+	"find_tasks":              {12, "searches in steps until its time limit"},
+	"release_stale":           {3, "checks 10,000 keys"},
+	"archive_step":            {8, "checks the tasks that have a lease, and 1,000 others"},
+	"wake_step":               {8, "checks 1,000 resource keys and group members"},
+	"prune_step":              {12, "runs archive_step and release_stale, and checks 10,000 closed leases"},
+	"prune":                   {16, "deletes up to max_tasks, and the scenario's retention expires every finished task"},
+	"drain_step":              {20, "runs every maintenance step"},
+	"maintain":                {24, "runs every maintenance step"},
+}
+
+// states prepare what ANALYZE sees. The fixture and the fill come after it.
+var states = map[string]string{
+	"empty": `select`,
+	"one task": `select pgqueue.complete(
+		scenario.start('{ns}', pgqueue.open_lease('w', namespace => '{ns}'), '{}'), 1, namespace => '{ns}')`,
+	"another namespace": `select scenario.fixture('other', false)`,
+}
+
+// Every public function reads a bounded number of rows, with plans that were cached for small tables and with fresh plans from stale statistics.
+func TestPlans(t *testing.T) {
+	slow.Test(t)
+	if os.Getenv(pgtest.CitusURLEnv) != "" {
+		t.Skip("not on Citus: the statistics of the rows are on the other nodes")
+	}
+	for name, prepare := range states {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := pgtest.New(t, pgtest.WithIsolation("read committed"))
+			admin := connect(t, db)
+			scenarios := scenario.All(t, admin)
+			names := scenario.Names{"ns": namespace}
+			admin.exec(t, names.Fill(prepare))
+			admin.exec(t, "vacuum analyze")
+
+			// PostgreSQL may switch to a generic plan after five calls. This session does so from the first.
+			cached := connect(t, db, pgtest.RuntimeParam("plan_cache_mode", "force_generic_plan"))
+			if err := cached.QueryRow(t.Context(), "select scenario.fixture($1::text, false)", namespace).Scan(&names); err != nil {
+				t.Fatal(err)
+			}
+			for _, s := range scenarios {
+				cached.measure(t, s, names)
+			}
+			admin.exec(t, "select scenario.fill($1::text, $2::integer)", namespace, filled)
+
+			t.Run("cached", func(t *testing.T) { cached.check(t, scenarios, names) })
+			t.Run("fresh", func(t *testing.T) { connect(t, db).check(t, scenarios, names) })
+		})
+	}
+}
+
+type session struct {
+	*pgx.Conn
+
+	plans []string // of the last call, with -explain
+}
+
+func connect(t *testing.T, db *pgtest.DB, options ...pgtest.ConnOption) *session {
+	t.Helper()
+	s := &session{}
+	s.Conn = db.Conn(t, append(options, pgtest.Configure(func(config *pgxpool.Config) {
+		config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) { s.plans = append(s.plans, notice.Message) }
+	}))...)
+	if *explain {
+		s.exec(t, `load 'auto_explain';
+			set auto_explain.log_nested_statements = on;
+			set auto_explain.log_level = notice`)
+	}
+	return s
+}
+
+func (s *session) exec(t *testing.T, query string, args ...any) {
+	t.Helper()
+	if _, err := s.Exec(t.Context(), query, args...); err != nil {
+		t.Fatalf("%s: %v", query, err)
+	}
+}
+
+func (s *session) check(t *testing.T, scenarios []scenario.Scenario, names scenario.Names) {
+	t.Helper()
+	for _, c := range scenarios {
+		rows, pages := int64(maxRows), int64(maxPages)
+		if passes := scans[c.Function].passes; passes > 0 {
+			rows, pages = passes*filled, passes*filled/rowsPerPage
+		}
+		t.Run(c.Name, func(t *testing.T) {
+			for relation, read := range s.measure(t, c, names) {
+				if read.rows <= rows && read.pages <= pages {
+					continue
+				}
+				t.Errorf("%s: read %d rows and passed over %d pages", relation, read.rows, max(read.pages, 0))
+				for _, plan := range s.plans {
+					if strings.Contains(plan, " "+relation+" ") {
+						t.Log(plan)
+					}
+				}
+			}
+		})
+	}
+}
+
+type reads struct{ rows, pages int64 }
+
+// measure runs a scenario and rolls it back. It returns what the call read from each table and index.
+func (s *session) measure(t *testing.T, c scenario.Scenario, names scenario.Names) map[string]reads {
+	t.Helper()
+	s.exec(t, "begin")
+	defer s.exec(t, "rollback")
+	if c.Tuned {
+		s.exec(t, "select scenario.tune($1::text)", namespace)
+	}
+	if *explain {
+		s.exec(t, "set local auto_explain.log_min_duration = 0; set local auto_explain.log_analyze = on")
+	}
+	before := s.counters(t)
+	s.plans = nil
+	s.exec(t, names.Fill(c.Call))
+	after := s.counters(t)
+	for relation, b := range before {
+		after[relation] = reads{after[relation].rows - b.rows, after[relation].pages - b.pages}
+	}
+	return after
+}
+
+// counters returns what the session has read and not yet reported. Rows are the live ones, because how soon dead index entries are
+// skipped depends on other databases. Pages count beyond three for each descent of an index.
+func (s *session) counters(t *testing.T) map[string]reads {
+	t.Helper()
+	rows, err := s.Query(t.Context(), `
+		select c.relname::text,
+			pg_stat_get_xact_tuples_fetched(c.oid) + case when c.relkind = 'r' then pg_stat_get_xact_tuples_returned(c.oid) else 0 end,
+			coalesce(pg_stat_get_xact_blocks_fetched(i.indexrelid) - 3 * (pg_stat_get_xact_numscans(i.indexrelid)
+				+ pg_stat_get_xact_tuples_inserted(i.indrelid) + pg_stat_get_xact_tuples_updated(i.indrelid)), 0)
+		from pg_class c
+		left join pg_index i on i.indexrelid = c.oid and pg_relation_size(c.oid) > 2 * 8192
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'i')`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var relation string
+	var read reads
+	counters := map[string]reads{}
+	if _, err := pgx.ForEachRow(rows, []any{&relation, &read.rows, &read.pages}, func() error {
+		counters[relation] = read
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return counters
+}
