@@ -1533,8 +1533,8 @@ type ClaimParams struct {
 // task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to
 // catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this
 // suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for
-// 0, also suppress them if the claim finds nothing; for a worker that keeps being notified of tasks that it cannot start.
-// Default false. namespace: default 'default'.
+// 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker
+// that keeps being notified of tasks that it cannot start. Default false. namespace: default 'default'.
 //
 // prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and
 // tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for

@@ -135,6 +135,16 @@ func TestPollingClaimTurnsNotificationsOff(t *testing.T) {
 	w.expect(t, false, enqueue)
 	w.poll(t, 0, true) // of the task that it missed
 	w.expect(t, true, enqueue)
+
+	// A full worker leaves them off, unless another worker could use them.
+	const claim = "select pgqueue.claim($2, wait_for => '0', polling => true, namespace => $1)"
+	w.expect(t, false, claim, w.lease)
+	w.forward(time.Second)
+	w.expect(t, false, claim, w.lease)
+	w.expect(t, false, enqueue)
+	exec(t, w.pool, "select pgqueue.open_lease('other', namespace => $1)", w.ns)
+	w.expect(t, true, claim, w.lease)
+	w.expect(t, true, enqueue)
 }
 
 // A Go worker turns notifications off during a stream of tasks that it cannot start, still runs other tasks, and turns them on again.

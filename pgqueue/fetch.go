@@ -55,6 +55,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 			w.db.Backoff(ctx, failures)
 		case more:
 			p.found = time.Now()
+			p.countWake(claimed.tasks)
 			if prefetch > 0 {
 				// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
 				p.pause = flowInterval

@@ -14,7 +14,9 @@ const (
 	// maxFutileWakes is how many more futile than useful wake-ups in quick succession make the worker poll for pollingPeriod, as in a flow.
 	// The tasks are then rate-limited, delayed or of other types, and their producers would wait for each other only to wake it again.
 	maxFutileWakes = 8
-	pollingPeriod  = time.Second
+	// maxFutileTime is how long they may last instead. Claims are slow when they wait behind the producers' commits.
+	maxFutileTime = 150 * time.Millisecond
+	pollingPeriod = 2 * time.Second
 )
 
 // pace tells when to look for tasks again. An idle worker has the database notify it; in a flow of tasks it looks by itself, every few
@@ -33,6 +35,7 @@ type pace struct {
 
 	wokenSoon   bool // the last wait was ended by a wake-up within idleAfter
 	futileWakes int
+	futileSince time.Time
 	pollUntil   time.Time
 }
 
@@ -45,7 +48,9 @@ func (p *pace) countWake(tasks int) {
 	case !p.wokenSoon || p.quiet:
 	case tasks > 0:
 		p.futileWakes = max(p.futileWakes-1, 0)
-	case p.futileWakes+1 < maxFutileWakes:
+	case p.futileWakes == 0:
+		p.futileWakes, p.futileSince = 1, time.Now()
+	case p.futileWakes+1 < maxFutileWakes && time.Since(p.futileSince) < maxFutileTime:
 		p.futileWakes++
 	default:
 		p.futileWakes, p.pollUntil = 0, time.Now().Add(pollingPeriod)

@@ -59,13 +59,15 @@ func TestPacePollsAfterFutileWakes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		idle  time.Duration // before each wake-up
-		tasks []int         // what the claims find, repeated
+		claim time.Duration
+		tasks []int // what the claims find, repeated
 		polls bool
 	}{
-		"always futile": {time.Millisecond, []int{0}, true},
-		"mostly futile": {5 * time.Millisecond, []int{0, 0, 0, 1}, true},
-		"half useful":   {15 * time.Millisecond, []int{0, 1}, false},
-		"infrequent":    {2 * idleAfter, []int{0}, false},
+		"always futile": {time.Millisecond, 0, []int{0}, true},
+		"mostly futile": {5 * time.Millisecond, 0, []int{0, 0, 0, 1}, true},
+		"half useful":   {15 * time.Millisecond, 0, []int{0, 1}, false},
+		"infrequent":    {2 * idleAfter, 0, []int{0}, false},
+		"slow claims":   {time.Millisecond, maxFutileTime, []int{0, 0, 1, 1}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,6 +75,7 @@ func TestPacePollsAfterFutileWakes(t *testing.T) {
 				p := pace{wake: newSignal(), poll: time.Hour, pause: time.Hour}
 				for i := 0; i < 50 && !p.polling(); i++ {
 					p.wake.reset()
+					time.Sleep(c.claim)
 					ring := time.AfterFunc(c.idle, p.wake.ring)
 					p.next(t.Context(), time.Now(), c.tasks[i%len(c.tasks)])
 					ring.Stop()

@@ -36,6 +36,7 @@ declare
 	v_unsafe uuid[];
 	v_bytes bigint := claim.prefetch_bytes;
 	v_excess uuid[];
+	v_quiet boolean;
 begin
 	if v_left not between 1 and 10000 then
 		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_left);
@@ -119,14 +120,21 @@ begin
 	elsif claim.wait_for > interval '0' and v_left = v_most then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for) q;
 	elsif claim.wait_for = interval '0' and (v_left < v_most or claim.polling) then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_left > 0, v_task_names) q;
+		v_quiet := v_left > 0;
+		if claim.polling and not v_quiet then -- a full worker turns notifications on only for the sake of other workers
+			perform from pgqueue.lease l
+			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id
+				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);
+			v_quiet := not found;
+		end if;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_quiet, v_task_names) q;
 	end if;
 end
 $$;
 comment on function pgqueue.claim is
 'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
 A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while the queue has very many tasks of other types.
-lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
+lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';
