@@ -221,6 +221,7 @@
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
+{{ template "batch/_take_free_keys.sql" . }}
 {{ template "batch/_take_batch_keys.sql" . }}
 {{ template "batch/_batch_duplicates.sql" . }}
 {{ template "batch/_batch_replacements.sql" . }}

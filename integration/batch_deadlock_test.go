@@ -244,3 +244,23 @@ func TestB4_StaleKeyVanishes(t *testing.T) {
 	wantReused(t, got.receipts[3], created, gen.DuplicateMatchActive)
 	checkInvariants(t, e.pool)
 }
+
+// B4: a batch that skips busy keys waits for each of them for a moment, and must keep the lock order even then. Otherwise the deadlock
+// check of a transaction that waits for the batch can find a cycle, and abort that transaction.
+func TestB4_SkippingBatchKeepsTheOrder(t *testing.T) {
+	notOnCitus(t, "the trigger would have to be on the shards")
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, `create table public.taken (n serial, key uuid);
+		create function public.record() returns trigger language plpgsql as 'begin insert into public.taken (key) values (new.key); return new; end';
+		create trigger record after insert on pgqueue.unique_lock for each row execute function public.record()`)
+	keys := keysInOrder(t, e.pool, 4)
+	other := e.session(t, readCommitted)
+	exec(t, other, "begin")
+	wantCreated(t, enqueue(t, other, e.active(keys[1])))
+	got := e.enqueueMany(t, e.pool, e.actives(keys[3], keys[1], keys[0], keys[2]), noWait, continueOnConflict)
+	wantRefusal(t, got[1], "40001")
+	if !value[bool](t, e.pool, "select count(*) = 3 and array_agg(key order by n) = array_agg(key order by key) from public.taken") {
+		t.Error("the three free keys were not taken in byte order")
+	}
+}

@@ -93,7 +93,7 @@ func TestB4_EveryPathBesideMaintenance(t *testing.T) {
 			for call := 0; call < 150**long && !t.Failed(); call++ {
 				receipts, err := e.enqueueContended(t.Context(), conn, rng)
 				if err != nil {
-					t.Errorf("session %d, call %d: %v", seed, call, err)
+					t.Errorf("session %d, call %d: %s", seed, call, show(err))
 				}
 				for _, r := range receipts {
 					seen.Store(r.Disposition, true)

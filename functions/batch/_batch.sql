@@ -6,8 +6,8 @@
 -- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
 --    the rest go through _enqueue in order.
 --
--- If steps 1 to 3 meet an obstacle that the caller does not wait for, they are rolled back. Every request then goes through _enqueue
--- without waiting, which reports the obstacle for the requests that it concerns.
+-- If step 2 meets a key that the caller does not wait for, the batch starts again, skips such keys and refuses their requests. After any
+-- other obstacle, every request goes through _enqueue without waiting, which reports it for the requests that it concerns.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
@@ -29,7 +29,10 @@ declare
 	v_refusals pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
 	v_creates boolean[];
+	v_busy uuid[];
 	v_all_new boolean;
+	v_skip_busy boolean := false;
+	v_error text;
 	v_now timestamptz;
 	v_context text;
 	v_n integer;
@@ -54,7 +57,7 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- Keys are taken in this subtransaction, not in a nested one: whoever waited for them there would go on waiting after a rollback.
+		-- A batch that may wait takes keys in this subtransaction, not in a nested one, whose waiters would go on waiting after a rollback.
 		begin
 			if not p_wait then
 				perform pgqueue._swap_lock_timeout(v_patience || 'ms');
@@ -64,7 +67,8 @@ begin
 				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
 			else
 				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals, not v_snapshot);
-				v_creates := pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts);
+				select k.creates, k.busy into v_creates, v_busy
+				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_skip_busy) k;
 				v_receipts := case when v_snapshot then v_refusals else v_receipts end;
 			end if;
 			if not p_wait then
@@ -90,7 +94,11 @@ begin
 			elsif sqlstate = '55P03' and p_wait and not p_continue then
 				perform pgqueue._raise(pgqueue._race('lock_timeout', null, null, sqlerrm));
 			else
-				exit;
+				exit when v_skip_busy;
+				v_skip_busy := true;
+				v_error := case when sqlstate = '55P03' then sqlerrm end;
+				p_wait := false;
+				v_patience := 1;
 			end if;
 		end;
 	end loop;
@@ -100,7 +108,9 @@ begin
 
 	v_receipts := coalesce(v_receipts, array_fill(null::pgqueue.receipt, array[cardinality(p_requests)]));
 	if v_now is not null and not v_snapshot and array_position(v_receipts, null) is not null then
-		v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
+		if v_busy is null then
+			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
+		end if;
 		if array_position(v_receipts, null) is not null then
 			v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, true);
 		end if;
@@ -110,7 +120,10 @@ begin
 		r.resolved := true;
 		r.task_id := case when v_now is not null then v_ids[v_n] end;
 		r.batch_time := v_now;
-		v_receipts[v_n] := pgqueue._numbered(pgqueue._enqueue(p_namespace, r, p_wait and v_now is not null and not v_snapshot), v_n);
+		v_receipts[v_n] := pgqueue._numbered(case
+			when v_busy && array[r.window_hash, r.lock_key] then pgqueue._race('busy', r.task_name, r.active_key, v_error)
+			else pgqueue._enqueue(p_namespace, r, p_wait and not v_snapshot)
+		end, v_n);
 		exit when not p_continue and (v_receipts[v_n]).error_code is not null;
 	end loop;
 	if not p_continue then

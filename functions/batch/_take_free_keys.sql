@@ -1,0 +1,43 @@
+-- Takes the wanted window keys or active keys of a batch one at a time, in the lock order, and skips those that lock_timeout stops it from
+-- getting. Returns the IDs that got their key, and the keys that are busy. Even such a short wait must keep the order: a transaction that
+-- waits for this one would be told of a deadlock if it checked for one at that moment.
+create or replace function pgqueue._take_free_keys(
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_are_windows boolean,
+	out taken uuid[], out busy uuid[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_n integer;
+	v_id uuid;
+	v_context text;
+begin
+	for v_n in
+		select distinct on (i.key) i.n::integer
+		from unnest(p_keys, p_wanted) with ordinality i (key, wanted, n)
+		where i.wanted and i.key is not null
+		order by i.key, i.n
+	loop
+		begin
+			if p_are_windows then
+				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_n]], array[p_ids[v_n]], '{true}'))[1];
+			else
+				v_id := (pgqueue._take_keys(p_namespace, array[p_ids[v_n]], array[p_keys[v_n]], null))[1];
+			end if;
+			if v_id is not null then
+				taken := array_append(taken, v_id);
+			end if;
+		exception
+			when lock_not_available then
+				get stacked diagnostics v_context = pg_exception_context;
+				if not pgqueue._waited_for_row(v_context) then
+					raise;
+				end if;
+				busy := array_append(busy, p_keys[v_n]);
+			when serialization_failure then
+				continue; -- _enqueue meets the same change, and names its cause
+		end;
+	end loop;
+end
+$$;
