@@ -15,11 +15,11 @@ declare
 	v_type pgqueue.task_type;
 	v_holder record;
 	v_receipt pgqueue.receipt;
-	v_stale uuid;
 	v_follows uuid;
 	v_begun timestamptz;
 	v_now timestamptz;
 	v_id uuid;
+	v_lane text;
 	v_waits text[];
 	v_waits_for text;
 	v_also_waits_for text[];
@@ -45,34 +45,31 @@ begin
 	end if;
 
 	while r.lock_key is not null loop
-		-- Most keys are new, so the holder is read only if there is one.
-		select l.task_id into v_stale from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = r.lock_key;
+		-- Most keys are new, so the holder is read only if the key has a row.
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = r.lock_key;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
-			if v_holder.status in ('READY', 'RUNNING') then
-				if not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then
-					return v_holder.receipt;
-				end if;
-				v_stale := null;
-				v_follows := v_holder.task_id;
+			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then
+				return v_holder.receipt;
 			end if;
 		end if;
 		if v_id is null then
 			v_begun := pgqueue._now();
 			v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
 		end if;
-		if coalesce(v_stale, v_follows) is null then
+		if not found then
 			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
 			exit when found;
-		elsif v_stale is not null then
-			exit when pgqueue._take_over(p_namespace, r.lock_key, v_stale, v_id);
+		elsif not v_holder.pending then
+			exit when pgqueue._take_over(p_namespace, r.lock_key, v_holder.task_id, v_id);
 		else
 			v_receipt := pgqueue._duplicate(p_namespace, r, v_holder.receipt, v_id, p_snapshot);
-			exit when v_receipt.disposition = 'CREATED';
-			if v_receipt.ordinal is not null then
+			if v_receipt.disposition = 'CREATED' then
+				v_follows := v_holder.task_id;
+				exit;
+			elsif v_receipt.ordinal is not null then
 				return v_receipt;
 			end if;
-			v_follows := null;
 		end if;
 	end loop;
 
@@ -84,11 +81,12 @@ begin
 			perform pgqueue._restamp(p_namespace, r, v_id, v_now);
 		end if;
 	end if;
-	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.awaits, v_follows) > 0 then
+	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, v_follows) > 0 then
 		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
 		r.run_after := coalesce(r.run_after, r.batch_time);
-		if num_nonnulls(r.awaits, v_follows) > 0 then
+		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
+		if r.awaits is not null or v_follows is not null then
 			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits)]);
 			v_waits_for := v_waits[1];
 			v_also_waits_for := nullif(v_waits[2:], '{}');
@@ -99,7 +97,7 @@ begin
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
-		r.fairness_key, pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true));
+		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)));
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
 		0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

@@ -16,7 +16,7 @@ begin
 	return query
 	select (h.receipt).*
 	from pgqueue._holder(v_namespace, pgqueue._lock_key(pending_holder.task_name, pending_holder.active_key)) h
-	where h.status in ('READY', 'RUNNING');
+	where h.pending;
 end
 $$;
 comment on function pgqueue.pending_holder is

@@ -13,6 +13,7 @@ declare
 	y alias for p_type;
 	v_asked text; -- on_duplicate as the caller passed it
 	v_key text;
+	v_key_rules boolean; -- more applies to the keys than hashing the given one
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and concat(p_namespace, r.task_name, r.active_key) !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
@@ -28,18 +29,19 @@ begin
 		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
 	end if;
 	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
-		-- Compared byte for byte, because an invalid month equals 30 days.
-		if y.policy is not null and record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
-				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then
-			r.policy := y.policy;
-		else
+		if y.policy is not null then
+			-- Compared byte for byte, because an invalid month equals 30 days.
+			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
+				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
+		end if;
+		if r.policy is null then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout),
 				coalesce(r.lease, y.lease));
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
 		end if;
 	end if;
-	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.refusal,
-			y.on_duplicate, y.fairness_key, y.resource_keys) > 0 then
+	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.window_key,
+			r.window_length, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length, y.active_selector) > 0 then
 		if (r.refusal).error_code is not null then
 			return r;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
@@ -64,14 +66,16 @@ begin
 					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
 			end loop;
 		end if;
+		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
+			or v_asked is not null and (r.active_key is null or v_asked = 'BY_PAYLOAD');
 	end if;
-	if v_valid is not true then
+	if v_valid and v_key_rules is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
+		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
+		return r;
+	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
-	if v_valid and num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector, nullif(v_asked, 'LATEST')) = 0
-			and (r.active_key is not null or num_nonnulls(v_asked, nullif(r."unique", false), nullif(y.active_required, false)) = 0) then
-		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
-	elsif (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
+	if (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
 		r := pgqueue._resolve_keys(p_namespace, r, y, v_asked);
 	end if;
 	return r;

@@ -52,7 +52,7 @@ begin
 	return query
 	select i.id, i.key, coalesce(h.task_id = i.id, false), nullif(h.task_id, i.id), i.error
 	from unnest(v_ids, v_keys, v_lock_keys, v_errors) i (id, key, lock_key, error)
-	left join lateral pgqueue._holder(v_namespace, i.lock_key) h on h.status in ('READY', 'RUNNING')
+	left join lateral pgqueue._holder(v_namespace, i.lock_key) h on h.pending
 	where h.task_id is not null and (h.task_id <> i.id or i.id = any (v_taken)) or i.error is not null;
 end
 $$;
