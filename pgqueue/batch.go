@@ -3,7 +3,9 @@ package pgqueue
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -71,8 +73,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 	send func(context.Context, gen.EnqueueArraysParams) ([]gen.Receipt, error),
 ) ([]Outcome, error) {
 	rejected := map[int]error{}
-	for i := range requests {
-		if err := requests[i].Check(); err != nil {
+	for i, err := range checkAll(requests) {
+		if err != nil {
 			if rejected[i] = fmt.Errorf("item %d: %w", i+1, err); !options.ContinueOnConflict {
 				return nil, rejected[i]
 			}
@@ -98,6 +100,25 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 		outcomes[i].Err = err
 	}
 	return outcomes, nil
+}
+
+// checkAll returns the result of Check for each request. The server is idle until a batch is checked, so a large one uses several cores.
+func checkAll(requests []Request) []error {
+	const minPart = 250 // takes about a millisecond
+	errs := make([]error, len(requests))
+	size := max(minPart, len(requests)/runtime.GOMAXPROCS(0)+1)
+	check := func(from int) {
+		for i := from; i < min(from+size, len(requests)); i++ {
+			errs[i] = requests[i].Check()
+		}
+	}
+	var others sync.WaitGroup
+	for from := size; from < len(requests); from += size {
+		others.Go(func() { check(from) })
+	}
+	check(0)
+	others.Wait()
+	return errs
 }
 
 func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {
