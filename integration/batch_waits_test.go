@@ -46,6 +46,20 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	}
 }
 
+// B1, A21: like a single duplicate, one in a batch does not wait for the open transaction that completes its holder.
+func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	held := e.create(t, e.active("k"))
+	handler := e.session(t, readCommitted)
+	task := e.claim(t, e.pool, e.lease(t, time.Hour), held)
+	exec(t, handler, "begin")
+	e.complete(t, handler, task)
+	got := e.enqueueMany(t, e.pool, e.actives("new", "k"))
+	wantCreated(t, got[0])
+	wantReused(t, got[1], held, gen.DuplicateMatchActive)
+}
+
 // B2, A16: lock_timeout and wait => false bound a batch's waits for keys, single enqueues', other batches', and also where batches
 // wait for each other for the sake of their order. The race fails the batch with nothing written, or stays with the item.
 func TestB2_A16_BoundedWaits(t *testing.T) {

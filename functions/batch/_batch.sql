@@ -17,7 +17,7 @@ declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
 	-- Above READ COMMITTED a duplicate must probe its holder, which only _enqueue does.
 	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- For wait => false, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
+	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
 	v_patience integer := 10;
 	-- IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the batch. The counter
 	-- starts at random, because people tell tasks apart by the ends of their IDs.
@@ -48,10 +48,10 @@ begin
 		perform pgqueue._raise_item(v_refusals);
 	end if;
 
-	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key
-	-- exists. Citus runs it as COPY, which hides the error's code.
-	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and (v_lock_timeout = '0' or not p_wait)
-		and current_setting('citus.version', true) is null;
+	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key exists, or if
+	-- it has to wait: a duplicate must not wait for the transaction that is completing its holder. Citus would run it as COPY, which hides
+	-- the error's code.
+	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
 		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_lock_keys[1];
 		v_all_new := not found;
@@ -59,7 +59,7 @@ begin
 	while not pg_is_in_recovery() loop
 		-- A batch that may wait takes keys in this subtransaction, not in a nested one, whose waiters would go on waiting after a rollback.
 		begin
-			if not p_wait then
+			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_patience || 'ms');
 			end if;
 			if v_all_new then
@@ -71,7 +71,7 @@ begin
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_skip_busy) k;
 				v_receipts := case when v_snapshot then v_refusals else v_receipts end;
 			end if;
-			if not p_wait then
+			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
 			-- Until now other tasks may have had the keys, and the new ones must be dated after them.
