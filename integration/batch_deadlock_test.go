@@ -113,7 +113,7 @@ type batchAnswer struct {
 	err      error
 }
 
-// sendBatch starts a batch and returns when it waits for a lock.
+// sendBatch starts a batch and returns when it waits for a lock. A batch that assumes new keys may then still look them up and wait again.
 func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem) <-chan batchAnswer {
 	t.Helper()
 	done := make(chan batchAnswer, 1)
@@ -178,7 +178,8 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	first := e.session(t, readCommitted)
 	exec(t, first, "begin")
 	wantCreated(t, enqueue(t, first, e.active(keys[0])))
-	done := e.sendBatch(t, e.session(t, readCommitted), e.actives(keys[0], keys[1]))
+	// With a window key the batch looks its keys up before it first waits, so it has seen both as free.
+	done := e.sendBatch(t, e.session(t, readCommitted), append(e.actives(keys...), batchItem{request: e.window("w", time.Hour)}))
 
 	other := e.create(t, e.active(keys[1]))
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), other))
