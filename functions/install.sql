@@ -221,6 +221,8 @@
 -- batch
 {{ template "batch/_numbered.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
+{{ template "batch/_unfinished.sql" . }}
+{{ template "batch/_batch_rest.sql" . }}
 {{ template "batch/_take_free_keys.sql" . }}
 {{ template "batch/_take_batch_keys.sql" . }}
 {{ template "batch/_batch_duplicates.sql" . }}

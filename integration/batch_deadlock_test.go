@@ -114,12 +114,12 @@ type batchAnswer struct {
 }
 
 // sendBatch starts a batch and returns when it waits for a lock. A batch that assumes new keys may then still look them up and wait again.
-func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem) <-chan batchAnswer {
+func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchAnswer {
 	t.Helper()
 	done := make(chan batchAnswer, 1)
 	ctx := t.Context()
 	go func() {
-		receipts, err := gen.EnqueueMany(ctx, conn, e.batch(all))
+		receipts, err := gen.EnqueueMany(ctx, conn, e.batch(all, options...))
 		done <- batchAnswer{receipts, err}
 	}()
 	pgtest.WaitBlocked(t, e.pool, conn.PgConn().PID())

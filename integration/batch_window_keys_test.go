@@ -13,13 +13,74 @@ import (
 func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	both := e.window("w", time.Hour)
-	both.ActiveKey = ptr("k")
-	first := e.create(t, both)
-	e.discard(t, e.pool, first)
-	got := e.enqueueMany(t, e.pool, []batchItem{{request: both}, {request: e.active("k")}})
-	wantReused(t, got[0], first, gen.DuplicateMatchWindow)
-	wantCreated(t, got[1])
+	for _, level := range levels {
+		e := e.scope()
+		both := e.window("w", time.Hour)
+		both.ActiveKey = ptr("k")
+		first := e.create(t, both)
+		e.discard(t, e.pool, first)
+		got := e.enqueueMany(t, e.session(t, level), []batchItem{{request: both}, {request: e.active("k")}})
+		wantReused(t, got[0], first, gen.DuplicateMatchWindow)
+		wantCreated(t, got[1])
+	}
+}
+
+// B3, I8: above READ COMMITTED, a batch reports a window or a holder that was deleted after the snapshot as a single enqueue does.
+func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	both, latest := e.window("w", time.Minute), e.active("ends")
+	both.ActiveKey, latest.OnDuplicate = ptr("k"), ptr("LATEST")
+	e.create(t, both)
+	ends := e.create(t, latest)
+	clock.forward(t, time.Hour)
+	conn := e.session(t, levels[1])
+	exec(t, conn, "begin")
+	value[int](t, conn, "select count(*) from pgqueue.task")
+	exec(t, e.pool, "select pgqueue.prune(namespace => $1::text)", e.ns)
+	e.discard(t, e.pool, ends)
+	for _, r := range []request{both, latest} {
+		wantRefusal(t, e.enqueueMany(t, conn, []batchItem{{request: r}}, continueOnConflict)[0], "40001")
+	}
+}
+
+// A13, C1: a batch that links a new window to a holder locks neither the holder nor its key.
+func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	for _, level := range levels {
+		e := e.scope()
+		held := e.create(t, e.active("k"))
+		for _, window := range []string{"first", "second"} {
+			both := e.window(window, time.Hour)
+			both.ActiveKey = ptr("k")
+			conn := e.session(t, level)
+			exec(t, conn, "begin")
+			wantReused(t, e.enqueueMany(t, conn, []batchItem{{request: both}}, noWait)[0], held, gen.DuplicateMatchActive)
+		}
+	}
+}
+
+// B4: a batch that joins a group pins its members only after it has its keys. A retry takes the key first, and then waits for the pin.
+func TestB4_GroupBatchBesideRetry(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	replay, fresh := e.window("w", time.Hour), e.window("v", time.Hour)
+	replay.ActiveKey, fresh.ActiveKey = ptr("k"), ptr("k")
+	old := e.create(t, replay)
+	e.discard(t, e.pool, old)
+	exec(t, e.pool, "select pgqueue.prune(namespace => $1::text)", e.ns)
+	group := value[uuid.UUID](t, e.pool, `select task_id from pgqueue.open_group('{"task_name": "last"}', $1::text)`, e.ns)
+	other, conn := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, other, "begin")
+	enqueue(t, other, e.window("v", time.Hour))
+	done := e.sendBatch(t, conn, []batchItem{{request: replay}, {request: fresh}}, func(p *gen.EnqueueManyParams) { p.GroupID = &group })
+	exec(t, e.pool, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update nowait", e.ns, old)
+	exec(t, e.pool, "select pgqueue.retry($2::uuid, namespace => $1::text)", e.ns, old)
+	exec(t, other, "rollback")
+	if got := wait(t, done); got.err != nil {
+		t.Fatal(got.err)
+	}
 }
 
 // B1: it does conflict with the task that an earlier item creates.

@@ -1,10 +1,10 @@
 -- Enqueues a batch with the same results as one request after another, and returns the receipts in order.
 --
 -- 1. _batch_duplicates gives their receipts to the requests that write nothing.
--- 2. _take_batch_keys locks every key of the others, in the lock order. This is the only step that waits for keys.
+-- 2. _take_batch_keys locks the keys that the others may write, in the lock order. This is the only step that waits for keys.
 -- 3. _create_tasks inserts the tasks of those that got their keys.
 -- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
---    the rest go through _enqueue in order.
+--    _batch_rest enqueues the others in order.
 --
 -- If step 2 meets a key that the caller does not wait for, the batch starts again, skips such keys and refuses their requests. After any
 -- other obstacle, every request goes through _enqueue without waiting, which reports it for the requests that it concerns.
@@ -28,6 +28,8 @@ declare
 	v_windows uuid[];
 	v_refusals pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
+	v_grouped boolean;
+	v_create boolean := true;
 	v_creates boolean[];
 	v_busy uuid[];
 	v_all_new boolean;
@@ -35,17 +37,18 @@ declare
 	v_error text;
 	v_now timestamptz;
 	v_context text;
-	v_n integer;
-	r pgqueue._request;
 begin
 	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
 		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
-		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end
-	into v_ids, v_lock_keys, v_windows, v_refusals
-	from (select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal from (select unnest(p_requests)) u (r) offset 0) i;
+		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end, bool_or(i.grouped)
+	into v_ids, v_lock_keys, v_windows, v_refusals, v_grouped
+	from (select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal, (u.r).grouped from (select unnest(p_requests)) u (r) offset 0) i;
 	if v_refusals is not null and v_windows is null and not p_continue then -- no earlier request can conflict
 		perform pgqueue._raise_item(v_refusals);
+	elsif v_snapshot then
+		-- With these, the probes could see a later request's task, or miss a change since the snapshot, if tasks were created first.
+		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
 	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key exists, or if
@@ -66,10 +69,18 @@ begin
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
 			else
-				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals, not v_snapshot);
+				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals);
 				select k.creates, k.busy into v_creates, v_busy
-				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_skip_busy) k;
-				v_receipts := case when v_snapshot then v_refusals else v_receipts end;
+				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy) k;
+				if v_snapshot then
+					v_receipts := v_refusals;
+				elsif v_grouped then -- existing tasks that join a group must outlive this transaction
+					if not pgqueue._pin_tasks(p_namespace, array(
+							select (i.receipt).task_id from (select unnest(p_requests), unnest(v_receipts)) i (r, receipt)
+							where (i.r).grouped and (i.receipt).status is not null)) then
+						raise sqlstate 'PQP01';
+					end if;
+				end if;
 			end if;
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
@@ -80,7 +91,9 @@ begin
 				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now);
 			end if;
 			exit;
-		exception when lock_not_available or serialization_failure or unique_violation then
+		exception when sqlstate 'PQP01' then
+			continue; -- a duplicate's task was pruned before it could be pinned
+		when lock_not_available or serialization_failure or unique_violation then
 			get stacked diagnostics v_context = pg_exception_context;
 			v_receipts := v_refusals;
 			v_now := null;
@@ -111,21 +124,14 @@ begin
 		if v_busy is null then
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
-		if array_position(v_receipts, null) is not null then
-			v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, true);
+		if array_position(v_receipts, null) is not null and v_grouped is not true then -- _enqueue pins members
+			v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts);
 		end if;
 	end if;
-	foreach v_n in array array_positions(v_receipts, null) loop
-		r := p_requests[v_n];
-		r.resolved := true;
-		r.task_id := case when v_now is not null then v_ids[v_n] end;
-		r.batch_time := v_now;
-		v_receipts[v_n] := pgqueue._numbered(case
-			when v_busy && array[r.window_hash, r.lock_key] then pgqueue._race('busy', r.task_name, r.active_key, v_error)
-			else pgqueue._enqueue(p_namespace, r, p_wait and not v_snapshot)
-		end, v_n);
-		exit when not p_continue and (v_receipts[v_n]).error_code is not null;
-	end loop;
+	if v_windows is not null or array_position(v_receipts, null) is not null then
+		v_receipts := pgqueue._batch_rest(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_now, v_busy, v_error,
+			p_wait and not v_snapshot, p_continue);
+	end if;
 	if not p_continue then
 		perform pgqueue._raise_item(v_receipts);
 	end if;

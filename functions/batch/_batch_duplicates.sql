@@ -1,7 +1,8 @@
 -- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open.
--- p_receipts has a null for each request that has none yet, and is null if none has. p_pin: lock the tasks that join a group.
+-- p_receipts has a null for each request that has none yet, and is null if none has.
+-- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished.
 create or replace function pgqueue._batch_duplicates(
-	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_pin boolean)
+	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]
 language plpgsql
 volatile
@@ -13,7 +14,6 @@ declare
 	v_windows uuid[] := p_windows;
 	v_latest boolean := false;
 	v_receipt pgqueue.receipt;
-	v_members uuid[];
 	k pgqueue._key_state;
 begin
 	if p_receipts is not null then
@@ -24,24 +24,20 @@ begin
 		) i (lock_key, window_hash);
 	end if;
 	for k in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows) s where s.pending or s.expires_at is not null loop
-		if v_windows[k.ordinal] is not null then
-			v_receipt := pgqueue._numbered(pgqueue._window_receipt(p_namespace, p_requests[k.ordinal], k, false), k.ordinal);
-			continue when v_receipt.ordinal is null;
-		elsif (p_requests[k.ordinal]).on_duplicate = 'LATEST' then
-			v_latest := true;
-			continue;
-		else
+		v_receipt := case when k.expires_at is not null then
+			pgqueue._numbered(pgqueue._window_receipt(p_namespace, p_requests[k.ordinal], k, false), k.ordinal) end;
+		if v_receipt.ordinal is null then
+			continue when not k.pending;
+			if (p_requests[k.ordinal]).on_duplicate = 'LATEST' then
+				v_latest := true;
+				continue;
+			end if;
 			v_receipt := k.holder;
 		end if;
 		v_receipts[k.ordinal] := v_receipt;
 		v_found[k.ordinal] := true;
-		if p_pin and (p_requests[k.ordinal]).grouped and v_receipt.status is not null then
-			v_members := array_append(v_members, v_receipt.task_id);
-		end if;
 	end loop;
-	if v_members is not null and not pgqueue._pin_tasks(p_namespace, v_members) then
-		return pgqueue._batch_duplicates(p_namespace, p_requests, p_lock_keys, p_windows, p_receipts, p_pin);
-	elsif (v_latest or p_windows is not null) and v_found @> '{true,false}' then
+	if (v_latest or p_windows is not null) and v_found @> '{true,false}' then
 		-- A receipt does not hold if an earlier request may change the holder of its active key.
 		v_receipts := array(
 			select case when i.lock_key is null or bool_and(i.reads) over (partition by i.lock_key order by i.ordinal) then i.receipt end

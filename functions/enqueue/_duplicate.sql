@@ -21,12 +21,11 @@ begin
 		p_holder := pgqueue._supersede(p_namespace, r, p_holder.task_id, p_id);
 	elsif r.window_hash is not null then
 		select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
-		from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder.task_id;
-		if not found then -- it has ended and was archived
-			return null;
+		from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder.task_id;
+		if found then -- otherwise it has ended and was pruned
+			p_holder.policy_drift := v_policy_hash <> r.policy_hash;
+			r.policy_hash := v_policy_hash;
 		end if;
-		p_holder.policy_drift := v_policy_hash <> r.policy_hash;
-		r.policy_hash := v_policy_hash;
 	end if;
 	if r.window_hash is not null and p_holder.disposition <> 'CREATED' then
 		r.lock_key := null;

@@ -164,7 +164,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "batch that inserts a task without its key",
-		Edits: []Edit{{"_take_batch_keys", "i.wanted and i.has_window and i.has_key", "i.wanted and i.has_window"}},
+		Edits: []Edit{{"_take_batch_keys", " and (i.lock_key is null or i.got_key)", ""}},
 		Tests: "TestB4_",
 	},
 	{

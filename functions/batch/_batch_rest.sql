@@ -1,0 +1,38 @@
+-- The last step of _batch: enqueues the unfinished requests one by one, in order. The batch has locked their keys, except for p_busy,
+-- whose requests are refused with the error p_error. p_time is the due time of the tasks that it has created, or null if it holds no keys.
+create or replace function pgqueue._batch_rest(
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_time timestamptz,
+	p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)
+returns pgqueue.receipt[]
+language plpgsql
+volatile
+as $$
+declare
+	v_n integer;
+	v_receipt pgqueue.receipt;
+	r pgqueue._request;
+begin
+	foreach v_n in array array(
+		select i.n
+		from (select generate_series(1, cardinality(p_ids)), unnest(p_windows), unnest(p_receipts)) i (n, window_hash, receipt)
+		where pgqueue._unfinished(i.window_hash, i.receipt))
+	loop
+		r := p_requests[v_n];
+		if p_busy && array[r.window_hash, r.lock_key] then
+			v_receipt := pgqueue._race('busy', r.task_name, r.active_key, p_error);
+		elsif (p_receipts[v_n]).ordinal is not null then
+			-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.
+			v_receipt := coalesce(pgqueue._take_window(p_namespace, r, p_ids[v_n], false),
+				pgqueue._duplicate(p_namespace, r, p_receipts[v_n], p_ids[v_n], false));
+		else
+			r.resolved := true;
+			r.task_id := case when p_time is not null then p_ids[v_n] end;
+			r.batch_time := p_time;
+			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait);
+		end if;
+		p_receipts[v_n] := pgqueue._numbered(v_receipt, v_n);
+		exit when not p_continue and v_receipt.error_code is not null;
+	end loop;
+	return p_receipts;
+end
+$$;
