@@ -136,7 +136,8 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 
 // CompleteTx marks the task SUCCESSFUL in the handler's transaction, with the value from SetResult, so the
 // handler's writes and the completion commit atomically. The handler must then commit and return nil; returning
-// nil without committing fails the attempt. If CompleteTx returns ErrLeaseLost, roll back. No separate Guard
+// nil after a rollback fails the attempt. If the transaction is left open, the task stays RUNNING, so defer a rollback.
+// If CompleteTx returns ErrLeaseLost, roll back. No separate Guard
 // call is needed, and the transaction is terminated in the same case.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
