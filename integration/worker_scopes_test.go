@@ -223,7 +223,7 @@ func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
 	}
 	if err == nil {
-		_, err = tx.Exec(t.Context(), "update pgqueue.lease set expires_at = 'epoch', renewed_at = 'epoch'")
+		_, err = tx.Exec(t.Context(), "update pgqueue.lease set expires_at = 'epoch', renewed_at = timestamptz 'epoch' - length")
 	}
 	if err == nil {
 		err = tx.QueryRow(t.Context(), "select requeued + lost from pgqueue.reap_lost()").Scan(&reaped)
