@@ -7,7 +7,8 @@ parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
 set enable_seqscan = off
-set plan_cache_mode = force_custom_plan
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
