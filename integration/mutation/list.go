@@ -24,7 +24,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "queue forgotten in the derived key",
-		Edits: []Edit{{"_derived_key", "jsonb_build_array(p_namespace, p_task_name, p_queue, p_payload)", "jsonb_build_array(p_namespace, p_task_name, p_payload)"}},
+		Edits: []Edit{{"_derived_key", "jsonb_build_array(p_namespace, p_task_name, coalesce(p_queue, 'default'), ", "jsonb_build_array(p_namespace, p_task_name, "}},
 		Tests: "TestA8_",
 	},
 	{

@@ -1,0 +1,24 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/integration/mutation"
+)
+
+// A change to a function can leave a mutation without its target. This finds that in a moment, where running the mutations takes minutes.
+func TestMutationsFitTheFunctions(t *testing.T) {
+	notOnCitus(t, "it rewrites the functions")
+	t.Parallel()
+	e := newEnv(t)
+	for _, m := range mutation.All {
+		for _, edit := range m.Edits {
+			var text string
+			err := e.pool.QueryRow(t.Context(), "select pg_get_functiondef(('pgqueue.' || $1::text)::regproc)", edit.Function).Scan(&text)
+			if err != nil || strings.Count(text, edit.Old) != 1 {
+				t.Errorf("%s: function %s must have %q once (%v)", m.Name, edit.Function, edit.Old, err)
+			}
+		}
+	}
+}
