@@ -113,9 +113,12 @@ type batchAnswer struct {
 	err      error
 }
 
-// sendBatch starts a batch and returns when it waits for a lock. A batch that assumes new keys may then still look them up and wait again.
+// sendBatch starts a batch and returns when it waits for a lock.
 func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchAnswer {
 	t.Helper()
+	// A batch that assumes new keys first waits for a moment and starts again, which must not be taken for its wait. On Citus it does not
+	// assume that, and elsewhere this placeholder setting has the same effect.
+	exec(t, conn, "select set_config('citus.version', 'test', false) where current_setting('citus.version', true) is null")
 	done := make(chan batchAnswer, 1)
 	ctx := t.Context()
 	go func() {
@@ -178,8 +181,7 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	first := e.session(t, readCommitted)
 	exec(t, first, "begin")
 	wantCreated(t, enqueue(t, first, e.active(keys[0])))
-	// With a window key the batch looks its keys up before it first waits, so it has seen both as free.
-	done := e.sendBatch(t, e.session(t, readCommitted), append(e.actives(keys...), batchItem{request: e.window("w", time.Hour)}))
+	done := e.sendBatch(t, e.session(t, readCommitted), e.actives(keys[0], keys[1]))
 
 	other := e.create(t, e.active(keys[1]))
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), other))
