@@ -1,7 +1,7 @@
 -- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved here once.
 -- If the request is invalid, its refusal reports the first broken rule. p_type is null for a type that is not declared.
 --
--- PL/pgSQL compiles an expression anew in each transaction that reaches it, which costs more than evaluating it. So each group of options
+-- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
 -- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
