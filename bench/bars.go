@@ -20,7 +20,7 @@ var workloadBars = map[string]func(group, *targets){
 	"W1": singleBars, "W2": duplicateBars, "W3": hotKeyBars, "W4": batchBars, "W5": drainBars, "W6": latencyBars,
 	"W7": backlogBars, "W8": snapshotBars, "W9": historyBars, "W10": pruningBars, "W11": sustainedBars, "W12": resourceKeyBars,
 	"W13": scheduleBars, "W14": awaitBars, "W15": groupBars, "W16": timerBars, "W17": steadyBars, "W18": fairnessBars,
-	"W19": stepBars, "W20": citusBars, "W23": liveBars,
+	"W19": stepBars, "W20": citusBars, "W23": liveBars, "W24": liveSnapshotBars, "W25": keySnapshotBars,
 }
 
 // bars compares what this run measured with the targets.
@@ -115,7 +115,7 @@ func batchBars(g group, t *targets) {
 func drainBars(g group, t *targets) {
 	t.rateAtLeast(2.6, peerTuned)
 	t.rateAtLeast(1.15, graphileModule)
-	t.rateAtLeast(1.15, graphileTunedSystem().name)
+	t.rateAtLeast(1.25, graphileTunedSystem().name)
 	t.atLeast(1.3, "rate, "+forgetful+" / "+graphileTunedSystem().name, ratio(g.samples(forgetful), g.samples(graphileTunedSystem().name), rate))
 	t.rateAtLeast(0.4, limit)
 	t.atMost(60, "peak memory of the worker, MB", median(pick(g.samples(mine), extra("worker_peak_bytes")))/1e6)
@@ -219,7 +219,8 @@ func timerBars(g group, t *targets) {
 func steadyBars(g group, t *targets) {
 	own := func(name string) float64 { return median(pick(g.samples(mine), extra(name))) }
 	t.rateAtLeast(2, peerTuned)
-	t.rateAtLeast(1, graphileTunedSystem().name)
+	t.rateAtLeast(0.8, graphileTunedSystem().name)
+	t.atLeast(1.1, "rate, "+forgetful+" / "+graphileTunedSystem().name, ratio(g.samples(forgetful), g.samples(graphileTunedSystem().name), rate))
 	t.atLeast(0.9, "rate, last minute / first", own("last_to_first_minute"))
 	t.atMost(1.1, "peak table size, last quarter / second", own("table_growth"))
 	t.atMost(50, "peak memory of the worker, MB", own("worker_peak_mb"))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -50,11 +49,7 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	}()
 	address := o.databaseURL
 	if address == "" {
-		settings := maps.Clone(localSettings)
-		if o.naptime != 0 {
-			settings["autovacuum_naptime"] = fmt.Sprint(o.naptime.Seconds())
-		}
-		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: settings}); err != nil {
+		if e.local, err = devserver.StartTemporary(ctx, devserver.Options{Settings: localSettings}); err != nil {
 			return nil, fmt.Errorf("start a server (or give one with --database-url): %w", err)
 		}
 		address = e.local.URL

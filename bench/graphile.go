@@ -213,7 +213,7 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
 	if config.sample != nil {
-		settings["sampleEvery"] = sampleEvery
+		settings["sampleEvery"] = config.sampleEvery
 	}
 	options, err := json.Marshal(settings)
 	if err != nil {

@@ -22,9 +22,10 @@ type options struct {
 	rounds      int
 	json        string
 	databaseURL string
-	steady      steadyScale
+	long        longScale
+	keyLength   time.Duration
 	plot        string
-	naptime     time.Duration
+	merge       string
 }
 
 func main() {
@@ -56,11 +57,14 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.rounds, "rounds", 0, "rounds of each cell (default 5, with --quick 3; slow workloads take fewer)")
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
-	f.DurationVar(&o.steady.length, "duration", 0, "how long W17 runs each system, such as 20m (default: skip W17)")
-	f.DurationVar(&o.steady.peerLength, "peer-duration", 0, "how long W17 runs the other queues (default: --duration)")
-	f.DurationVar(&o.naptime, "naptime", 0, "autovacuum_naptime of the temporary server (default 1m)")
-	f.IntVar(&o.steady.history, "history", 3_000_000, "finished tasks that W17 starts with")
-	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 to, as SVG")
+	f.DurationVar(&o.long.length, "duration", 0, "how long W17 and W24 run each system, such as 20m (default: skip them)")
+	f.DurationVar(&o.long.peerLength, "peer-duration", 0, "how long they run the other queues and retention 0 (default: --duration)")
+	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that W17 starts with")
+	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long W24 runs before the snapshot")
+	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in W24")
+	f.DurationVar(&o.keyLength, "key-duration", 0, "how long W25 runs with the snapshot, and without (default 15s, with --quick 1s)")
+	f.StringVar(&o.plot, "plot", "", "file to write the plot of W17 or W24 to, as SVG")
+	f.StringVar(&o.merge, "merge", "", "measure nothing, and report these JSON `files` of earlier runs together, such as a.json,b.json")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -70,17 +74,8 @@ func parse(args []string) (options, error) {
 	if o.rounds < 0 {
 		return o, fmt.Errorf("--rounds is %d", o.rounds)
 	}
-	if o.steady.history < 1 {
-		return o, fmt.Errorf("--history is %d, it must be positive", o.steady.history)
-	}
-	if wanted := o.steady.length != 0 || o.plot != "" || strings.Contains(strings.ToUpper(o.only), "W17"); wanted && o.steady.length < time.Second {
-		return o, errors.New("the steady-state workload (W17) needs a --duration of at least 1s")
-	}
-	if o.steady.peerLength != 0 && o.steady.peerLength < time.Second {
-		return o, errors.New("--peer-duration must be at least 1s")
-	}
-	if o.naptime != 0 && (o.naptime < time.Second || o.databaseURL != "") {
-		return o, errors.New("--naptime must be at least 1s, and cannot be combined with --database-url")
+	if err := o.checkLongRuns(); err != nil {
+		return o, err
 	}
 	if o.enqueues {
 		err := o.selectEnqueues()
@@ -89,11 +84,38 @@ func parse(args []string) (options, error) {
 	return o, nil
 }
 
-func run(ctx context.Context, args []string) (err error) {
+func (o *options) checkLongRuns() error {
+	only := strings.ToUpper(o.only)
+	steady, live := strings.Contains(only, "W17"), strings.Contains(only, "W24")
+	switch {
+	case o.long.history < 1 || o.long.rate < 1:
+		return errors.New("--history and --rate must be positive")
+	case (o.long.length != 0 || steady || live) && o.long.length < time.Second:
+		return errors.New("W17 and W24 need a --duration of at least 1s")
+	case o.long.baseline < time.Second, o.long.peerLength != 0 && o.long.peerLength < time.Second, o.keyLength != 0 && o.keyLength < time.Second:
+		return errors.New("--baseline, --peer-duration and --key-duration must be at least 1s")
+	case o.plot != "" && o.merge == "" && steady == live:
+		return errors.New("--plot needs --only with either W17 or W24")
+	}
+	return nil
+}
+
+func run(ctx context.Context, args []string) error {
 	o, err := parse(args)
 	if err != nil {
 		return err
 	}
+	if o.merge == "" {
+		return runWorkloads(ctx, o)
+	}
+	r, err := mergeReports(strings.Split(o.merge, ","))
+	if err != nil {
+		return err
+	}
+	return r.write(o)
+}
+
+func runWorkloads(ctx context.Context, o options) (err error) {
 	chosen, err := choose(o.only)
 	if err != nil {
 		return err
@@ -127,7 +149,11 @@ func run(ctx context.Context, args []string) (err error) {
 	if o.enqueues {
 		r.Bars = measuredOnly(r.Bars)
 	}
-	err = r.writeMarkdown(os.Stdout)
+	return r.write(o)
+}
+
+func (r report) write(o options) error {
+	err := r.writeMarkdown(os.Stdout)
 	if o.json != "" {
 		err = errors.Join(err, r.writeJSON(o.json))
 	}

@@ -34,11 +34,11 @@ func (r report) writeJSON(name string) error {
 
 func (r report) writePlot(name string) error {
 	for _, g := range r.Groups {
-		if g.Workload == "W17" {
+		if _, ok := plots[g.Workload]; ok {
 			return os.WriteFile(name, []byte(g.plot()), 0o644)
 		}
 	}
-	return errors.New("--plot: W17 did not run")
+	return errors.New("--plot: neither W17 nor W24 ran")
 }
 
 func (r report) writeMarkdown(w io.Writer) error {
@@ -180,7 +180,9 @@ func (g group) remarks(v variant) string {
 		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":
 		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+alone), extra("handlers_per_second")))
-	case "W8":
+	case "W24":
+		list = liveSnapshotRemarks(v.Samples[0])
+	case "W8", "W25":
 		say("last window %.0f/s", median(pick(v.Samples, lastWindow)))
 		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+alone), lastWindow))
 	case "W9":

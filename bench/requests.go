@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -33,6 +34,7 @@ var (
 type requestKind struct {
 	task    *pgqueue.TaskType[order]
 	traced  bool
+	tenants int                                              // if set, tasks take turns among so many resource keys
 	declare func(ctx context.Context, q *pgqueueQueue) error // nil for an undeclared type
 }
 
@@ -56,6 +58,9 @@ func (k requestKind) request(number int) pgqueue.Request {
 	if k.traced {
 		r.Metadata = traceMetadata()
 	}
+	if k.tenants > 0 {
+		r.ResourceKeys = []string{fmt.Sprintf("tenant:%d", number%k.tenants)}
+	}
 	return r
 }
 
@@ -63,6 +68,19 @@ func pgqueueNoOptionsSystem() system { return pgqueueSending(noOptions, withoutO
 func pgqueueWindowSystem() system    { return pgqueueSending(windowKeys, registered(windowOrder)) }
 func pgqueueLatestSystem() system    { return pgqueueSending(", LATEST", registered(latestOrder)) }
 func pgqueueSelectorSystem() system  { return pgqueueSending(", key from the payload", keyFromPayload) }
+
+// pgqueueTenantsSystem sends the headline request for 20 tenants, each of which may run two tasks at a time.
+func pgqueueTenantsSystem() system {
+	kind := headline
+	kind.tenants = 20
+	kind.declare = func(ctx context.Context, q *pgqueueQueue) error {
+		if _, err := q.pool.Exec(ctx, "select pgqueue.declare_scope('tenant:*', capacity => 2)"); err != nil {
+			return err
+		}
+		return headline.declare(ctx, q)
+	}
+	return pgqueueSending(", tenant limits", kind)
+}
 
 // pgqueueSending is pgqueue with another request than the headline one.
 func pgqueueSending(suffix string, kind requestKind) system {

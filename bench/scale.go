@@ -1,6 +1,9 @@
 package main
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // scale is how much work the cells do.
 type scale struct {
@@ -25,7 +28,17 @@ type scale struct {
 	schedules     int                // W13
 	awaited       int                // W14
 	members       int                // W15
-	steady        steadyScale        // W17
+	keyLength     time.Duration      // W25
+	long          longScale
+}
+
+// longScale is the size of the workloads that run for minutes, W17 and W24.
+type longScale struct {
+	length     time.Duration // per system; 0 skips them
+	peerLength time.Duration // for the other queues, and for retention 0
+	history    int           // W17
+	baseline   time.Duration // W24, before the snapshot
+	rate       int           // W24, tasks per second
 }
 
 func newScale(o options) scale {
@@ -33,19 +46,20 @@ func newScale(o options) scale {
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
 		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshot: 100_000,
 		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, lasting: 3_000_000, retention: time.Minute,
-		waiting: 100_000, passes: 1000, rated: time.Minute, schedules: 10_000, awaited: 10_000, members: 10_000,
+		waiting: 100_000, passes: 1000, rated: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
 	}
 	if o.quick {
 		s = scale{
 			rounds: 3, slowRounds: 1, latencyRounds: 1, budget: 215 * time.Second, weights: quickWeights, cell: 500 * time.Millisecond, warm: 200 * time.Millisecond,
 			tasks: 20_000, slowTasks: 4_000, latencies: 60, pending: 200_000, snapshot: 30_000,
-			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, passes: 200, rated: 5 * time.Second, schedules: 1000, awaited: 2000, members: 10_000,
+			history: []int{10_000, 200_000}, pruned: 50_000, waiting: 20_000, passes: 200, rated: 5 * time.Second, keyLength: time.Second, schedules: 1000, awaited: 2000, members: 10_000,
 		}
 	}
 	if o.enqueues {
 		s = enqueueScale(s, o.quick)
 	}
-	s.steady = o.steady
+	s.long, s.keyLength = o.long, cmp.Or(o.keyLength, s.keyLength)
+	s.long.peerLength = cmp.Or(s.long.peerLength, s.long.length)
 	if o.rounds > 0 {
 		s.rounds, s.slowRounds, s.latencyRounds, s.budget = o.rounds, o.rounds, o.rounds, 0
 	}

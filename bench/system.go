@@ -41,17 +41,15 @@ type queue interface {
 type workConfig struct {
 	concurrency int
 	handle      func()
-	// These are only for the systems of W17.
-	sample    func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
-	retention time.Duration    // of finished tasks; 0 for the default
+	// These are only for the systems of W17 and W24.
+	sample      func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
+	sampleEvery int
+	retention   time.Duration // of finished tasks; 0 for the default
 }
-
-// sampleEvery is prime, so that samples fall on every position of a batch.
-const sampleEvery = 101
 
 // start is the handler of a task.
 func (c workConfig) start(number int) {
-	if c.sample != nil && number%sampleEvery == 0 {
+	if c.sample != nil && number%c.sampleEvery == 0 {
 		c.sample(number)
 	}
 	c.handle()
@@ -80,7 +78,7 @@ func batches(n int, f func(from, to int) error) error {
 func systems() []system {
 	return []system{
 		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueForgetfulSystem(),
-		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(),
+		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(), pgqueueTenantsSystem(),
 		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),
 		bareSystem(), bareLoopsSystem(), bareInsertSystem(), bareHeldSystem(),
 	}

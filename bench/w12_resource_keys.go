@@ -67,6 +67,11 @@ func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 	if err := loadOneKey(ctx, q, tasks+1); err != nil {
 		return err
 	}
+	return holdOneKey(ctx, pool)
+}
+
+// holdOneKey starts one task under a lease of a day, and claims until all the others wait for its key.
+func holdOneKey(ctx context.Context, pool *pgxpool.Pool) error {
 	var lease string
 	if err := pool.QueryRow(ctx, "select pgqueue.open_lease('holder', '1 day')::text").Scan(&lease); err != nil {
 		return err
@@ -129,32 +134,16 @@ func (e *env) startAtRate(ctx context.Context) (sample, error) {
 func (e *env) workOneKey(
 	ctx context.Context, limits string, tasks int, handle func(), look func(context.Context, *pgxpool.Pool) (map[string]float64, error),
 ) (s sample, err error) {
-	i, err := e.instance(ctx, pgqueueSystem(), "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, 1)
+	i, pool, q, err := e.prepareOneKey(ctx, limits, tasks)
 	if err != nil {
 		return s, err
 	}
 	defer pool.Close()
-	if _, err := pool.Exec(ctx, "select pgqueue.declare_scope($1, "+limits+")", oneKey); err != nil {
-		return s, err
-	}
-	if err := loadOneKey(ctx, q, tasks); err != nil {
-		return s, err
-	}
-	if err := i.vacuum(ctx); err != nil {
-		return s, err
-	}
 	start, err := e.read(ctx)
 	if err != nil {
 		return s, err
 	}
-	if err := i.workUntil(ctx, tasks, handle); err != nil {
+	if err := i.workUntil(ctx, tasks, cellTimeout, handle); err != nil {
 		return s, err
 	}
 	if s, err = e.since(ctx, start, tasks, time.Since(start.at)); err != nil {
@@ -163,19 +152,45 @@ func (e *env) workOneKey(
 	if s.Extra, err = look(ctx, pool); err != nil {
 		return s, err
 	}
-	found, err := q.count(ctx)
-	if err != nil {
-		return s, err
-	}
-	if want := (counts{0, tasks}); found != want {
-		return s, fmt.Errorf("%d tasks are pending and %d settled of %d", found.pending, found.settled, tasks)
-	}
-	return s, i.leave(ctx, false)
+	return s, i.leaveOneKey(ctx, q, counts{0, tasks})
 }
 
-// workUntil runs workers, each with a pool of its own, until they have settled so many tasks.
-func (i *instance) workUntil(ctx context.Context, tasks int, handle func()) error {
-	working, stop := context.WithTimeout(ctx, cellTimeout)
+// prepareOneKey fills empty tables with tasks that all have one resource key with the given limits. The caller closes the pool.
+func (e *env) prepareOneKey(ctx context.Context, limits string, tasks int) (*instance, *pgxpool.Pool, queue, error) {
+	i, err := e.instance(ctx, pgqueueSystem(), "")
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if err := i.empty(ctx); err != nil {
+		return nil, nil, nil, err
+	}
+	pool, q, err := i.connect(ctx, 1)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	_, err = pool.Exec(ctx, "select pgqueue.declare_scope($1, "+limits+")", oneKey)
+	if err := errors.Join(err, loadOneKey(ctx, q, tasks), i.vacuum(ctx)); err != nil {
+		pool.Close()
+		return nil, nil, nil, err
+	}
+	return i, pool, q, nil
+}
+
+// leaveOneKey checks the task counts and empties the tables.
+func (i *instance) leaveOneKey(ctx context.Context, q queue, want counts) error {
+	found, err := q.count(ctx)
+	if err != nil {
+		return err
+	}
+	if found != want {
+		return fmt.Errorf("%d tasks are pending and %d settled, not %d and %d", found.pending, found.settled, want.pending, want.settled)
+	}
+	return i.leave(ctx, false)
+}
+
+// workUntil runs workers, each with a pool of its own, until they have settled so many tasks or the time limit has passed.
+func (i *instance) workUntil(ctx context.Context, tasks int, limit time.Duration, handle func()) error {
+	working, stop := context.WithTimeout(ctx, limit)
 	defer stop()
 	var handled atomic.Int64
 	errs := make([]error, keyWorkers)

@@ -13,16 +13,16 @@ const (
 	steadyPayload = 1000
 	// trialRetention makes the trial run prune too.
 	trialRetention = 5 * time.Second
-	trialLength    = 40 * time.Second
+	trialLength    = 20 * time.Second
 )
 
 // W17: the highest throughput that a system sustains while it prunes a large history and is monitored.
 func workload17() workload {
 	return workload{"W17", "steady state", func(e *env) []group {
-		if e.steady.length == 0 {
+		if e.long.length == 0 {
 			return nil
 		}
-		g := group{Name: fmt.Sprintf("steady state for %s over %d finished tasks", e.steady.length, e.steady.history), rounds: 1, payload: steadyPayload}
+		g := group{Name: fmt.Sprintf("steady state for %s over %d finished tasks", e.long.length, e.long.history), rounds: 1, payload: steadyPayload}
 		for _, s := range steadySystems() {
 			if len(e.available([]system{s.system})) > 0 {
 				g.Variants = append(g.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.steadyState(ctx, s) }})
@@ -30,13 +30,6 @@ func workload17() workload {
 		}
 		return []group{g}
 	}}
-}
-
-// steadyScale is the size of W17.
-type steadyScale struct {
-	length     time.Duration // per system; 0 skips the workload
-	peerLength time.Duration // for the other queues, if not 0
-	history    int
 }
 
 // steadyState measures one system. Its history stays the same size only if tasks expire as fast as they finish, so a trial run finds that rate first.
@@ -47,12 +40,12 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 	}
 	var retention time.Duration
 	if system.preload != "" {
-		trial, err := e.sustain(ctx, system, i, min(trialLength, e.steady.length), trialRetention)
+		trial, err := e.sustain(ctx, system, i, min(trialLength, e.long.length), trialRetention)
 		if err != nil {
 			return s, fmt.Errorf("trial run: %w", err)
 		}
 		began := time.Now()
-		oldest, err := e.preload(ctx, system, i, time.Duration(float64(e.steady.history)/trial.Rate*float64(time.Second)))
+		oldest, err := e.preload(ctx, system, i, time.Duration(float64(e.long.history)/trial.Rate*float64(time.Second)))
 		if err != nil {
 			return s, fmt.Errorf("load the history: %w", err)
 		}
@@ -61,20 +54,10 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 	} else if err := e.checkpoint(ctx); err != nil {
 		return s, err
 	}
-	if system.name != mine && e.steady.peerLength != 0 {
-		return e.sustain(ctx, system, i, e.steady.peerLength, retention)
+	if system.name != mine {
+		return e.sustain(ctx, system, i, e.long.peerLength, retention)
 	}
-	return e.sustain(ctx, system, i, e.steady.length, retention)
-}
-
-// point is one interval of a steady-state run. Sizes are those at its end.
-type point struct {
-	Seconds      float64  `json:"seconds"`
-	Rate         float64  `json:"tasks_per_second"`
-	P99          *float64 `json:"p99_ms,omitempty"` // nil if no sampled task started
-	TableMB      float64  `json:"table_megabytes"`
-	WorkerMB     float64  `json:"worker_megabytes"`
-	WorkerPeakMB float64  `json:"worker_peak_megabytes"`
+	return e.sustain(ctx, system, i, e.long.length, retention)
 }
 
 // summarize reduces a timeline of at least four equally long intervals to the figures that have targets.

@@ -31,6 +31,9 @@ func steadySystems() []steadySystem {
 	graphile.open = graphileSQLSystem().open // its faster way to enqueue; the worker process finds the tuned system by name
 	own, river := pgqueueSystem(), riverTunedSystem()
 	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
+	deleting := pgqueueForgetfulSystem()
+	deleting.open = own.open // the worker process sets the retention
+	const metrics = "select * from pgqueue.metrics; select * from pgqueue.counters"
 	return []steadySystem{{
 		system: own,
 		preload: `insert into pgqueue.task_history (namespace, id, name, queue, priority, max_attempts, run_after, created_at, started_at, finished_at,
@@ -38,8 +41,11 @@ func steadySystems() []steadySystem {
 			select 'default', pgqueue._new_id(at), 'order', 'default', 0, 10, at, at, at, at,
 				'SUCCESSFUL', 1, 1, md5('lease')::uuid, 'bench:1', pgqueue._lock_key('order', key), key, payload`,
 		recount: "select pgqueue.recount_tasks()",
-		scrape:  "select * from pgqueue.metrics; select * from pgqueue.counters",
+		scrape:  metrics,
 		ages:    "select greatest(now() - min(finished_at), '0'), greatest(now() - min(finished_at) filter (where claimable is not null), '0') from pgqueue.task",
+	}, {
+		system: deleting,
+		scrape: metrics,
 	}, {
 		system: river,
 		preload: `insert into river_job (state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, kind, args,
@@ -61,7 +67,7 @@ func (e *env) preload(ctx context.Context, system steadySystem, i *instance, spa
 		var took time.Duration
 		load := func(part int, from, to time.Time) error {
 			defer func(began time.Time) { took = time.Since(began) }(time.Now())
-			first, last := part*e.steady.history/parts+1, (part+1)*e.steady.history/parts
+			first, last := part*e.long.history/parts+1, (part+1)*e.long.history/parts
 			if _, err := conn.Exec(ctx, system.preload+pastTasks, first, last, from, to, orderNote); err != nil {
 				return err
 			}

@@ -21,10 +21,10 @@ type workerSpec struct {
 	System      string        `json:"system"`
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
-	Warm        int           `json:"warm"`    // tasks to handle, with a worker of their own, before it is ready
-	Mark        int           `json:"mark"`    // report the time at each so many tasks
-	Hold        time.Duration `json:"hold"`    // how long a handler takes
-	Sampled     bool          `json:"sampled"` // report the start of sampled tasks
+	Warm        int           `json:"warm"`         // tasks to handle, with a worker of their own, before it is ready
+	Mark        int           `json:"mark"`         // report the time at each so many tasks
+	Hold        time.Duration `json:"hold"`         // how long a handler takes
+	SampleEvery int           `json:"sample_every"` // if set, report the start of every so many tasks, by their number
 	Retention   time.Duration `json:"retention"`
 	Length      time.Duration `json:"length"` // of the cell, if it is known
 }
@@ -106,7 +106,8 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 		}
 		hold(spec.Hold)
 	}}
-	if spec.Sampled {
+	if spec.SampleEvery > 0 {
+		config.sampleEvery = spec.SampleEvery
 		config.sample = func(number int) { marks <- event{Event: eventSample, Number: number, At: time.Now().UnixNano()} }
 	}
 	err = q.work(working, config)

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	liveProducers = 8
+	liveSampling  = 3 // coprime with the number of tenants, so that samples include all of them
+	liveInterval  = 30 * time.Second
+	liveWarmUp    = 5 * time.Second
+)
+
+// W24: live traffic at a fixed rate, first without an old snapshot and then with one.
+func workload24() workload {
+	return workload{"W24", "live traffic with an old snapshot", func(e *env) []group {
+		if e.long.length == 0 {
+			return nil
+		}
+		g := group{Name: fmt.Sprintf("%d tasks/s, with an old snapshot after the first %s", e.long.rate, e.long.baseline), rounds: 1}
+		for _, s := range e.available([]system{pgqueueSystem(), pgqueueTenantsSystem(), riverTunedSystem(), graphileTunedSystem()}) {
+			length := e.long.length
+			if s.module != pgqueueSystem().module {
+				length = e.long.peerLength
+			}
+			g.Variants = append(g.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) {
+				return e.liveWithSnapshot(ctx, s, length)
+			}})
+		}
+		return []group{g}
+	}}
+}
+
+func (e *env) liveWithSnapshot(ctx context.Context, system system, length time.Duration) (s sample, err error) {
+	i, err := e.instance(ctx, system, " W24")
+	if err != nil {
+		return s, err
+	}
+	spec := workerSpec{Mark: 1, SampleEvery: liveSampling, Length: e.long.baseline + length}
+	return i.runTraffic(ctx, liveProducers+1, spec, func(ctx context.Context, r *traffic) (s sample, err error) {
+		var calls atomic.Int64
+		began, done := time.Now(), make(chan struct{})
+		nextCall := func() time.Time {
+			return began.Add(time.Duration(calls.Add(1)) * time.Second / time.Duration(e.long.rate))
+		}
+		load, ctx := errgroup.WithContext(ctx)
+		for range liveProducers {
+			load.Go(func() error { return r.enqueueAt(ctx, nextCall, done) })
+		}
+		load.Go(func() (err error) {
+			defer close(done)
+			s, err = e.recordSnapshot(ctx, i, r, length)
+			return err
+		})
+		err = load.Wait()
+		return s, err
+	})
+}
+
+// enqueueAt enqueues one task at each time that next returns, however large the backlog is.
+func (r *traffic) enqueueAt(ctx context.Context, next func() time.Time, done <-chan struct{}) error {
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-time.After(time.Until(next())):
+		}
+		number, _ := r.send(math.MaxInt)
+		if _, err := r.queue.enqueue(ctx, number); err != nil {
+			return fmt.Errorf("enqueue: %w", err)
+		}
+	}
+}
+
+// recordSnapshot returns the sample of the time with the snapshot. The first point of its timeline is the baseline without it.
+func (e *env) recordSnapshot(ctx context.Context, i *instance, r *traffic, length time.Duration) (s sample, err error) {
+	if err := pause(ctx, min(liveWarmUp, e.long.baseline)); err != nil {
+		return s, err
+	}
+	baseline, err := e.record(ctx, r, e.long.baseline, 1)
+	if err != nil {
+		return s, err
+	}
+	release, err := i.holdSnapshot(ctx)
+	if err != nil {
+		return s, err
+	}
+	s, err = e.record(ctx, r, length, max(4, int(length/liveInterval)))
+	if err := errors.Join(err, release()); err != nil {
+		return s, err
+	}
+	baseline.Timeline[0].Seconds = 0
+	s.Timeline = append(baseline.Timeline, s.Timeline...)
+	s.Extra["offered_per_second"] = float64(e.long.rate)
+	return s, nil
+}
+
+// liveFigures are the figures of W24, with the factor by which each may exceed its baseline.
+var liveFigures = []struct {
+	name  string
+	of    func(point) float64
+	limit float64
+}{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
+
+// extremes returns a figure of a W24 sample without the snapshot, in the last interval and in the worst. worst is NaN if an interval has no figure.
+func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
+	values := make([]float64, len(s.Timeline))
+	for n, p := range s.Timeline {
+		values[n] = of(p)
+	}
+	return values[0], values[len(values)-1], slices.Max(values[1:])
+}
+
+func liveSnapshotBars(g group, t *targets) {
+	for _, name := range []string{mine, pgqueueTenantsSystem().name} {
+		for _, s := range g.samples(name) {
+			for _, f := range liveFigures {
+				baseline, _, worst := extremes(s, f.of)
+				t.atMost(f.limit, name+": "+f.name+", worst interval / without the snapshot", worst/baseline)
+			}
+			t.atLeast(0.99, name+": rate / offered rate", s.Rate/s.Extra["offered_per_second"])
+		}
+	}
+}
+
+func liveSnapshotRemarks(s sample) []string {
+	list := []string{fmt.Sprintf("snapshot for %.0f s", s.Seconds)}
+	for _, f := range liveFigures {
+		baseline, last, worst := extremes(s, f.of)
+		list = append(list, fmt.Sprintf("%s %s before / %s last / %s worst", f.name, number(baseline, 1), number(last, 1), number(worst, 1)))
+	}
+	return list
+}

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// keyBacklog is the number of tasks loaded per second of the run. One key starts fewer, because each start waits for two commits.
+const keyBacklog = 1500
+
+// W25: the rate of one resource key of capacity 1 that has a backlog, with an old snapshot and without.
+func workload25() workload {
+	return workload{"W25", "one resource key with an old snapshot", func(e *env) []group {
+		g := group{Name: fmt.Sprintf("one resource key of capacity 1 with a backlog, for %s with an old snapshot", e.keyLength), rounds: 1}
+		for _, name := range []string{mine, mine + alone} {
+			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
+				return e.drainKey(ctx, name == mine)
+			}})
+		}
+		return []group{g}
+	}}
+}
+
+// drainKey measures the rate of the whole run, and of each quarter of it.
+func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error) {
+	tasks := int(keyBacklog*e.keyLength.Seconds()) + 1
+	i, pool, q, err := e.prepareOneKey(ctx, "capacity => 1", tasks+1)
+	if err != nil {
+		return s, err
+	}
+	defer pool.Close()
+	// Claims first find out that the backlog has to wait. That one-time cost is left out.
+	if err := holdOneKey(ctx, pool); err != nil {
+		return s, err
+	}
+	_, err = pool.Exec(ctx, "select pgqueue.complete(id, lease_number) from pgqueue.task_live where status = 'RUNNING'")
+	if err := errors.Join(err, i.vacuum(ctx)); err != nil {
+		return s, err
+	}
+	release := func() error { return nil }
+	if snapshot {
+		if release, err = i.holdSnapshot(ctx); err != nil {
+			return s, err
+		}
+	}
+	var quarters [4]atomic.Int64
+	var handled atomic.Int64
+	start, err := e.read(ctx)
+	if err == nil {
+		err = i.workUntil(ctx, tasks, e.keyLength, func() {
+			handled.Add(1)
+			if n := int(4 * time.Since(start.at) / e.keyLength); n < len(quarters) {
+				quarters[n].Add(1)
+			}
+		})
+	}
+	if err := errors.Join(err, release()); err != nil {
+		return s, err
+	}
+	settled := int(handled.Load())
+	if settled == tasks {
+		return s, fmt.Errorf("the backlog of %d tasks ran out", tasks)
+	}
+	if s, err = e.since(ctx, start, settled, time.Since(start.at)); err != nil {
+		return s, err
+	}
+	for n := range quarters {
+		s.Windows = append(s.Windows, float64(quarters[n].Load())/(e.keyLength/4).Seconds())
+	}
+	return s, i.leaveOneKey(ctx, q, counts{tasks - settled, settled + 1})
+}
+
+func keySnapshotBars(g group, t *targets) {
+	t.atLeast(0.5, "rate, with / alone", t.ratioTo(mine+alone, rate))
+	t.atLeast(0.5, "rate of the last quarter, with / alone", t.ratioTo(mine+alone, lastWindow))
+}
