@@ -11,7 +11,8 @@ select 'bloat', 'WARNING'::pgqueue.severity, null::text,
 		pg_size_pretty(r.size), pg_size_pretty(r.needed)),
 	case r.relkind
 		when 'i' then format('`reindex index concurrently pgqueue.%s`', r.relname)
-		else format('New rows will reuse the space. To reclaim it, run `vacuum full pgqueue.%s`, which locks the table, or pg_repack, which does not.', r.relname)
+		else format('Queue tables keep their peak size, and new rows will reuse the space. To reclaim it, run `vacuum full pgqueue.%s`, '
+			'which locks the table, or pg_repack, which does not.', r.relname)
 	end
 from (
 	select c.relkind, c.relname, pg_relation_size(c.oid) as size,
