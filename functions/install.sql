@@ -458,6 +458,7 @@
 -- step
 {{ template "step/_check_step_limits.sql" . }}
 {{ template "step/_check_steps_later.sql" . }}
+{{ template "step/_hold_steps.sql" . }}
 {{ template "step/_add_step.sql" . }}
 {{ template "step/_delete_steps.sql" . }}
 {{ template "step/_open_waits.sql" . }}
@@ -468,10 +469,13 @@
 {{ template "step/_await.sql" . }}
 {{ template "step/_signalled_holder.sql" . }}
 {{ template "step/save_step.sql" . }}
+{{ template "step/save_step_error.sql" . }}
+{{ template "step/delete_step_errors.sql" . }}
 {{ template "step/list_steps.sql" . }}
 {{ template "step/get_checkpoint.sql" . }}
 {{ template "step/sleep.sql" . }}
 {{ template "step/await_signal.sql" . }}
+{{ template "step/await_any_signal.sql" . }}
 {{ template "step/send_signal.sql" . }}
 
 -- citus

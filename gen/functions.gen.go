@@ -105,7 +105,8 @@ const (
 // StepState is the enum pgqueue.step_state.
 //
 // DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline
-// came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it.
+// came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from
+// save_step_error; returned only on request.
 type StepState string
 
 // Values of StepState.
@@ -114,6 +115,7 @@ const (
 	StepStateWaiting  StepState = "WAITING"
 	StepStateTimedOut StepState = "TIMED_OUT"
 	StepStateUnread   StepState = "UNREAD"
+	StepStateFailed   StepState = "FAILED"
 )
 
 // TaskStatus is the enum pgqueue.task_status.
@@ -974,6 +976,27 @@ func signalReceiptTargets(r *SignalReceipt) []any {
 	}
 }
 
+// SignalWait is a row of pgqueue.signal_wait.
+//
+// The result of await_any_signal.
+type SignalWait struct {
+	State StepState
+	// If the state is DONE, the name of the signal that was received.
+	Signal *string
+	// That signal's value.
+	Value json.RawMessage
+	// If the state is WAITING, the delay to pass to snooze.
+	Delay *time.Duration
+}
+
+const signalWaitColumns = "r.state, r.signal, r.value, r.delay"
+
+func signalWaitTargets(r *SignalWait) []any {
+	return []any{
+		&r.State, &r.Signal, (*[]byte)(&r.Value), &r.Delay,
+	}
+}
+
 // StuckHandler is a row of pgqueue.stuck_handler.
 //
 // A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
@@ -1434,6 +1457,39 @@ func ArchiveStep(ctx context.Context, db DB, p ArchiveStepParams) (bool, error) 
 	return one(ctx, db, "r", "pgqueue.archive_step", &a, value[bool])
 }
 
+// AwaitAnySignalParams are the arguments of pgqueue.await_any_signal. What is nil is left out and takes the function's default.
+type AwaitAnySignalParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Signals     []string
+	Timeout     time.Duration
+
+	Namespace *string
+}
+
+// AwaitAnySignal calls pgqueue.await_any_signal.
+//
+// Like await_signal, but the wait has a name of its own and receives the earliest of one or more signals. A timeout ends only
+// this wait: the signals can still be sent, and a wait with another name receives them. Receiving a signal does not remove it.
+// The wait times out if no signal has been committed when it is checked after its deadline.
+//
+// task_id, lease_number: from claim. name: as for save_step. signals: 1 to 100 names. timeout: 0 to 3650 days. namespace:
+// default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument, too many steps, or await_signal has
+// timed out on one of the signals and none was sent.
+func AwaitAnySignal(ctx context.Context, db DB, p AwaitAnySignalParams) (SignalWait, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("signals", "text[]", p.Signals)
+	a.add("timeout", "interval", p.Timeout)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, signalWaitColumns, "pgqueue.await_any_signal", &a, signalWaitTargets)
+}
+
 // AwaitSignalParams are the arguments of pgqueue.await_signal. What is nil is left out and takes the function's default.
 type AwaitSignalParams struct {
 	TaskID      uuid.UUID
@@ -1448,7 +1504,8 @@ type AwaitSignalParams struct {
 //
 // Begins or checks a wait for a named signal; see send_signal. The first call fixes the deadline. Returns DONE with the
 // signal's value, or TIMED_OUT, and the same on every later attempt. If it returns WAITING, end the handler and call snooze
-// with the returned delay: the task runs again when the signal arrives or the deadline passes.
+// with the returned delay: the task runs again when the signal arrives or the deadline passes. After a timeout the signal is
+// TOO_LATE; to wait for it again, use await_any_signal throughout.
 //
 // task_id, lease_number: from claim. name: as for save_step. timeout: 0 to 3650 days. namespace: default 'default'.
 //
@@ -1909,6 +1966,33 @@ func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64
 	optional(&a, "force", "boolean", p.Force)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.delete_namespace", &a, value[int64])
+}
+
+// DeleteStepErrorsParams are the arguments of pgqueue.delete_step_errors. What is nil is left out and takes the function's
+// default.
+type DeleteStepErrorsParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+
+	Names     []string
+	Namespace *string
+}
+
+// DeleteStepErrors calls pgqueue.delete_step_errors.
+//
+// Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing
+// the attempt because of such an error. It never deletes a result.
+//
+// task_id, lease_number: from claim. names: the steps; default all. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number.
+func DeleteStepErrors(ctx context.Context, db DB, p DeleteStepErrorsParams) (int, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	optionalSlice(&a, "names", "text[]", p.Names)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.delete_step_errors", &a, value[int])
 }
 
 // DiagnoseParams are the arguments of pgqueue.diagnose. What is nil is left out and takes the function's default.
@@ -2596,6 +2680,7 @@ type GetCheckpointParams struct {
 	LeaseNumber int
 
 	Namespace *string
+	Errors    *bool
 }
 
 // GetCheckpoint calls pgqueue.get_checkpoint.
@@ -2603,7 +2688,8 @@ type GetCheckpointParams struct {
 // Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once
 // per attempt, before the first step.
 //
-// task_id, lease_number: from claim. namespace: default 'default'.
+// task_id, lease_number: from claim. namespace: default 'default'. errors: include the errors of save_step_error, as steps in
+// state FAILED; default false.
 //
 // Errors: PQ011 the task is no longer running under this lease number.
 func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheckpoint, error) {
@@ -2611,6 +2697,7 @@ func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheck
 	a.add("task_id", "uuid", p.TaskID)
 	a.add("lease_number", "integer", p.LeaseNumber)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "errors", "boolean", p.Errors)
 	return one(ctx, db, taskCheckpointColumns, "pgqueue.get_checkpoint", &a, taskCheckpointTargets)
 }
 
@@ -3094,16 +3181,19 @@ type ListStepsParams struct {
 	TaskID uuid.UUID
 
 	Namespace *string
+	Errors    *bool
 }
 
 // ListSteps calls pgqueue.list_steps.
 //
 // Lists a task's steps, sleeps and waits in the order in which its handler reached them, followed by the signals that it has
-// not waited for yet. Returns no rows for an unknown task. namespace: default 'default'.
+// not waited for yet. Returns no rows for an unknown task. namespace: default 'default'. errors: include the errors of
+// save_step_error, as steps in state FAILED; default false.
 func ListSteps(ctx context.Context, db DB, p ListStepsParams) ([]TaskStep, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "errors", "boolean", p.Errors)
 	return many(ctx, db, taskStepColumns, "pgqueue.list_steps", &a, taskStepTargets)
 }
 
@@ -3884,6 +3974,36 @@ func SaveStep(ctx context.Context, db DB, p SaveStepParams) (SavedStep, error) {
 	return one(ctx, db, savedStepColumns, "pgqueue.save_step", &a, savedStepTargets)
 }
 
+// SaveStepErrorParams are the arguments of pgqueue.save_step_error. What is nil is left out and takes the function's default.
+type SaveStepErrorParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Error       json.RawMessage
+
+	Namespace *string
+}
+
+// SaveStepError calls pgqueue.save_step_error.
+//
+// Stores the error of a step that the handler continues without, so that later runs take the same branch; see get_checkpoint.
+// Call it before the next step or wait. It replaces an earlier error, and save_step replaces it. Returns false, and stores
+// nothing, if the step has a result.
+//
+// task_id, lease_number: from claim. name: as for save_step. error: an object with a string "message" and any other members,
+// which counts toward the limits of save_step. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or a limit is exceeded.
+func SaveStepError(ctx context.Context, db DB, p SaveStepErrorParams) (bool, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("error", "jsonb", p.Error)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.save_step_error", &a, value[bool])
+}
+
 // ScheduleWarningParams are the arguments of pgqueue.schedule_warning. What is nil is left out and takes the function's
 // default.
 type ScheduleWarningParams struct {
@@ -3951,12 +4071,12 @@ type SendSignalParams struct {
 
 // SendSignal calls pgqueue.send_signal.
 //
-// Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal. An early signal is kept, as
-// is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only
-// SENT stores anything.
+// Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An
+// early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the
+// returned disposition: only SENT stores anything.
 //
-// The signal takes effect on commit. Until then the wait cannot time out, and other senders of the same signal wait. Workers
-// are not blocked.
+// The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait.
+// Workers are not blocked.
 //
 // name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in
 // total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default

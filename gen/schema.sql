@@ -40,8 +40,9 @@ create type pgqueue.signal_disposition as enum ('SENT', 'DUPLICATE', 'TOO_LATE',
 create type pgqueue.step_kind as enum ('STEP', 'SLEEP', 'SIGNAL');
 
 -- DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline came before
--- the signal. UNREAD: a signal was sent, and the handler has yet to receive it.
-create type pgqueue.step_state as enum ('DONE', 'WAITING', 'TIMED_OUT', 'UNREAD');
+-- the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from save_step_error;
+-- returned only on request.
+create type pgqueue.step_state as enum ('DONE', 'WAITING', 'TIMED_OUT', 'UNREAD', 'FAILED');
 
 -- The state of a task. READY: waiting, scheduled or in retry backoff. RUNNING: claimed under a lease. SUCCESSFUL, FAILED, LOST and
 -- DISCARDED tasks are finished (settled) and hold no active key.
@@ -541,6 +542,17 @@ create table pgqueue.signal_receipt ( -- type
 	status pgqueue.task_status
 );
 
+-- The result of await_any_signal.
+create table pgqueue.signal_wait ( -- type
+	state pgqueue.step_state not null,
+	-- If the state is DONE, the name of the signal that was received.
+	signal text,
+	-- That signal's value.
+	value jsonb,
+	-- If the state is WAITING, the delay to pass to snooze.
+	delay interval
+);
+
 -- A task that is still RUNNING after its timeout or cancellation, see list_stuck_handlers.
 create table pgqueue.stuck_handler ( -- type
 	-- The namespace.
@@ -887,9 +899,22 @@ create function pgqueue.adopt_pending(task_name text, namespace text default nul
 -- them. Returns true if it should be called again immediately.
 create function pgqueue.archive_step(namespace text default null) returns boolean;
 
+-- Like await_signal, but the wait has a name of its own and receives the earliest of one or more signals. A timeout ends only this wait:
+-- the signals can still be sent, and a wait with another name receives them. Receiving a signal does not remove it. The wait times out if
+-- no signal has been committed when it is checked after its deadline.
+create function pgqueue.await_any_signal(
+	task_id uuid,
+	lease_number integer,
+	name text,
+	signals text[],
+	timeout interval,
+	namespace text default null
+) returns pgqueue.signal_wait;
+
 -- Begins or checks a wait for a named signal; see send_signal. The first call fixes the deadline. Returns DONE with the signal's value, or
 -- TIMED_OUT, and the same on every later attempt. If it returns WAITING, end the handler and call snooze with the returned delay: the task
--- runs again when the signal arrives or the deadline passes.
+-- runs again when the signal arrives or the deadline passes. After a timeout the signal is TOO_LATE; to wait for it again, use
+-- await_any_signal throughout.
 create function pgqueue.await_signal(
 	task_id uuid,
 	lease_number integer,
@@ -1015,6 +1040,15 @@ create function pgqueue.declare_task(
 -- retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other
 -- namespaces are not blocked.
 create function pgqueue.delete_namespace(force boolean default null, namespace text default null) returns bigint;
+
+-- Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt
+-- because of such an error. It never deletes a result.
+create function pgqueue.delete_step_errors(
+	task_id uuid,
+	lease_number integer,
+	names text[] default null,
+	namespace text default null
+) returns integer;
 
 -- Checks for problems that stall, slow down or bloat the queue. Returns one row per finding with a suggested fix, most severe first, and an
 -- OK row for each check that passed. It reads only indexes, statistics, the catalog and a bounded number of tasks, so it can run every
@@ -1234,7 +1268,12 @@ create function pgqueue.forget_window(task_name text, window_key text, namespace
 
 -- Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once per attempt,
 -- before the first step.
-create function pgqueue.get_checkpoint(task_id uuid, lease_number integer, namespace text default null) returns pgqueue.task_checkpoint;
+create function pgqueue.get_checkpoint(
+	task_id uuid,
+	lease_number integer,
+	namespace text default null,
+	errors boolean default null
+) returns pgqueue.task_checkpoint;
 
 -- Returns a task's status, result and last error, without its payload. Returns no row if the task is unknown, pruned or uncommitted.
 -- Knowing the ID is enough, so a producer whose enqueue was deduplicated can read the result too.
@@ -1351,8 +1390,9 @@ create function pgqueue.list_scopes(max_scopes integer default null, namespace t
 create function pgqueue.list_settled(task_ids uuid[], namespace text default null) returns setof pgqueue.settled_task;
 
 -- Lists a task's steps, sleeps and waits in the order in which its handler reached them, followed by the signals that it has not waited for
--- yet. Returns no rows for an unknown task. namespace: default 'default'.
-create function pgqueue.list_steps(task_id uuid, namespace text default null) returns setof pgqueue.task_step;
+-- yet. Returns no rows for an unknown task. namespace: default 'default'. errors: include the errors of save_step_error, as steps in state
+-- FAILED; default false.
+create function pgqueue.list_steps(task_id uuid, namespace text default null, errors boolean default null) returns setof pgqueue.task_step;
 
 -- Lists tasks of live workers that are still RUNNING 5 seconds after their timeout, or one lease length plus 5 seconds after their
 -- cancellation. A task passed to report_stuck is listed without these delays.
@@ -1570,6 +1610,17 @@ create function pgqueue.save_step(
 	namespace text default null
 ) returns pgqueue.saved_step;
 
+-- Stores the error of a step that the handler continues without, so that later runs take the same branch; see get_checkpoint. Call it
+-- before the next step or wait. It replaces an earlier error, and save_step replaces it. Returns false, and stores nothing, if the step has
+-- a result.
+create function pgqueue.save_step_error(
+	task_id uuid,
+	lease_number integer,
+	name text,
+	error jsonb,
+	namespace text default null
+) returns boolean;
+
 -- Checks a task type before you enqueue it from pg_cron or cron. Returns a warning if the type is declared unique, or null when it is not.
 -- Scheduled runs of a unique type are skipped while another task holds the key.
 create function pgqueue.schedule_warning(task_name text, namespace text default null) returns text;
@@ -1582,8 +1633,9 @@ create function pgqueue.schema_version() returns integer;
 -- to approve.
 create function pgqueue.seal_group(group_id uuid, needs_success boolean default null, namespace text default null) returns void;
 
--- Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal. An early signal is kept, as is one for
--- an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything.
+-- Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is
+-- kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only
+-- SENT stores anything.
 create function pgqueue.send_signal(
 	name text,
 	value jsonb default null,
@@ -2021,7 +2073,10 @@ create table pgqueue.step ( -- table
 	created_at timestamptz not null,
 	saved_at timestamptz,
 	deadline timestamptz,
-	result jsonb
+	result jsonb,
+	-- The signals of await_any_signal, and once it is DONE only the one that it received. Null for await_signal, whose signal has the name of
+	-- the step.
+	signals text[]
 );
 
 -- Tasks with a signal or step that a concurrent snooze or deletion may have missed. Maintenance checks each once it is not running.

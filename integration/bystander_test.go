@@ -78,7 +78,9 @@ var bystanderCalls = map[string][]string{
 	"pause_queue": {`'{type}'`}, "resume_queue": {`'{type} paused'`}, "forget_window": {`'{type}', '{old window}'`},
 	"delete_namespace": {`namespace => '{type} gone'`}, "adopt_pending": {`'{type} active'`}, "declare_task": {`'{type} new'`, `'{type} active', active_key_selector => '$.id'`},
 
-	"save_step": {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
+	"save_step_error": {`'{run 1}', 1, 'e', jsonb_build_object('message', 'm')`}, "delete_step_errors": {`'{run 1}', 1`},
+	"await_any_signal": {`'{run 1}', 1, 'f', array['g'], '1 hour'`},
+	"save_step":        {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
 	"await_signal": {`'{run 1}', 1, 'c', '0'`}, "send_signal": {`'d', task_id => '{run 1}'`, `'d', task_name => '{type}', active_key => '{held}'`},
 
 	"grant_producer": {`'{role}'`, `'{role}', namespace => null`}, "grant_worker": {`'{role}'`}, "grant_reader": {`'{role}'`}, "grant_admin": {`'{role}'`},

@@ -4,13 +4,36 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"reflect"
 	"unicode/utf8"
 )
 
+// maxValueBytes limits results, progress, steps and signals. A payload's limit belongs to its type, so the database checks it.
+const maxValueBytes = 1 << 20
+
+// marshal is the encoder of every value that a task stores.
+func marshal(what string, v any) (json.RawMessage, error) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return nil, &Error{Code: "22023", Message: fmt.Sprintf("%s cannot be encoded as JSON: %v", what, err), err: errors.Join(ErrInvalidArgument, err)}
+	}
+	return text, nil
+}
+
+// encodeValue returns JSON that the database accepts as a result, progress, step or signal.
+func encodeValue(what string, v any) (json.RawMessage, error) {
+	text, err := marshal(what, v)
+	if err != nil {
+		return nil, err
+	}
+	return text, checkJSONSize(what, text, maxValueBytes)
+}
+
 // encode returns the payload for args. It rejects arguments that encoding/json would silently drop or make equal to others.
 func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
-	payload, err := json.Marshal(args)
+	payload, err := marshal("payload", args)
 	if err != nil {
 		return nil, err
 	}

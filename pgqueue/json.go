@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 )
 
 func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
@@ -13,6 +15,11 @@ func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 // checkJSON refuses what PostgreSQL's jsonb cannot hold: bad syntax, U+0000, lone surrogates, bytes that are not UTF-8, numbers
 // beyond numeric. A number such as 1e131000 is short here and long in the database, where every call of a batch would wait for it.
 func checkJSON(what string, text json.RawMessage) error {
+	return checkJSONSize(what, text, mostJSON)
+}
+
+// checkJSONSize is checkJSON with a limit on the size, which it counts as the database does.
+func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	if text == nil {
 		return nil
 	}
@@ -25,67 +32,21 @@ func checkJSON(what string, text json.RawMessage) error {
 	if bad := badEscape(text); bad != "" {
 		return invalidArgument("%s has %s, which PostgreSQL's JSON cannot hold", what, bad)
 	}
-	bad, length := checkNumbers(text)
+	size, bad := jsonb.Size(text)
 	if bad != nil {
 		return invalidArgument("%s has the number %s, which PostgreSQL's JSON cannot hold", what, clip(bad))
 	}
-	if length > mostJSON {
+	if size > mostJSON {
 		return invalidArgument("%s has, with its numbers written out, more than the %d bytes that PostgreSQL's JSON can hold", what, mostJSON)
+	}
+	if size > limit {
+		return invalidArgument("%s has %d bytes, at most %d are allowed", what, size, limit)
 	}
 	return nil
 }
 
 // mostJSON is how many bytes of text a jsonb value can have, and so the largest limit that a task type can declare for its payload.
 const mostJSON = 1<<28 - 1
-
-// checkNumbers looks at the numbers in valid JSON text: bad is the first that is too large or too fine for PostgreSQL's numeric, length is that of all
-// numbers as PostgreSQL writes them, without exponents.
-func checkNumbers(text []byte) (bad []byte, length int) {
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			for i++; text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		case c == '-' || c >= '0' && c <= '9':
-			end := i + 1
-			for end < len(text) && strings.IndexByte("0123456789+-.eE", text[end]) >= 0 {
-				end++
-			}
-			digits, fits := writtenOut(string(text[i:end]))
-			if !fits {
-				return text[i:end], length
-			}
-			length += digits
-			i = end - 1
-		}
-	}
-	return nil, length
-}
-
-// writtenOut counts the digits that a number has without its exponent, and tells whether numeric can hold them: 131,072 before the point and 16,383
-// after it.
-func writtenOut(number string) (digits int, fits bool) {
-	const mostBefore, mostAfter, mostExponent = 131072, 16383, 1<<30 - 2
-	number = strings.TrimPrefix(number, "-")
-	exponent := 0
-	if e := strings.IndexAny(number, "eE"); e >= 0 {
-		var err error
-		if exponent, err = strconv.Atoi(number[e+1:]); err != nil || exponent > mostExponent || exponent < -mostExponent {
-			return 0, false
-		}
-		number = number[:e]
-	}
-	integer, fraction, _ := strings.Cut(number, ".")
-	after := max(len(fraction)-exponent, 0)
-	before := 1
-	if significant := strings.TrimLeft(integer+fraction, "0"); significant != "" {
-		before = max(len(significant)-len(fraction)+exponent, 1)
-	}
-	return before + after, before <= mostBefore && after <= mostAfter
-}
 
 // badEscape returns the first escape in valid JSON text that jsonb refuses, or "".
 func badEscape(text []byte) string {

@@ -39,8 +39,8 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 		f.text = fmt.Sprintf("the handler returned a broken error of type %T: it wraps itself", err)
 		return f, false
 	}
-	if s, found := errors.AsType[snooze](err); found {
-		f.directives = append(f.directives, s)
+	if s, found := snoozeIn(err); found {
+		f.directives = append(f.directives, snooze{delay: s.delay})
 	}
 	if errors.As(err, new(discard)) {
 		f.directives = append(f.directives, Discard(nil))
@@ -57,16 +57,18 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 }
 
 func wrapsDeeper(err error, depth int) bool {
-	if depth == 0 {
-		return true
-	}
-	switch e := err.(type) { //nolint:errorlint // it walks the chain itself
+	return depth == 0 || slices.ContainsFunc(causesOf(err), func(part error) bool { return wrapsDeeper(part, depth-1) })
+}
+
+// causesOf returns the errors that err wraps directly.
+func causesOf(err error) (causes []error) {
+	switch e := err.(type) { //nolint:errorlint // its callers walk the tree themselves
 	case interface{ Unwrap() error }:
-		return wrapsDeeper(e.Unwrap(), depth-1)
+		causes = []error{e.Unwrap()}
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(e.Unwrap(), func(part error) bool { return wrapsDeeper(part, depth-1) })
+		causes = slices.Clone(e.Unwrap())
 	}
-	return false
+	return slices.DeleteFunc(causes, func(cause error) bool { return cause == nil })
 }
 
 // panicked records the stack of a panic and returns the error that the attempt ends with.

@@ -5,31 +5,42 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// ErrSignalTimeout is returned by AwaitSignal if the deadline came before the signal.
+// ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if the deadline came before a signal.
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
-// Step returns the stored result of the named step, or runs f and stores its result as JSON. An error is not stored.
+// Step returns the stored result of the named step, or runs f and stores its result as JSON. A result that cannot be stored and decoded discards the task.
 //
 // f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every attempt,
 // to the external system. For writes to the queue's database, use [StepTx].
 //
-// Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. Steps may run concurrently.
+// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, the error is stored, and later runs
+// get a copy that works with errors.Is and errors.As. An error that comes from no step, sleep or wait retries all failed steps.
+//
+// Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. They may run concurrently; see [Sleep].
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
-	return step[R](ctx, steps, name, func() (json.RawMessage, error) {
-		text, err := encodeStep(f(ctx, uuid.NewSHA1(steps.earlier.Generation, []byte(name)).String()))
-		if err != nil {
-			return nil, err
+	return step[R](ctx, steps, name, func() (_ json.RawMessage, failure, err error) {
+		result, failure := f(ctx, uuid.NewSHA1(steps.earlier.Generation, []byte(name)).String())
+		if failure != nil {
+			return nil, failure, nil
 		}
-		return steps.store.Save(ctx, name, text)
+		text, err := encodeValue("result", result)
+		if err == nil {
+			text, err = steps.store.Save(ctx, name, text)
+		}
+		return text, nil, err
 	})
 }
 
@@ -38,64 +49,110 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 // If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
 func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, tx pgx.Tx) (R, error)) (R, error) {
 	steps := task.steps()
-	return step[R](ctx, steps, name, func() (json.RawMessage, error) {
-		return steps.store.SaveTx(ctx, name, func(tx pgx.Tx) (json.RawMessage, error) { return encodeStep(f(ctx, tx)) })
+	return step[R](ctx, steps, name, func() (text json.RawMessage, failure, err error) {
+		text, err = steps.store.SaveTx(ctx, name, func(tx pgx.Tx) (json.RawMessage, error) {
+			var result R
+			if result, failure = f(ctx, tx); failure != nil {
+				return nil, failure
+			}
+			return encodeValue("result", result)
+		})
+		// A commit can be rejected because of f's writes, as by a deferred constraint.
+		if failure != nil || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
+			return text, err, nil
+		}
+		return nil, nil, err
 	})
+}
+
+// step decodes even a new result, so that every attempt sees the same value. execute returns the step's own error as failure, and as err the reason
+// why its outcome was not stored.
+func step[R any](ctx context.Context, steps *runSteps, name string, execute func() (_ json.RawMessage, failure, err error)) (result R, err error) {
+	defer func() { steps.note(err) }()
+	saved, err := steps.begin(ctx, checkpoint.Wait{Kind: gen.StepKindStep, Name: name})
+	if err != nil {
+		return result, err
+	}
+	switch saved.State {
+	case gen.StepStateFailed:
+		return result, steps.replay(name, saved.Result)
+	case gen.StepStateDone:
+		if err := json.Unmarshal(saved.Result, &result); err != nil { // retried, because a worker with other code may be able to
+			return result, fmt.Errorf("pgqueue: decode the result of step %q: %w", name, err)
+		}
+		return result, nil
+	}
+	text, failure, err := execute()
+	switch {
+	case failure != nil:
+		return result, steps.fail(ctx, name, failure)
+	case unstorable(err):
+		return result, steps.stop(Discard(fmt.Errorf(
+			"step %q ran, but its result cannot be stored; return a smaller or plainer value, such as an ID: %w", name, wrap(err))))
+	case err != nil:
+		return result, steps.stop(fmt.Errorf("step %q: %w", name, err))
+	}
+	if err := json.Unmarshal(text, &result); err != nil {
+		return result, steps.stop(Discard(fmt.Errorf(
+			"step %q ran, but its result cannot be read back; return a concrete type that encoding/json can decode: %w", name, err)))
+	}
+	return result, nil
+}
+
+// unstorable reports whether a value was rejected by the client, or by the server as bad data (class 22) or as beyond its limits (class 54).
+func unstorable(err error) bool {
+	server := serverError(err)
+	return errors.Is(err, ErrInvalidArgument) || server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54"))
 }
 
 // Sleep returns nil once d has passed since the task first reached this sleep. Until then it returns a [Snooze], which the handler must return.
 // The task then holds no worker slot and uses no attempt, and its handler runs again from the start when the sleep ends.
+//
+// To wait for several things at once, start a goroutine for each and return errors.Join of their errors. Each continues until it has to wait, and the
+// task resumes when the first can continue. A failure wins over a suspension.
 func Sleep[T any](ctx context.Context, task *Task[T], name string, d time.Duration) error {
-	_, err := task.steps().wait(ctx, gen.StepKindSleep, name, d)
+	_, err := task.steps().wait(ctx, checkpoint.Wait{Kind: gen.StepKindSleep, Name: name, Length: d})
 	return err
 }
 
 // AwaitSignal returns the value of the named signal, or ErrSignalTimeout if none was sent within timeout of when the task first reached this wait.
 // Later attempts get the same outcome. Until then it suspends the task as [Sleep] does. See [Client.Signal].
+//
+// After the timeout, senders get SignalTooLate. To wait for a signal more than once, use [AwaitAnySignal].
 func AwaitSignal[R, T any](ctx context.Context, task *Task[T], name string, timeout time.Duration) (signal R, err error) {
-	text, err := task.steps().wait(ctx, gen.StepKindSignal, name, timeout)
-	if err != nil {
-		return signal, err
-	}
-	if err := json.Unmarshal(text, &signal); err != nil {
-		return signal, fmt.Errorf("pgqueue: decode signal %q: %w", name, err)
-	}
-	return signal, nil
+	_, signal, err = receive[R](ctx, task.steps(), checkpoint.Wait{Kind: gen.StepKindSignal, Name: name, Length: timeout})
+	return signal, err
 }
 
-// step decodes even a new result, so that every attempt sees the same value.
-func step[R any](ctx context.Context, steps *runSteps, name string, save func() (json.RawMessage, error)) (result R, err error) {
-	saved, err := steps.begin(ctx, gen.StepKindStep, name)
-	if err != nil {
-		return result, err
+// AwaitAnySignal returns the name and value of the earliest of 1 to 100 signals. It is like [AwaitSignal], but the wait has a name of its own, and
+// its timeout does not close the signals: they can still be sent, and a later wait receives them. Receiving a signal does not remove it.
+func AwaitAnySignal[R, T any](
+	ctx context.Context, task *Task[T], name string, timeout time.Duration, signals ...string,
+) (signal string, value R, err error) {
+	if len(signals) == 0 || len(signals) > maxSignalsPerWait {
+		return "", value, invalidArgument("wait %q has %d signals, it must have 1 to %d", clip([]byte(name)), len(signals), maxSignalsPerWait)
 	}
-	if saved.State != gen.StepStateDone {
-		if saved.Result, err = save(); err != nil {
-			return result, fmt.Errorf("step %q: %w", name, err)
+	for _, signal := range signals {
+		if err := checkStepName(signal); err != nil {
+			return "", value, err
 		}
 	}
-	if err := json.Unmarshal(saved.Result, &result); err != nil {
-		return result, fmt.Errorf("pgqueue: decode the result of step %q: %w", name, err)
-	}
-	return result, nil
+	return receive[R](ctx, task.steps(), checkpoint.Wait{Kind: gen.StepKindSignal, Name: name, Length: timeout, Signals: slices.Clone(signals)})
 }
 
-func encodeStep(result any, err error) (json.RawMessage, error) {
+func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) (signal string, value R, err error) {
+	result, err := steps.wait(ctx, wait)
 	if err != nil {
-		return nil, err
+		return "", value, err
 	}
-	return encodeValue("result", result)
-}
-
-func encodeValue(what string, v any) (json.RawMessage, error) {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return nil, invalidArgument("%s cannot be encoded as JSON: %v", what, err)
+	if signal = wait.Name; result.Signal != nil {
+		signal = *result.Signal
 	}
-	if len(text) > mostResultBytes {
-		return nil, invalidArgument("%s has %d bytes, at most %d are allowed", what, len(text), mostResultBytes)
+	if err = json.Unmarshal(result.Value, &value); err != nil {
+		err = fmt.Errorf("pgqueue: decode signal %q: %w", signal, err)
+		steps.note(err)
 	}
-	return text, checkJSON(what, text)
+	return signal, value, err
 }
 
 // StepInfo describes a step, sleep or signal.
@@ -106,5 +163,12 @@ type StepInfo = gen.TaskStep
 func (c *Client) Steps(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {
 		return gen.ListSteps(ctx, db, gen.ListStepsParams{TaskID: id, Namespace: &c.namespace})
+	})
+}
+
+// StepsWithErrors is like Steps, and also lists the steps whose error the handler has handled. Their State is FAILED, and their Result has a "message".
+func (c *Client) StepsWithErrors(ctx context.Context, id TaskID) ([]StepInfo, error) {
+	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {
+		return gen.ListSteps(ctx, db, gen.ListStepsParams{TaskID: id, Errors: new(true), Namespace: &c.namespace})
 	})
 }

@@ -3,10 +3,12 @@ package pgqueue
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
-	"time"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -17,27 +19,37 @@ import (
 
 // The database's limits, which are checked before a step has any effect.
 const (
-	maxSteps         = 1000
-	maxStepNameBytes = 200
+	maxSteps          = 1000
+	maxStepNameBytes  = 200
+	maxSignalsPerWait = 100
 )
 
 // runSteps tracks the steps of one run. It exists only once the handler needs it.
 type runSteps struct {
+	run   *run
 	store checkpoint.Store
 
-	mu        sync.Mutex
-	earlier   *checkpoint.State // constant once loaded
-	used      map[string]bool
-	added     int
-	suspended error
-	unread    error // why Progress could not load the stored value
+	// unrestored says why a stored error could not be given the type that errors.As asked for. That call may come while mu is held.
+	unrestored atomic.Pointer[error]
+
+	mu          sync.Mutex
+	earlier     *checkpoint.State // constant once loaded
+	used        map[string]bool
+	added       int
+	suspensions []suspension
+	warned      bool
+	failures    []*stepError
+	returned    []error // by steps, sleeps and waits
+	stopped     error   // why no further step may run: the outcome of one is not known or not stored
+	unread      error   // why Progress could not load the stored value
 }
 
 func init() {
-	checkpoint.Run = func(task any, store checkpoint.Store, handler func() error) error {
+	checkpoint.Encode = encodeValue
+	checkpoint.Run = func(ctx context.Context, task any, store checkpoint.Store, handler func() error) error {
 		r := task.(interface{ left() *run }).left()
-		r.steps.Store(&runSteps{store: store})
-		return r.afterSteps(handler())
+		r.steps.Store(&runSteps{run: r, store: store})
+		return r.afterSteps(ctx, handler())
 	}
 }
 
@@ -48,26 +60,17 @@ func (t *Task[T]) steps() *runSteps {
 		if t.client == nil {
 			store = checkpoint.NewMemory(t.ID)
 		}
-		r.steps.CompareAndSwap(nil, &runSteps{store: store})
+		r.steps.CompareAndSwap(nil, &runSteps{run: r, store: store})
 	}
 	return r.steps.Load()
 }
 
-// afterSteps keeps a handler from succeeding if it dropped a suspension or ran without its stored progress.
-func (r *run) afterSteps(err error) error {
-	s := r.steps.Load()
-	if s == nil || r.completed {
-		return err
+func (s *runSteps) warn(message string, args ...any) {
+	log := slog.Default()
+	if w := s.run.worker; w != nil {
+		log = w.log.With("task", s.run.ID, "name", s.run.Name)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.unread != nil:
-		return s.unread
-	case err != nil:
-		return err
-	}
-	return s.suspended
+	log.Warn(message, args...)
 }
 
 // load requires s.mu.
@@ -88,10 +91,7 @@ func (s *runSteps) storedProgress(r *run) json.RawMessage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	store := s.store
-	if w := r.worker; w != nil && s.earlier == nil {
-		// Handlers may hold all connections of the user's pool, so they take turns on one of the worker's.
-		w.loadingProgress.Lock()
-		defer w.loadingProgress.Unlock()
+	if w := r.worker; w != nil { // the handler may hold a connection of the client's pool, and does not expect Progress to need one
 		store = stepStore{w.client, r, conn.Worker}
 	}
 	if err := s.load(r.ctx, store); err != nil {
@@ -102,58 +102,94 @@ func (s *runSteps) storedProgress(r *run) json.RawMessage {
 	return s.earlier.Progress
 }
 
-// begin reserves a name and returns what earlier runs stored under it.
-func (s *runSteps) begin(ctx context.Context, kind gen.StepKind, name string) (saved checkpoint.Step, err error) {
-	if err := checkStepName(name); err != nil {
+// note records an error that the handler receives from a step, sleep or wait.
+func (s *runSteps) note(err error) {
+	if err != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.returned = append(s.returned, err)
+	}
+}
+
+// stop makes every later step, and the run, end with err. A handler would otherwise mistake it for the step's own error, and run a fallback.
+func (s *runSteps) stop(err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped == nil || errors.As(err, new(discard)) {
+		s.stopped = err
+	}
+	return err
+}
+
+// begin reserves a name and returns what earlier runs stored under it. For a step, only the Kind and Name of w are set.
+func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoint.Step, err error) {
+	if err := checkStepName(w.Name); err != nil {
 		return saved, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.suspended != nil {
-		return saved, s.suspended
+	if unrestored := s.unrestored.Load(); unrestored != nil {
+		return saved, *unrestored
+	}
+	if s.stopped != nil {
+		return saved, s.stopped
+	}
+	if err := s.checkSuspended(w); err != nil {
+		return saved, err
 	}
 	if err := context.Cause(ctx); err != nil {
 		return saved, err
 	}
-	if err := s.load(ctx, s.store); err != nil {
-		return saved, err
+	if s.stopped = s.load(ctx, s.store); s.stopped != nil {
+		return saved, s.stopped
 	}
-	saved, known := s.earlier.Steps[name]
+	saved, known := s.earlier.Steps[w.Name]
+	if saved.State == gen.StepStateFailed && w.Kind != gen.StepKindStep { // new code uses the name for a wait, which replaces the error
+		saved = checkpoint.Step{Kind: w.Kind, Signals: w.Signals}
+	}
 	switch {
-	case s.used[name]:
-		return saved, invalidArgument("name %q is used twice in one attempt; in a loop, add the index to it", name)
-	case known && saved.Kind != kind:
-		return saved, invalidArgument("name %q is already used by a %s of this task", name, strings.ToLower(string(saved.Kind)))
+	case s.used[w.Name] && w.Kind == gen.StepKindSignal && w.Signals == nil:
+		return saved, invalidArgument("name %q is used twice in one attempt; to wait again for a signal, use AwaitAnySignal with a name for each wait", w.Name)
+	case s.used[w.Name]:
+		return saved, invalidArgument("name %q is used twice in one attempt; in a loop, add the index to it", w.Name)
+	case known && saved.Signals != nil && w.Signals == nil:
+		return saved, invalidArgument("name %q is already used by a wait for any signal of this task", w.Name)
+	case known && (saved.Kind != w.Kind || saved.Signals == nil && w.Signals != nil):
+		return saved, invalidArgument("name %q is already used by a %s of this task", w.Name, strings.ToLower(string(saved.Kind)))
 	case !known && len(s.earlier.Steps)+s.added >= maxSteps:
 		return saved, invalidArgument("a task can have at most %d steps", maxSteps)
 	case !known:
 		s.added++
 	}
-	s.used[name] = true
-	return saved, nil
+	s.used[w.Name] = true
+	s.stopped = s.saveFailures(ctx)
+	return saved, s.stopped
 }
 
-func (s *runSteps) wait(ctx context.Context, kind gen.StepKind, name string, length time.Duration) (json.RawMessage, error) {
-	saved, err := s.begin(ctx, kind, name)
+func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.SignalWait, err error) {
+	defer func() { s.note(err) }()
+	saved, err := s.begin(ctx, w)
 	if err != nil {
-		return nil, err
+		return result, err
 	}
-	result := gen.WaitResult{State: saved.State, Value: saved.Result}
+	result = gen.SignalWait{State: saved.State, Value: saved.Result}
 	if saved.State == "" || saved.State == gen.StepStateWaiting {
-		if result, err = s.store.Wait(ctx, kind, name, max(length, 0)); err != nil {
-			return nil, err
+		w.Length = max(w.Length, 0)
+		if result, err = s.store.Wait(ctx, w); unstorable(err) {
+			return result, wrap(err)
+		} else if err != nil {
+			return result, s.stop(err)
 		}
+	} else if len(saved.Signals) > 0 {
+		result.Signal = &saved.Signals[0]
 	}
 	switch result.State {
 	case gen.StepStateWaiting:
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.suspended = fmt.Errorf("suspended at %q: %w", name, Snooze(value(result.Delay)))
-		return nil, s.suspended
+		return result, s.suspend(w.Name, value(result.Delay))
 	case gen.StepStateTimedOut:
-		return nil, fmt.Errorf("%w: %q", ErrSignalTimeout, name)
+		return result, fmt.Errorf("%w: %q", ErrSignalTimeout, w.Name)
 	default:
-		return result.Value, nil
+		return result, nil
 	}
 }
 

@@ -27,8 +27,10 @@ type stepStore struct {
 }
 
 func (s stepStore) Load(ctx context.Context) (checkpoint.State, error) {
-	found, err := persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
-		return gen.GetCheckpoint(ctx, db, gen.GetCheckpointParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Namespace: &s.client.namespace})
+	found, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
+		return gen.GetCheckpoint(ctx, db, gen.GetCheckpointParams{
+			TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Errors: new(true), Namespace: &s.client.namespace,
+		})
 	})
 	state := checkpoint.State{Generation: found.Generation, Progress: found.Progress}
 	if err == nil {
@@ -42,7 +44,7 @@ func (s stepStore) save(ctx context.Context, db gen.DB, name string, result json
 }
 
 func (s stepStore) Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
-	saved, err := persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
+	saved, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
 	return saved.Result, err
 }
 
@@ -74,26 +76,66 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 	}
 }
 
-func (s stepStore) Wait(ctx context.Context, kind gen.StepKind, name string, length time.Duration) (gen.WaitResult, error) {
-	return persistently(ctx, s.run.worker, s.purpose, func(ctx context.Context, db gen.DB) (gen.WaitResult, error) {
+func (s stepStore) SaveError(ctx context.Context, name string, failure json.RawMessage) error {
+	p := gen.SaveStepErrorParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Error: failure, Namespace: &s.client.namespace}
+	_, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (bool, error) { return gen.SaveStepError(ctx, db, p) })
+	return err
+}
+
+func (s stepStore) DeleteErrors(ctx context.Context, names []string) error {
+	p := gen.DeleteStepErrorsParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Names: names, Namespace: &s.client.namespace}
+	_, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (int, error) { return gen.DeleteStepErrors(ctx, db, p) })
+	return err
+}
+
+func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait, error) {
+	return persistently(ctx, s, func(ctx context.Context, db gen.DB) (_ gen.SignalWait, err error) {
 		id, number, namespace := s.run.ID, s.run.LeaseNumber, &s.client.namespace
-		if kind == gen.StepKindSleep {
-			return gen.Sleep(ctx, db, gen.SleepParams{TaskID: id, LeaseNumber: number, Name: name, Duration: length, Namespace: namespace})
+		var r gen.WaitResult
+		switch {
+		case w.Signals != nil:
+			return gen.AwaitAnySignal(ctx, db, gen.AwaitAnySignalParams{
+				TaskID: id, LeaseNumber: number, Name: w.Name, Signals: w.Signals, Timeout: w.Length, Namespace: namespace,
+			})
+		case w.Kind == gen.StepKindSleep:
+			r, err = gen.Sleep(ctx, db, gen.SleepParams{TaskID: id, LeaseNumber: number, Name: w.Name, Duration: w.Length, Namespace: namespace})
+		default:
+			r, err = gen.AwaitSignal(ctx, db, gen.AwaitSignalParams{TaskID: id, LeaseNumber: number, Name: w.Name, Timeout: w.Length, Namespace: namespace})
 		}
-		return gen.AwaitSignal(ctx, db, gen.AwaitSignalParams{TaskID: id, LeaseNumber: number, Name: name, Timeout: length, Namespace: namespace})
+		return gen.SignalWait{State: r.State, Value: r.Value, Delay: r.Delay}, err
 	})
 }
 
 // persistently repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,
 // so a step that has had its effect is saved even after a timeout or during shutdown.
-func persistently[T any](ctx context.Context, w *Worker, purpose conn.Purpose, f func(context.Context, gen.DB) (T, error)) (T, error) {
-	began := time.Now()
+func persistently[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
+	w, began := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {
-		trying, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.callLimit())
-		result, err := callFor(trying, w.db, purpose, func(db gen.DB) (T, error) { return f(trying, db) })
-		cancel()
+		result, err := onAnyPool(context.WithoutCancel(ctx), s, f)
 		if !conn.Unavailable(err) || time.Since(began) > w.config.Lease || !w.db.Backoff(ctx, failures) {
 			return result, err
 		}
 	}
+}
+
+// onAnyPool prefers the client's pool, whose size the application controls. Handlers may hold all of its connections, so a call that gets none
+// in time takes its turn on one of the worker's.
+func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
+	w, started := s.run.worker, false
+	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	defer cancel()
+	call := func(db gen.DB) (T, error) {
+		started = true
+		return f(ctx, db)
+	}
+	if s.purpose == conn.Handler {
+		acquiring, cancel := context.WithTimeout(ctx, min(time.Second, w.callLimit()/4))
+		defer cancel()
+		if result, err := callFor(acquiring, w.db, conn.Handler, call); started {
+			return result, err
+		}
+	}
+	w.borrowing.Lock()
+	defer w.borrowing.Unlock()
+	return ownCall(ctx, w, call)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -69,7 +70,7 @@ func (t *Task[T]) StatusAfter(err error) TaskStatus {
 	switch {
 	case err == nil:
 		return Successful
-	case errors.As(err, new(snooze)):
+	case IsSnooze(err) || t.run != nil && t.run.steps.Load().rerunsAfter(err):
 		return Ready
 	case errors.As(err, new(discard)):
 		return Discarded
@@ -79,18 +80,10 @@ func (t *Task[T]) StatusAfter(err error) TaskStatus {
 	return Failed
 }
 
-const mostResultBytes = 1 << 20
-
 // SetResult sets the value to store with the task if the handler returns nil. The limit is 1 MiB of JSON.
 func (t *Task[T]) SetResult(v any) error {
-	text, err := json.Marshal(v)
+	text, err := encodeValue("result", v)
 	if err != nil {
-		return fmt.Errorf("pgqueue: result of task %s: %w", t.ID, err)
-	}
-	if len(text) > mostResultBytes {
-		return invalidArgument("result has %d bytes, at most %d are allowed", len(text), mostResultBytes)
-	}
-	if err := checkJSON("result", text); err != nil {
 		return err
 	}
 	t.left().result = text
@@ -100,11 +93,8 @@ func (t *Task[T]) SetResult(v any) error {
 // SetProgress stores the task's progress as any JSON value. Each call writes the task's row, so avoid tight
 // loops. It returns ErrLeaseLost if this run no longer holds the task.
 func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
-	text, err := json.Marshal(v)
+	text, err := encodeValue("progress", v)
 	if err != nil {
-		return fmt.Errorf("pgqueue: progress of task %s: %w", t.ID, err)
-	}
-	if err := checkJSON("progress", text); err != nil {
 		return err
 	}
 	t.left().progress = text
@@ -174,22 +164,47 @@ var (
 	ErrTimeout = errors.New("pgqueue: the attempt timed out")
 )
 
-type snooze struct{ delay time.Duration }
+type snooze struct {
+	delay      time.Duration
+	suspension bool // it comes from a sleep or a wait, not from Snooze
+}
 
 func (s snooze) Error() string { return fmt.Sprintf("snooze for %s", s.delay) }
 
 // Snooze returns an error that makes the task run again later without using up an attempt. Resource keys listed
 // in closed are blocked for the same time, for example when an upstream service asks clients to back off.
 func Snooze(delay time.Duration, closed ...string) error {
-	return closing(snooze{max(delay, 0)}, delay, closed)
+	return closing(snooze{delay: max(delay, 0)}, delay, closed)
 }
 
-// IsSnooze reports whether err is or wraps the result of Snooze.
-func IsSnooze(err error) bool { return errors.As(err, new(snooze)) }
+// IsSnooze reports whether err is or wraps the result of Snooze, or the suspension of a sleep or wait. A suspension that is joined with a failure,
+// as by errors.Join, is a failure.
+func IsSnooze(err error) bool {
+	_, ok := snoozeIn(err)
+	return ok
+}
+
+func snoozeIn(err error) (snooze, bool) {
+	s, ok := errors.AsType[snooze](err)
+	return s, ok && (!s.suspension || !joinsFailure(err))
+}
+
+// joinsFailure reports whether an error that contains a snooze also has a branch without one. The other operands of a fmt.Errorf with
+// several %w only describe the snooze, unless they come from a step or from Discard.
+func joinsFailure(err error) bool {
+	_, joined := err.(interface{ Unwrap() []error })
+	formatted := joined && fmt.Sprintf("%T", err) == "*fmt.wrapErrors"
+	return slices.ContainsFunc(causesOf(err), func(part error) bool {
+		if errors.As(part, new(snooze)) {
+			return joinsFailure(part)
+		}
+		return joined && !formatted || errors.As(part, new(*stepError)) || errors.As(part, new(discard))
+	})
+}
 
 // RequestedDelay returns the delay that err asks for through Snooze or RetryAfter, or 0.
 func RequestedDelay(err error) time.Duration {
-	if s, ok := errors.AsType[snooze](err); ok {
+	if s, ok := snoozeIn(err); ok {
 		return s.delay
 	}
 	retry, _ := errors.AsType[retryAfter](err)
@@ -267,7 +282,7 @@ func typed[T any](client *Client, f func(ctx context.Context, task *Task[T]) err
 		if err := json.Unmarshal(r.Payload, &args); err != nil {
 			return fmt.Errorf("decode payload: %w", err)
 		}
-		return r.afterSteps(f(ctx, newTask(client, r, args)))
+		return r.afterSteps(ctx, f(ctx, newTask(client, r, args)))
 	}
 }
 

@@ -106,7 +106,8 @@ type Worker struct {
 	vitals      vitals
 	observer    observe.Observer // nil outside pgqueuetest
 
-	loadingProgress sync.Mutex
+	// borrowing makes handlers take turns on one of the worker's own connections.
+	borrowing sync.Mutex
 	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about to commit.
 	maintaining sync.RWMutex
 }

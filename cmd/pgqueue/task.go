@@ -109,6 +109,8 @@ type taskOut struct {
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 	Steps        []stepOut       `json:"steps"`
 	FairnessKey  *string         `json:"fairness_key"`
+	// StepErrors are the steps that failed and that the handler continued without.
+	StepErrors []stepOut `json:"step_errors"`
 }
 
 type attemptOut struct {
@@ -161,7 +163,7 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	for _, f := range attempts {
 		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
 	}
-	if out.Steps, err = listSteps(ctx, c, id); err != nil {
+	if out.Steps, out.StepErrors, err = listSteps(ctx, c, id); err != nil {
 		return err
 	}
 	explained, err := c.ExplainTask(ctx, id)

@@ -89,7 +89,8 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	document("policy (ms)", t.Policy)
 	document("progress", t.Progress)
 	document("result", t.Result)
-	a.printSteps(t.Steps)
+	a.printSteps("steps", t.Steps)
+	a.printSteps("failed steps", t.StepErrors)
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
 	}

@@ -20,21 +20,27 @@ type stepOut struct {
 	Deadline  *time.Time      `json:"deadline"`
 }
 
-func listSteps(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) ([]stepOut, error) {
-	steps, err := c.Steps(ctx, id)
-	out := make([]stepOut, len(steps))
-	for i, s := range steps {
-		out[i] = stepOut(s)
+func listSteps(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (steps, failed []stepOut, err error) {
+	all, err := c.StepsWithErrors(ctx, id)
+	steps, failed = []stepOut{}, []stepOut{}
+	for _, s := range all {
+		if s.State == gen.StepStateFailed {
+			failed = append(failed, stepOut(s))
+		} else {
+			steps = append(steps, stepOut(s))
+		}
 	}
-	return out, err
+	return steps, failed, err
 }
 
-func (a *app) printSteps(steps []stepOut) {
-	label := "steps"
+func (a *app) printSteps(label string, steps []stepOut) {
 	for _, s := range steps {
 		text, at := waits.DescribeStep(pgqueue.StepInfo(s))
 		a.fact(label, "%s %s", text, when(at))
-		if label = ""; s.Result != nil && string(s.Result) != "null" {
+		label = ""
+		if message, failed := waits.StepError(pgqueue.StepInfo(s)); failed {
+			a.fact(label, "  %s", indent(message, 2))
+		} else if s.Result != nil && string(s.Result) != "null" {
 			a.fact(label, "  %s", indent(pretty(s.Result), 2))
 		}
 	}

@@ -103,9 +103,10 @@ begin
 		union all
 		select v_namespace, 'a decided wait agrees with its signal', s.task_id, format('the wait for %s is %s', to_jsonb(s.name), s.state)
 		from pgqueue.step s
-		where s.namespace = v_namespace and s.kind = 'SIGNAL' and s.state <> 'WAITING' and (
+		where s.namespace = v_namespace and s.kind = 'SIGNAL' and (s.state = 'DONE' or s.state = 'TIMED_OUT' and s.signals is null) and (
 			select true from pgqueue.signal g
-			where g.namespace = v_namespace and g.task_id = s.task_id and g.name = s.name and g.value is not distinct from s.result limit 1) is null
+			where g.namespace = v_namespace and g.task_id = s.task_id and g.name = coalesce(s.signals[1], s.name)
+				and g.value is not distinct from s.result limit 1) is null
 		union all
 		select v_namespace, 'a window ends after it begins', w.task_id, format('window %s of %s: %s to %s', w.window_key, w.task_name, w.accepted_at, w.expires_at)
 		from pgqueue.unique_window w

@@ -1,6 +1,8 @@
 -- Begins a sleep or a wait for a signal, and decides it if possible. The task keeps running: its worker's snooze suspends it.
-create or replace function pgqueue._await(p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval)
-returns pgqueue.wait_result
+-- Without p_signals, the signal has the name of the wait, and a timeout closes it to senders. With them, a timeout ends only this wait.
+create or replace function pgqueue._await(
+	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval, p_signals text[] default null)
+returns pgqueue.signal_wait
 language plpgsql
 volatile
 as $$
@@ -11,6 +13,8 @@ declare
 	v_generation uuid;
 	v_deadline timestamptz;
 	v_state pgqueue.step_state;
+	v_signal text;
+	v_signals text[];
 	v_value jsonb;
 	v_decided boolean;
 begin
@@ -25,16 +29,29 @@ begin
 		perform pgqueue._lease_lost(p_task_id, p_lease_number);
 	end if;
 	v_now := pgqueue._now();
-	perform pgqueue._add_step(p_namespace, p_task_id, p_lease_number, p_name, p_kind, v_now, null, pgqueue._later(v_now, p_length));
-	select s.state, s.result, s.deadline into v_state, v_value, v_deadline
+	perform pgqueue._add_step(
+		p_namespace, p_task_id, p_lease_number, p_name, p_kind, 'WAITING', v_now, null, pgqueue._later(v_now, p_length), p_signals);
+	select s.state, s.result, s.deadline, s.signals into v_state, v_value, v_deadline, v_signals
 	from pgqueue.step s
 	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
 	if v_state <> 'WAITING' then
-		return row(v_state, v_value, null)::pgqueue.wait_result;
+		return row(v_state, case when v_state = 'DONE' then v_signals[1] end, v_value, null)::pgqueue.signal_wait;
 	end if;
 
 	v_decided := v_deadline <= v_now;
-	if p_kind = 'SIGNAL' then
+	if p_signals is not null then
+		select g.name, g.value into v_signal, v_value
+		from pgqueue.signal g
+		where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = v_generation and g.name = any (p_signals)
+		order by g.value is null, g.sent_at, g.name
+		limit 1;
+		if found and v_value is null then
+			raise exception using errcode = '22023',
+				message = format('signal %s can no longer be sent, because a wait with its name has timed out', to_jsonb(v_signal)),
+				hint = 'Use await_any_signal for every wait for this signal.';
+		end if;
+		v_decided := v_decided or found;
+	elsif p_kind = 'SIGNAL' then
 		if v_decided then
 			perform pgqueue._time_out(p_namespace, p_task_id, v_generation, p_name, v_now);
 		end if;
@@ -43,15 +60,16 @@ begin
 	end if;
 	if v_decided then
 		v_state := case when p_kind = 'SIGNAL' and v_value is null then 'TIMED_OUT' else 'DONE' end::pgqueue.step_state;
+		v_signals := case when v_signal is null then p_signals else array[v_signal] end;
 		update pgqueue.step s
-		set state = v_state, result = v_value, saved_at = v_now, lease_number = p_lease_number
+		set state = v_state, result = v_value, signals = v_signals, saved_at = v_now, lease_number = p_lease_number
 		where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
-		return row(v_state, v_value, null)::pgqueue.wait_result;
+		return row(v_state, v_signal, v_value, null)::pgqueue.signal_wait;
 	end if;
 	update pgqueue.step s
-	set lease_number = p_lease_number
-	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name and s.lease_number <> p_lease_number;
+	set lease_number = p_lease_number, signals = p_signals
+	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name and (s.lease_number <> p_lease_number or s.signals <> p_signals);
 	update pgqueue.task_live t set suspended_in = p_lease_number where t.namespace = p_namespace and t.id = p_task_id;
-	return row(v_state, null, case when v_deadline > v_now then v_deadline - v_now else interval '1 second' end)::pgqueue.wait_result;
+	return row(v_state, null, null, case when v_deadline > v_now then v_deadline - v_now else interval '1 second' end)::pgqueue.signal_wait;
 end
 $$;

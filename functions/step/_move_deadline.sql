@@ -1,5 +1,5 @@
 -- Gives the waits of a suspended task its new due time as their deadline. The caller has locked and rescheduled the task.
-create or replace function pgqueue._move_deadline(p_namespace text, p_task_id uuid, p_due timestamptz)
+create or replace function pgqueue._move_deadline(p_namespace text, p_task_id uuid, p_due timestamptz, p_only_sleeps boolean default false)
 returns void
 language plpgsql
 volatile
@@ -8,7 +8,8 @@ declare
 	v_names text[];
 	v_decided boolean;
 begin
-	select array_agg(w.name), bool_or(w.decided) into v_names, v_decided from pgqueue._open_waits(p_namespace, p_task_id) w;
+	select array_agg(w.step) filter (where w.kind = 'SLEEP' or not p_only_sleeps), bool_or(w.decided) into v_names, v_decided
+	from pgqueue._open_waits(p_namespace, p_task_id) w;
 	if v_decided then -- it has its signal, so from now on it is only delayed
 		update pgqueue.task_live t set suspended_in = null where t.namespace = p_namespace and t.id = p_task_id;
 	end if;

@@ -2,7 +2,8 @@
 create or replace function pgqueue.get_checkpoint(
 	task_id uuid,
 	lease_number integer,
-	namespace text default null)
+	namespace text default null,
+	errors boolean default null)
 returns pgqueue.task_checkpoint
 language plpgsql
 volatile
@@ -19,9 +20,10 @@ declare
 	v_checkpoint pgqueue.task_checkpoint;
 begin
 	select coalesce(t.generation, t.id), (
-			select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)), '{}')
+			select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)
+				|| case when s.signals is null then '{}' else jsonb_build_object('signals', s.signals) end), '{}')
 			from pgqueue.step s
-			where s.namespace = v_namespace and s.task_id = get_checkpoint.task_id
+			where s.namespace = v_namespace and s.task_id = get_checkpoint.task_id and (s.state <> 'FAILED' or get_checkpoint.errors)
 		), t.progress
 	into v_checkpoint
 	from pgqueue.task_live t
@@ -34,5 +36,5 @@ end
 $$;
 comment on function pgqueue.get_checkpoint is
 'Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once per attempt, before the first step.
-task_id, lease_number: from claim. namespace: default ''default''.
+task_id, lease_number: from claim. namespace: default ''default''. errors: include the errors of save_step_error, as steps in state FAILED; default false.
 Errors: PQ011 the task is no longer running under this lease number.';

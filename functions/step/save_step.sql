@@ -24,13 +24,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	perform from pgqueue.task_live t
-	where t.namespace = v_namespace and t.id = save_step.task_id and t.lease_number = save_step.lease_number and t.status = 'RUNNING'
-	for share;
-	if not found then
-		perform pgqueue._lease_lost(save_step.task_id, save_step.lease_number);
-	end if;
-	if pgqueue._add_step(v_namespace, save_step.task_id, save_step.lease_number, save_step.name, 'STEP', v_now, v_result, null) then
+	perform pgqueue._hold_steps(v_namespace, save_step.task_id, save_step.lease_number);
+	if pgqueue._add_step(v_namespace, save_step.task_id, save_step.lease_number, save_step.name, 'STEP', 'DONE', v_now, v_result) then
 		return row(true, v_result)::pgqueue.saved_step;
 	end if;
 	select s.result into v_result from pgqueue.step s where s.namespace = v_namespace and s.task_id = save_step.task_id and s.name = save_step.name;

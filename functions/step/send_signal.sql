@@ -44,9 +44,9 @@ begin
 	if not found then
 		return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 	end if;
-	select s.deadline, s.lease_number into v_wait
+	select min(s.deadline) filter (where s.signals is null) as deadline, max(s.lease_number) as lease_number into v_wait
 	from pgqueue.step s
-	where s.namespace = v_namespace and s.task_id = v_id and s.name = send_signal.name and s.kind = 'SIGNAL';
+	where s.namespace = v_namespace and s.task_id = v_id and s.kind = 'SIGNAL' and send_signal.name = any (coalesce(s.signals, array[s.name]));
 	if v_task.status <> 'SUCCESSFUL' and (v_wait.deadline <= v_now) is not true then
 		v_bytes := octet_length(v_value::text);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
@@ -70,7 +70,7 @@ begin
 end
 $$;
 comment on function pgqueue.send_signal is
-'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything.
-The signal takes effect on commit. Until then the wait cannot time out, and other senders of the same signal wait. Workers are not blocked.
+'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything.
+The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait. Workers are not blocked.
 name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default ''default''.
 Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';

@@ -17,8 +17,10 @@ set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('sleep', sleep.namespace);
+	v_wait pgqueue.signal_wait;
 begin
-	return pgqueue._await(v_namespace, sleep.task_id, sleep.lease_number, sleep.name, 'SLEEP', sleep.duration);
+	v_wait := pgqueue._await(v_namespace, sleep.task_id, sleep.lease_number, sleep.name, 'SLEEP', sleep.duration);
+	return row(v_wait.state, v_wait.value, v_wait.delay)::pgqueue.wait_result;
 end
 $$;
 comment on function pgqueue.sleep is

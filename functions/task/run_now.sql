@@ -46,7 +46,8 @@ begin
 		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		for no key update skip locked;
 		v_signal := case when v_suspended then (
-			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w where w.kind = 'SIGNAL' and not w.decided) end;
+			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w
+			having bool_and(w.kind = 'SIGNAL' and not w.decided)) end;
 		if not found then
 			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
 		elsif v_signal is not null then
@@ -56,7 +57,7 @@ begin
 			update pgqueue.task_live t set run_after = v_due where t.namespace = v_namespace and t.id = v_id;
 			v_result.run_after := v_due;
 			if v_suspended then
-				perform pgqueue._move_deadline(v_namespace, v_id, v_due);
+				perform pgqueue._move_deadline(v_namespace, v_id, v_due, p_only_sleeps => true);
 			end if;
 			if pgqueue._is_wait(v_result.waits_for, 'key') then -- only due tasks queue for a key; the next claim checks it again
 				perform pgqueue._set_waits(v_namespace, v_id, null);

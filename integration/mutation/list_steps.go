@@ -4,7 +4,7 @@ package mutation
 var steps = []Mutation{
 	{
 		Name:  "step saved by a stale attempt",
-		Edits: []Edit{{"save_step", " and t.lease_number = save_step.lease_number", ""}},
+		Edits: []Edit{{"_hold_steps", " and t.lease_number = p_lease_number", ""}},
 		Tests: "TestE1_E3_",
 	},
 	{

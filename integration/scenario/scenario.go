@@ -71,6 +71,10 @@ var arguments = map[string][]string{
 	"await_signal":   {`'{running}', 1, 'go', '0'`},
 	"send_signal":    {`'go', task_id => '{asleep}'`, `'go', task_id => '{running}'`},
 
+	"save_step_error":    {`'{running}', 1, 'step', jsonb_build_object('message', 'declined')`},
+	"delete_step_errors": {`'{running}', 1`},
+	"await_any_signal":   {`'{running}', 1, 'round', array['go', 'stop'], '1 hour'`},
+
 	"reap_lost":     {``},
 	"release_stale": {``},
 	"archive_step":  {``},

@@ -17,6 +17,17 @@ type Step struct {
 	Kind   gen.StepKind    `json:"kind"`
 	State  gen.StepState   `json:"state"`
 	Result json.RawMessage `json:"result"`
+	// Signals is as in Wait. Once the step is DONE, it holds only the signal that was received.
+	Signals []string `json:"signals"`
+}
+
+// Wait is a sleep or a wait for signals.
+type Wait struct {
+	Kind   gen.StepKind
+	Name   string
+	Length time.Duration
+	// Signals is set for await_any_signal.
+	Signals []string
 }
 
 // State is what earlier attempts have stored.
@@ -31,8 +42,14 @@ type Store interface {
 	Load(ctx context.Context) (State, error)
 	Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error)
 	SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error)
-	Wait(ctx context.Context, kind gen.StepKind, name string, length time.Duration) (gen.WaitResult, error)
+	SaveError(ctx context.Context, name string, failure json.RawMessage) error
+	// DeleteErrors deletes all errors if names is nil.
+	DeleteErrors(ctx context.Context, names []string) error
+	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
 }
 
 // Run calls the handler of a *pgqueue.Task that has no worker, with its steps in store. Package pgqueue sets it.
-var Run func(task any, store Store, handler func() error) error
+var Run func(ctx context.Context, task any, store Store, handler func() error) error
+
+// Encode returns a value's JSON, or the error with which the client would reject it. Package pgqueue sets it.
+var Encode func(what string, value any) (json.RawMessage, error)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -11,10 +12,15 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 )
+
+// maxTotalBytes is the database's limit for the steps of a task.
+const maxTotalBytes = 16 << 20
 
 // Memory is a Store for tests, whose clock moves only in Advance.
 type Memory struct {
@@ -29,12 +35,17 @@ type Memory struct {
 	names      []string
 	steps      map[string]Step
 	deadlines  map[string]time.Duration
+	sizes      map[string]int
 	signals    map[string]json.RawMessage
+	sent       []string // the signals' names, in order
 }
 
 // NewMemory returns an empty store.
 func NewMemory(generation uuid.UUID) *Memory {
-	return &Memory{generation: generation, steps: map[string]Step{}, deadlines: map[string]time.Duration{}, signals: map[string]json.RawMessage{}}
+	return &Memory{
+		generation: generation, steps: map[string]Step{}, deadlines: map[string]time.Duration{}, sizes: map[string]int{},
+		signals: map[string]json.RawMessage{},
+	}
 }
 
 // Load implements Store.
@@ -48,10 +59,50 @@ func (m *Memory) Load(context.Context) (State, error) {
 func (m *Memory) Save(_ context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, saved := m.steps[name]; !saved {
-		m.steps[name], m.names = Step{gen.StepKindStep, gen.StepStateDone, result}, append(m.names, name)
+	err := m.add(name, Step{Kind: gen.StepKindStep, State: gen.StepStateDone, Result: result})
+	return m.steps[name].Result, err
+}
+
+// SaveError implements Store.
+func (m *Memory) SaveError(_ context.Context, name string, failure json.RawMessage) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.add(name, Step{Kind: gen.StepKindStep, State: gen.StepStateFailed, Result: failure})
+}
+
+// add does what _add_step does. It requires m.mu.
+func (m *Memory) add(name string, step Step) error {
+	if old, exists := m.steps[name]; exists && old.State != gen.StepStateFailed {
+		return nil
 	}
-	return m.steps[name].Result, nil
+	size, _ := jsonb.Size(step.Result) // the value was checked when it was encoded
+	total := size
+	for other := range m.steps {
+		if other != name {
+			total += m.sizes[other]
+		}
+	}
+	if total > maxTotalBytes {
+		return rejected("the task's steps would have %d bytes in total, at most %d are allowed", total, maxTotalBytes)
+	}
+	if m.steps[name], m.sizes[name] = step, size; step.State != gen.StepStateFailed {
+		m.names = append(m.names, name)
+	}
+	return nil
+}
+
+func rejected(format string, args ...any) error {
+	return &pgconn.PgError{Severity: "ERROR", Code: "22023", Message: fmt.Sprintf(format, args...)}
+}
+
+// DeleteErrors implements Store.
+func (m *Memory) DeleteErrors(_ context.Context, names []string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.steps, func(name string, step Step) bool {
+		return step.State == gen.StepStateFailed && (names == nil || slices.Contains(names, name))
+	})
+	return nil
 }
 
 // SaveTx implements Store.
@@ -70,23 +121,41 @@ func (m *Memory) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.R
 }
 
 // Wait implements Store.
-func (m *Memory) Wait(_ context.Context, kind gen.StepKind, name string, length time.Duration) (gen.WaitResult, error) {
+func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, begun := m.steps[name]; !begun {
-		m.deadlines[name], m.names = m.now+length, append(m.names, name)
+	step, signals := Step{Kind: wait.Kind, Signals: wait.Signals}, wait.Signals
+	if signals == nil && wait.Kind == gen.StepKindSignal {
+		signals = []string{wait.Name}
 	}
-	result := gen.WaitResult{State: gen.StepStateDone}
-	switch left := m.deadlines[name] - m.now; {
-	case kind == gen.StepKindSignal && m.signals[name] != nil:
-		result.Value = m.signals[name]
+	first := slices.IndexFunc(m.sent, func(name string) bool { return slices.Contains(signals, name) })
+	if closed := slices.IndexFunc(wait.Signals, m.closed); first < 0 && closed >= 0 {
+		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
+	}
+	if _, begun := m.deadlines[wait.Name]; !begun {
+		m.deadlines[wait.Name], m.names = m.now+wait.Length, append(m.names, wait.Name)
+	}
+	result.State = gen.StepStateDone
+	switch left := m.deadlines[wait.Name] - m.now; {
+	case first >= 0:
+		result.Value = m.signals[m.sent[first]]
+		if wait.Signals != nil {
+			result.Signal, step.Signals = new(m.sent[first]), []string{m.sent[first]}
+		}
 	case left > 0:
 		result.State, result.Delay = gen.StepStateWaiting, &left
-	case kind == gen.StepKindSignal:
+	case wait.Kind == gen.StepKindSignal:
 		result.State = gen.StepStateTimedOut
 	}
-	m.steps[name] = Step{kind, result.State, result.Value}
+	step.State, step.Result = result.State, result.Value
+	m.steps[wait.Name] = step
 	return result, nil
+}
+
+// closed reports whether the deadline of await_signal has passed for a signal. It requires m.mu.
+func (m *Memory) closed(signal string) bool {
+	step := m.steps[signal]
+	return step.Kind == gen.StepKindSignal && step.Signals == nil && m.deadlines[signal] <= m.now
 }
 
 // Signal stores a signal as send_signal does.
@@ -96,10 +165,10 @@ func (m *Memory) Signal(name string, value json.RawMessage) gen.SignalDispositio
 	if m.signals[name] != nil {
 		return gen.SignalDispositionDuplicate
 	}
-	if m.steps[name].Kind == gen.StepKindSignal && m.deadlines[name] <= m.now {
+	if m.closed(name) {
 		return gen.SignalDispositionTooLate
 	}
-	m.signals[name] = value
+	m.signals[name], m.sent = value, append(m.sent, name)
 	return gen.SignalDispositionSent
 }
 

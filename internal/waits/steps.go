@@ -1,16 +1,30 @@
 package waits
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
 
+// StepError returns the message of a step that has failed.
+func StepError(s gen.TaskStep) (message string, failed bool) {
+	var stored struct {
+		Message string `json:"message"`
+	}
+	if s.State != gen.StepStateFailed || json.Unmarshal(s.Result, &stored) != nil {
+		return "", false
+	}
+	return stored.Message, true
+}
+
 // DescribeStep returns the text and time of a row of list_steps in a task's timeline.
 func DescribeStep(s gen.TaskStep) (text string, at time.Time) {
 	format := "Step %q saved"
 	switch sleep := s.Kind == gen.StepKindSleep; {
+	case s.State == gen.StepStateFailed:
+		format = "Step %q failed"
 	case s.State == gen.StepStateWaiting && sleep:
 		format = "Sleep %q began"
 	case sleep:

@@ -112,7 +112,13 @@ func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 		if !served || !handled || !timed {
 			continue
 		}
-		if _, err := gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace}); err != nil {
+		var err error
+		if kind == waits.Sleep { // the task may also wait for a signal, which rescheduling would time out
+			_, err = gen.RunNow(ctx, w.DB, gen.RunNowParams{TaskIDs: []pgqueue.TaskID{task.ID}, Namespace: &w.Namespace})
+		} else {
+			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})
+		}
+		if err != nil {
 			return err
 		}
 	}

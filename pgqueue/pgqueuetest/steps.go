@@ -45,6 +45,29 @@ func NewTask[T any](
 // Run runs the handler once more. If it sleeps or waits for a signal, the outcome is Snoozed, with the remaining time as Delay.
 func (k *Task[T]) Run() Outcome {
 	k.t.Helper()
+	return k.run(k.memory)
+}
+
+// Crash is like Run, but the worker dies at the named step, sleep or wait. A [pgqueue.Step] has had its effect, and its result is lost; a
+// [pgqueue.StepTx] is rolled back. That call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err.
+// Its Status is READY, or LOST after the last attempt. The test fails if the handler does not try to store anything under that name.
+func (k *Task[T]) Crash(name string) Outcome {
+	k.t.Helper()
+	store, before := &crashingStore{Store: k.memory, at: name}, k.next.Attempt
+	o := k.run(store)
+	if !store.dead.Load() {
+		k.t.Fatalf("pgqueuetest: the handler did not reach %q, or skipped it: %s, %v", name, o.Status, o.Err)
+	}
+	k.next.Attempt = before + 1
+	lost := Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}
+	if before >= k.next.MaxAttempts {
+		lost.Status = pgqueue.Lost
+	}
+	return lost
+}
+
+func (k *Task[T]) run(store checkpoint.Store) Outcome {
+	k.t.Helper()
 	task := new(k.next)
 	if err := json.Unmarshal(task.Payload, &task.Args); err != nil {
 		k.t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
@@ -55,7 +78,7 @@ func (k *Task[T]) Run() Outcome {
 		defer cancel()
 		ctx = timed
 	}
-	err := checkpoint.Run(task, k.memory, func() error { return k.handler(ctx, task) })
+	err := checkpoint.Run(ctx, task, store, func() error { return k.handler(ctx, task) })
 	k.memory.Progress = task.Progress()
 	k.next.LeaseNumber++
 	if !pgqueue.IsSnooze(err) {
@@ -92,7 +115,7 @@ func (k *Task[T]) Steps() []string { return k.memory.Names() }
 
 func (k *Task[T]) encode(value any) json.RawMessage {
 	k.t.Helper()
-	text, err := json.Marshal(value)
+	text, err := checkpoint.Encode("value", value)
 	if err != nil {
 		k.t.Fatalf("pgqueuetest: %v", err)
 	}

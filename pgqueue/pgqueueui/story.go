@@ -68,7 +68,9 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.Step
 func stepEvent(s pgqueue.StepInfo) (e event) {
 	const shown = 500
 	e.Title, e.At = waits.DescribeStep(s)
-	if len(s.Result) > shown {
+	if message, failed := waits.StepError(s); failed {
+		e.Error = message
+	} else if len(s.Result) > shown {
 		e.Value = strings.ToValidUTF8(string(s.Result[:shown]), "") + "…"
 	} else if string(s.Result) != "null" {
 		e.Value = string(s.Result)

@@ -82,7 +82,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if info.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
 	}
-	steps, err := s.client.Steps(r.Context(), id)
+	steps, err := s.client.StepsWithErrors(r.Context(), id)
 	if err != nil {
 		return view{}, err
 	}

@@ -1,0 +1,6 @@
+select pgqueue.enqueue('order', '{"order_id": 42}', active_key => '42');
+select pgqueue.open_lease('worker 1') as lease \gset
+select id, lease_number from pgqueue.claim(:'lease') \gset
+-- example
+select pgqueue.save_step_error(:'id', :lease_number, 'card', '{"message": "declined"}');
+select steps from pgqueue.get_checkpoint(:'id', :lease_number, errors => true);

@@ -1,0 +1,32 @@
+create or replace function pgqueue.delete_step_errors(
+	task_id uuid,
+	lease_number integer,
+	names text[] default null,
+	namespace text default null)
+returns integer
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('delete_step_errors', delete_step_errors.namespace);
+	v_deleted integer;
+begin
+	perform pgqueue._hold_steps(v_namespace, delete_step_errors.task_id, delete_step_errors.lease_number);
+	delete from pgqueue.step s
+	where s.namespace = v_namespace and s.task_id = delete_step_errors.task_id and s.state = 'FAILED'
+		and (delete_step_errors.names is null or s.name = any (delete_step_errors.names));
+	get diagnostics v_deleted = row_count;
+	return v_deleted;
+end
+$$;
+comment on function pgqueue.delete_step_errors is
+'Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt because of such an error. It never deletes a result.
+task_id, lease_number: from claim. names: the steps; default all. namespace: default ''default''.
+Errors: PQ011 the task is no longer running under this lease number.';

@@ -1,0 +1,220 @@
+package integration_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func (s *stepTask) want(query, want string) {
+	s.t.Helper()
+	query = strings.ReplaceAll(query, "@", fmt.Sprintf("'%s', %d", s.claimed.ID, s.claimed.LeaseNumber))
+	if got := value[string](s.t, s.pool, strings.ReplaceAll(query, "#", "'"+s.claimed.ID.String()+"'"), s.ns); got != want {
+		s.t.Fatalf("%s: %s; want %s", query, got, want)
+	}
+}
+
+func TestE8_StepErrorsInSQL(t *testing.T) {
+	t.Parallel()
+	s := newEnv(t).newStepTask(t)
+	const all = "select string_agg(concat_ws(' ', name, state, result ->> 'message'), ', ') from pgqueue.list_steps(#, $1, errors => true)"
+	for i, name := range []string{"a", "b", "c", "d", "a"} {
+		s.want(fmt.Sprintf(`select pgqueue.save_step_error(@, '%s', '{"message": "%d"}', $1)::text`, name, i), "true")
+	}
+	s.want(all, "b FAILED 1, c FAILED 2, d FAILED 3, a FAILED 4")
+	s.want("select steps -> 'a' ->> 'state' from pgqueue.get_checkpoint(@, $1, errors => true)", "FAILED")
+
+	// A client that does not ask for errors sees steps that have not run.
+	s.wantSteps("")
+	s.want("select steps::text from pgqueue.get_checkpoint(@, $1)", "{}")
+	s.want("select created::text from pgqueue.save_step(@, 'b', '1', $1)", "true")
+	s.want(`select pgqueue.save_step_error(@, 'b', '{"message": ""}', $1)::text`, "false")
+
+	s.want("select pgqueue.delete_step_errors(@, '{b,c}', $1)::text", "1")
+	s.want(all, "d FAILED 3, a FAILED 4, b DONE")
+	for _, bad := range []string{"null", `'"text"'`, `'{"message": 1}'`} {
+		wantError(t, s.sql(s.pool, "select pgqueue.save_step_error(@, 'e', "+bad+", $1)"), "22023")
+	}
+	stale := *s
+	s.must(s.pool, "select pgqueue.snooze(@, '0', $1)")
+	s.resume()
+	for _, call := range []string{`save_step_error(@, 'e', '{"message": ""}', $1)`, "delete_step_errors(@, null, $1)", "await_any_signal(@, 'e', '{e}', '0', $1)"} {
+		wantError(t, stale.sql(s.pool, "select pgqueue."+call), "PQ011")
+	}
+	s.want("select pgqueue.delete_step_errors(@, namespace => $1)::text", "2")
+	s.want(all, "b DONE")
+}
+
+func TestE9_WaitAgainForAnySignal(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	s := e.newStepTask(t)
+	await := func(name, want string) {
+		t.Helper()
+		s.want("select concat_ws(' ', state, signal, value) from pgqueue.await_any_signal(@, '"+name+"', '{cancelled,paid}', '1 hour', $1)", want)
+	}
+	await("paid", "WAITING") // even under the signal's name, the timeout does not close it
+	s.suspend(s.pool)
+	s.want("select waits_for from pgqueue.list_tasks(array[#::uuid], $1)", "signal cancelled or paid")
+	clock.forward(t, time.Hour)
+	s.resume()
+	await("paid", "TIMED_OUT")
+	await("second", "WAITING")
+	s.suspend(s.pool)
+	s.wantNotDue()
+	s.sendPaid(s.pool, "SENT")
+	s.resume()
+	clock.forward(t, time.Second)
+	s.must(s.pool, "select pgqueue.send_signal('cancelled', '1', null, 'send', 'k', $1)")
+	for range 2 {
+		await("paid", "TIMED_OUT")
+		await("second", `DONE paid "SENT"`)
+	}
+	s.wantSteps(`paid TIMED_OUT, second DONE "SENT", cancelled UNREAD 1`)
+	checkInvariants(t, s.pool)
+
+	s.must(s.pool, "select pgqueue.await_signal(@, 'closed', '0', $1)")
+	for _, call := range []string{
+		"await_any_signal(@, 'a', '{closed,open}', '0'", "await_any_signal(@, 'a', '{}', '0'", "await_any_signal(@, 'a', null, '0'",
+		"await_any_signal(@, 'a', '{b,null}', '0'", "await_any_signal(@, 'closed', '{paid}', '0'", "await_signal(@, 'second', '0'",
+	} {
+		wantError(t, s.sql(s.pool, "select pgqueue."+call+", $1)"), "22023")
+	}
+}
+
+// A signal that commits while the handler runs, or after its snooze, resumes a wait for any signal.
+func TestE9_AnySignalRacesWithTheSuspension(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	producer := e.session(t, readCommitted)
+	for _, commitFirst := range []bool{true, false} {
+		s := e.newStepTask(t)
+		s.must(s.pool, "select pgqueue.await_any_signal(@, 'wait', '{other,paid}', '1 hour', $1)")
+		exec(t, producer, "begin")
+		s.sendPaid(producer, "SENT")
+		if commitFirst {
+			exec(t, producer, "commit")
+			s.suspend(s.pool)
+		} else {
+			s.suspend(s.pool)
+			exec(t, producer, "commit")
+			s.sweepSteps()
+		}
+		s.resume()
+	}
+}
+
+func TestE7_RunNowEndsASleepBesideAWait(t *testing.T) {
+	t.Parallel()
+	s := newEnv(t).newStepTask(t)
+	s.awaitPaid(s.pool, "WAITING")
+	s.must(s.pool, "select pgqueue.sleep(@, 'pause', '2 hours', $1)")
+	s.suspend(s.pool)
+	s.want("select concat(waits_for) from pgqueue.run_now(array[#::uuid], namespace => $1)", "")
+	s.resume()
+	s.want("select state::text from pgqueue.sleep(@, 'pause', '2 hours', $1)", "DONE")
+	s.awaitPaid(s.pool, "WAITING")
+}
+
+func TestE10_JoinedFailureIsRecorded(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		var branches sync.WaitGroup
+		var paid, reserved error
+		branches.Go(func() { _, paid = pgqueue.AwaitSignal[bool](ctx, task, "paid", time.Hour) })
+		branches.Go(func() {
+			_, reserved = pgqueue.Step(ctx, task, "reserve", func(context.Context, string) (bool, error) { return false, errors.New("sold out") })
+		})
+		branches.Wait()
+		return errors.Join(paid, reserved)
+	})
+	start(t, w)
+	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
+	h.awaitStatus(t, id, pgqueue.Failed)
+	wantInOutput(t, *h.onlyAttempt(t, id).Error, "sold out")
+}
+
+// Only the database knows the total size. A commit that it rejects is the step's own failure, which a handler may handle.
+func TestE11_RejectedByTheDatabase(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := newHouse(t)
+	h.exec(t, "create table public.effect (n integer unique deferrable initially deferred)")
+	var calls atomic.Int32
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (any, error) {
+			return tx.Exec(ctx, "insert into public.effect values (1), (1)")
+		})
+		if err == nil {
+			t.Error("the commit was accepted")
+		}
+		for n := 0; ; n++ {
+			if _, err := pgqueue.Step(ctx, task, fmt.Sprint(n), func(context.Context, string) (string, error) {
+				calls.Add(1)
+				return strings.Repeat("<", 1<<20-2), nil
+			}); err != nil {
+				return errors.New(err.Error())
+			}
+		}
+	})
+	start(t, w)
+	id := h.enqueue(t, 1)
+	h.awaitStatus(t, id, pgqueue.Discarded)
+	wantInOutput(t, *h.onlyAttempt(t, id).Error, "cannot be stored", "at most 16777216")
+	if calls.Load() != 16 {
+		t.Errorf("%d calls", calls.Load())
+	}
+}
+
+func TestE11_SizeIsCountedAsByTheDatabase(t *testing.T) {
+	t.Parallel()
+	pool := newEnv(t).pool
+	for _, text := range []string{
+		`null`, ` [ true,false ,[],{} ] `, `{"a":{"b,":[1,2]},"c: ":""}`, `"\u003c\u00e9é\u2028\ud83d\ude00😀"`, `"\/\\\"\b\f\n\r\t\u0009\u0022\u0001\u007f"`,
+		`[0,-0,-0.0,0e-5,0e5,1.50,-1.5e1,1.5E+3,15e-1,1e-7,-1e21,0.001e2,0.001e4,123456789012345678901234567890]`,
+	} {
+		size, bad := jsonb.Size([]byte(text))
+		if want := value[int](t, pool, "select octet_length($1::text::jsonb::text)", text); size != want || bad != nil {
+			t.Errorf("%s: %d bytes, bad number %q; want %d", text, size, bad, want)
+		}
+	}
+}
+
+func TestE2_StepsWorkWhileThePoolIsExhausted(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h := newHouse(t)
+	pool := h.db.Pool(t, pgtest.MaxConns(1))
+	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Lease: time.Hour, PollInterval: 50 * time.Millisecond, ListenConfig: h.listen})
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		held, err := pool.Acquire(ctx)
+		if err != nil {
+			return err
+		}
+		defer held.Release()
+		_, err = pgqueue.Step(ctx, task, "mail", func(context.Context, string) (bool, error) { return true, nil })
+		return err
+	})
+	start(t, w)
+	h.awaitStatus(t, h.enqueue(t, 1, pgqueue.WithMaxAttempts(1)), pgqueue.Successful)
+}

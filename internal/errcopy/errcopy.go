@@ -1,0 +1,205 @@
+// Package errcopy turns an error into JSON, and back into an error that gives the same results with errors.Is and errors.As.
+package errcopy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// These limits keep a copy well below the size of a step's result.
+const (
+	maxErrors       = 40
+	maxMessageBytes = 2000
+	maxFieldBytes   = 4000 // of one error
+)
+
+// Error is a copy of an error and of those that it wraps.
+type Error struct {
+	Message string `json:"message"`
+	Type    string `json:"type,omitempty"`
+	// Methods is true if the type has methods besides those of Error, and so may have implemented an interface that the copy lacks.
+	Methods bool `json:"methods,omitempty"`
+	// Fields holds the non-zero fields of a struct, or any other value under the name "". A field of type error holds an index into Causes.
+	// It is null if the value cannot be restored.
+	Fields map[string]json.RawMessage `json:"fields"`
+	Causes []*Error                   `json:"causes,omitempty"`
+	// Matches are further targets for which errors.Is is true.
+	Matches []*Error `json:"matches,omitempty"`
+	// Types holds the results of errors.As on the original, by the target's type.
+	Types map[string]bool `json:"types,omitempty"`
+
+	unrestorable func(errorType string)
+}
+
+// Recorder notes what errors.Is and errors.As find in an error. Results that come from its own methods cannot be derived from a copy.
+// It is safe for concurrent use.
+type Recorder struct {
+	Err error
+
+	mu      sync.Mutex
+	matched []error
+	types   map[string]bool
+	copied  *Error // the latest
+}
+
+// Is calls errors.Is on Err.
+func (r *Recorder) Is(target error) bool {
+	if !errors.Is(r.Err, target) {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.matched = append(r.matched, target)
+	return true
+}
+
+// As calls errors.As on Err.
+func (r *Recorder) As(target any) bool {
+	found := errors.As(r.Err, target)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.types == nil {
+		r.types = map[string]bool{}
+	}
+	if t := reflect.TypeOf(target).Elem(); found || t.Kind() == reflect.Interface {
+		r.types[t.String()] = found
+	}
+	return found
+}
+
+// standardTargets are matched by Is methods in the standard library. A handler may first ask for them in a later run.
+var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
+
+// Copy returns a copy of Err, or nil if nothing has been recorded that the previous copy lacks.
+func (r *Recorder) Copy() *Error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	changed := r.copied == nil
+	if changed {
+		budget := maxErrors
+		r.copied = copyTree(r.Err, &budget)
+		r.matched = append(r.matched, slices.DeleteFunc(slices.Clone(standardTargets), func(t error) bool { return !errors.Is(r.Err, t) })...)
+	}
+	e := r.copied
+	for _, target := range r.matched {
+		if !e.any(func(part *Error) bool { return part.Is(target) }) && len(e.Matches) < maxErrors {
+			e.Matches, changed = append(e.Matches, identify(target)), true
+		}
+	}
+	if r.matched = nil; !changed && maps.Equal(e.Types, r.types) {
+		return nil
+	}
+	e.Types = maps.Clone(r.types)
+	return e
+}
+
+func identify(err error) *Error {
+	if e, ok := err.(*Error); ok { //nolint:errorlint // wrapped errors are copied separately
+		return &Error{Message: e.Message, Type: e.Type, Methods: e.Methods, Fields: e.Fields, Matches: slices.Clone(e.Matches)}
+	}
+	message := fmt.Sprint(err) // unlike Error, it accepts a nil pointer
+	message = strings.ReplaceAll(strings.ToValidUTF8(message[:min(len(message), maxMessageBytes)], "\ufffd"), "\x00", "\ufffd")
+	return &Error{Message: message, Type: reflect.TypeOf(err).String()}
+}
+
+func copyTree(err error, budget *int) *Error {
+	*budget--
+	e := identify(err)
+	var causes []error
+	switch wrapper := err.(type) { //nolint:errorlint // it walks the tree itself
+	case interface{ Unwrap() error }:
+		causes = []error{wrapper.Unwrap()}
+	case interface{ Unwrap() []error }:
+		causes = wrapper.Unwrap()
+	}
+	var copied []error
+	for _, cause := range causes {
+		if cause != nil && *budget > 0 {
+			e.Causes, copied = append(e.Causes, copyTree(cause, budget)), append(copied, cause)
+		}
+	}
+	// Callers cannot name the types of errors.New and fmt.Errorf.
+	if t := reflect.TypeOf(err); t != reflect.TypeFor[*Error]() && !strings.HasPrefix(e.Type, "*errors.") && !strings.HasPrefix(e.Type, "*fmt.") {
+		e.Fields, e.Methods = encodeFields(err, copied), hasOtherMethods(err)
+	}
+	return e
+}
+
+// hasOtherMethods only counts methods: listing them by reflection would stop the linker from removing unused ones from every program.
+func hasOtherMethods(err error) bool {
+	others := reflect.TypeOf(err).NumMethod() - 1
+	for _, common := range []reflect.Type{
+		reflect.TypeFor[interface{ Unwrap() error }](), reflect.TypeFor[interface{ Unwrap() []error }](), reflect.TypeFor[interface{ Is(error) bool }](),
+	} {
+		if reflect.TypeOf(err).Implements(common) {
+			others--
+		}
+	}
+	return others > 0
+}
+
+// Decode reads a copy. If errors.As asks it for a type that the original may have had and that cannot be restored, it calls unrestorable.
+func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
+	e := &Error{}
+	if json.Unmarshal(text, e) != nil { // another client's format
+		e = &Error{Message: string(text)}
+	}
+	e.prepare(func(errorType string) {
+		if found, asked := e.Types[errorType]; found || !asked {
+			unrestorable(errorType)
+		}
+	})
+	return e
+}
+
+func (e *Error) prepare(unrestorable func(string)) {
+	isNil := func(part *Error) bool { return part == nil }
+	e.unrestorable, e.Causes, e.Matches = unrestorable, slices.DeleteFunc(e.Causes, isNil), slices.DeleteFunc(e.Matches, isNil)
+	for _, cause := range e.Causes {
+		cause.prepare(unrestorable)
+	}
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Unwrap returns the copies of the wrapped errors.
+func (e *Error) Unwrap() []error {
+	causes := make([]error, len(e.Causes))
+	for i, cause := range e.Causes {
+		causes[i] = cause
+	}
+	return causes
+}
+
+// Is compares the type and the message, which is all that identifies a sentinel error in another process.
+func (e *Error) Is(target error) bool {
+	t := identify(target)
+	same := func(known *Error) bool { return known.Type == t.Type && known.Message == t.Message }
+	return same(e) || slices.ContainsFunc(e.Matches, same)
+}
+
+func (e *Error) any(match func(*Error) bool) bool {
+	return match(e) || slices.ContainsFunc(e.Causes, func(cause *Error) bool { return cause.any(match) })
+}
+
+// As restores the original if target points to its type.
+func (e *Error) As(target any) bool {
+	v := reflect.ValueOf(target).Elem()
+	name := v.Type().String()
+	if name == e.Type && e.restore(v) {
+		return true
+	}
+	missing := e.Types[name] && !e.any(func(part *Error) bool { return part.Type == name })
+	if name == e.Type || missing || v.Kind() == reflect.Interface && e.Methods {
+		e.unrestorable(name)
+	}
+	return false
+}

@@ -1,0 +1,113 @@
+package errcopy
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strconv"
+)
+
+var errorType = reflect.TypeFor[error]()
+
+// fieldsOf returns settable views of the fields of an addressable struct, including unexported ones. Any other value is its own only field.
+func fieldsOf(v reflect.Value) map[string]reflect.Value {
+	if v.Kind() != reflect.Struct {
+		return map[string]reflect.Value{"": v}
+	}
+	fields := map[string]reflect.Value{}
+	for field, content := range v.Fields() {
+		fields[field.Name] = reflect.NewAt(field.Type, content.Addr().UnsafePointer()).Elem()
+	}
+	return fields
+}
+
+// encodeFields returns nil unless the error consists of plain data and its causes.
+func encodeFields(err error, causes []error) map[string]json.RawMessage {
+	original := reflect.Indirect(reflect.ValueOf(err))
+	if !original.IsValid() {
+		return nil
+	}
+	v := reflect.New(original.Type()).Elem()
+	v.Set(original)
+	fields, size := map[string]json.RawMessage{}, 0
+	for name, field := range fieldsOf(v) {
+		if field.IsZero() {
+			continue
+		}
+		text := encodeField(field, causes)
+		if size += len(text); text == nil || size > maxFieldBytes {
+			return nil
+		}
+		fields[name] = text
+	}
+	return fields
+}
+
+func encodeField(field reflect.Value, causes []error) json.RawMessage {
+	if field.Type() == errorType {
+		i := slices.IndexFunc(causes, func(cause error) bool { return field.Comparable() && field.Interface() == any(cause) })
+		if i < 0 {
+			return nil
+		}
+		return json.RawMessage(strconv.Itoa(i))
+	}
+	if !plain(field.Type(), 0) {
+		return nil
+	}
+	text, err := json.Marshal(field.Interface())
+	decoded := reflect.New(field.Type())
+	if err != nil || bytes.Contains(text, []byte(`\u0000`)) || json.Unmarshal(text, decoded.Interface()) != nil ||
+		!reflect.DeepEqual(decoded.Elem().Interface(), field.Interface()) {
+		return nil
+	}
+	return text
+}
+
+// plain reports whether a type holds only data. Pointers and interfaces may lead to live objects, which are not safe to read.
+func plain(t reflect.Type, depth int) bool {
+	const maxDepth = 5
+	switch t.Kind() {
+	case reflect.Pointer, reflect.UnsafePointer, reflect.Interface, reflect.Func, reflect.Chan:
+		return false
+	case reflect.Slice, reflect.Array, reflect.Map:
+		return depth < maxDepth && plain(t.Elem(), depth+1)
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if !plain(field.Type, depth+1) {
+				return false
+			}
+		}
+	default:
+	}
+	return true
+}
+
+// restore sets target, which has the type of the original. It fails if a field cannot be decoded, as after a change to that type.
+func (e *Error) restore(target reflect.Value) bool {
+	if e.Fields == nil {
+		return false
+	}
+	restored := reflect.New(target.Type()).Elem()
+	if restored.Kind() == reflect.Pointer {
+		restored.Set(reflect.New(target.Type().Elem()))
+	}
+	fields := fieldsOf(reflect.Indirect(restored))
+	for name, text := range e.Fields {
+		field, exists := fields[name]
+		switch {
+		case !exists:
+			return false
+		case field.Type() == errorType:
+			i, err := strconv.Atoi(string(text))
+			if err != nil || i < 0 || i >= len(e.Causes) {
+				return false
+			}
+			field.Set(reflect.ValueOf(e.Causes[i]))
+		case json.Unmarshal(text, field.Addr().Interface()) != nil:
+			return false
+		}
+	}
+	target.Set(restored)
+	return true
+}

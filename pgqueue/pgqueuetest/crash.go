@@ -1,0 +1,63 @@
+package pgqueuetest
+
+import (
+	"context"
+	"encoding/json"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// crashingStore rejects the write for one name, and every write after it.
+type crashingStore struct {
+	checkpoint.Store
+
+	at   string
+	dead atomic.Bool
+}
+
+func (s *crashingStore) lost(name string) bool {
+	if name == s.at {
+		s.dead.Store(true)
+	}
+	return s.dead.Load()
+}
+
+func (s *crashingStore) Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
+	if s.lost(name) {
+		return nil, pgqueue.ErrLeaseLost
+	}
+	return s.Store.Save(ctx, name, result)
+}
+
+func (s *crashingStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error) {
+	if s.lost(name) {
+		return nil, pgqueue.ErrLeaseLost
+	}
+	return s.Store.SaveTx(ctx, name, f)
+}
+
+func (s *crashingStore) SaveError(ctx context.Context, name string, failure json.RawMessage) error {
+	if s.lost(name) {
+		return pgqueue.ErrLeaseLost
+	}
+	return s.Store.SaveError(ctx, name, failure)
+}
+
+func (s *crashingStore) DeleteErrors(ctx context.Context, names []string) error {
+	if s.dead.Load() {
+		return pgqueue.ErrLeaseLost
+	}
+	return s.Store.DeleteErrors(ctx, names)
+}
+
+func (s *crashingStore) Wait(ctx context.Context, wait checkpoint.Wait) (gen.SignalWait, error) {
+	if s.lost(wait.Name) {
+		return gen.SignalWait{}, pgqueue.ErrLeaseLost
+	}
+	return s.Store.Wait(ctx, wait)
+}

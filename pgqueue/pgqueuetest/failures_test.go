@@ -1,0 +1,230 @@
+package pgqueuetest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
+)
+
+// script runs a handler whose steps log their calls, and fail as often as errs says.
+type script struct {
+	*pgqueuetest.Task[int]
+
+	t     *testing.T
+	ctx   context.Context
+	task  *pgqueue.Task[int]
+	errs  map[string][]error
+	calls []string
+}
+
+func newScript(t *testing.T, errs map[string][]error, handler func(s *script) error, options ...pgqueue.EnqueueOption) *script {
+	s := &script{t: t, errs: errs}
+	s.Task = pgqueuetest.NewTask(t, approval, func(ctx context.Context, task *pgqueue.Task[int]) error {
+		s.ctx, s.task = ctx, task
+		return handler(s)
+	}, 0, options...)
+	return s
+}
+
+func (s *script) step(name string) error {
+	_, err := pgqueue.Step(s.ctx, s.task, name, func(context.Context, string) (_ bool, err error) {
+		if s.calls = append(s.calls, name); len(s.errs[name]) > 0 {
+			err, s.errs[name] = s.errs[name][0], s.errs[name][1:]
+		}
+		return true, err
+	})
+	return err
+}
+
+func (s *script) sleep(name string) error { return pgqueue.Sleep(s.ctx, s.task, name, time.Hour) }
+
+// finish runs the task to its end, and compares its status, last attempt and calls.
+func (s *script) finish(want string) (o pgqueuetest.Outcome) {
+	s.t.Helper()
+	for range 50 {
+		if o = s.Run(); o.Status != pgqueue.Ready {
+			break
+		}
+		s.Advance(o.Delay)
+	}
+	if got := fmt.Sprintf("%s in %d: %s", o.Status, s.task.Attempt, strings.Join(s.calls, " ")); got != want {
+		s.t.Errorf("%s (%v), want %s", got, o.Err, want)
+	}
+	return o
+}
+
+// E8: which failed steps a retry runs again.
+func TestRetryAfterHandledErrors(t *testing.T) {
+	once := []error{errDeclined}
+	for want, handler := range map[string]func(s *script) error{
+		// The fallback stands when a later step fails.
+		"SUCCESSFUL in 2: a c b b": func(s *script) error {
+			if s.step("a") != nil {
+				return errors.Join(s.step("c"), s.step("b"))
+			}
+			return nil
+		},
+		// The handler's own error retries all.
+		"SUCCESSFUL in 2: a b c a b": func(s *script) error {
+			if errors.Join(s.step("a"), s.step("b"), s.step("c")) != nil {
+				return errors.New("some uploads failed")
+			}
+			return nil
+		},
+		// So does its own snooze.
+		"SUCCESSFUL in 1: a c a": func(s *script) error {
+			if s.step("a") != nil {
+				return errors.Join(s.step("c"), pgqueue.Snooze(time.Minute))
+			}
+			return nil
+		},
+		// A stored error that is returned later uses no attempt.
+		"SUCCESSFUL in 2: b a c b a": func(s *script) error {
+			for _, err := range []error{s.step("b"), s.step("a"), s.step("c")} {
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	} {
+		newScript(t, map[string][]error{"a": once, "b": once}, handler).finish(want)
+	}
+}
+
+func TestStoredErrorOnTheLastAttempt(t *testing.T) {
+	for want, wrap := range map[string]func(error) error{
+		"FAILED in 1: a a": func(err error) error { return err }, "DISCARDED in 1: a": pgqueue.Discard,
+	} {
+		var predicted []pgqueue.TaskStatus
+		o := newScript(t, map[string][]error{"a": {errDeclined, errDeclined}}, func(s *script) error {
+			failure := wrap(s.step("a"))
+			if err := s.sleep("pause"); err != nil {
+				return err
+			}
+			if status := s.task.StatusAfter(failure); status != pgqueue.Ready {
+				predicted = append(predicted, status)
+			}
+			return failure
+		}, pgqueue.WithMaxAttempts(1)).finish(want)
+		if len(predicted) != 1 || predicted[0] != o.Status {
+			t.Errorf("%s: StatusAfter predicted the ends %v", want, predicted)
+		}
+	}
+}
+
+// A handler that needs more of an error than can be stored gets the real one, from another run of the step.
+func TestErrorThatCannotBeRestored(t *testing.T) {
+	refused := &net.OpError{Op: "dial", Addr: &net.TCPAddr{Port: 1}, Err: errDeclined}
+	for want, target := range map[string]func() any{
+		"SUCCESSFUL in 1: a a interface": func() any { return new(net.Error) },
+		"SUCCESSFUL in 1: a a pointer":   func() any { return new(*net.OpError) },
+		"SUCCESSFUL in 1: a other":       func() any { return new(interface{ SQLState() string }) },
+	} {
+		newScript(t, map[string][]error{"a": {refused, refused}}, func(s *script) error {
+			next := "other"
+			if errors.As(s.step("a"), target()) {
+				next = want[strings.LastIndex(want, " ")+1:]
+			}
+			if err := s.sleep("pause"); err != nil {
+				return err
+			}
+			return s.step(next)
+		}).finish(want)
+	}
+}
+
+// E11
+func TestUnstorableResultEndsTheTask(t *testing.T) {
+	for want, result := range map[string]any{
+		"at most 1048576": make([]int, 400_000), `\u0000`: "a\x00", "unsupported type": func() {}, "cannot be read back": time.Second,
+	} {
+		o := newScript(t, nil, func(s *script) error {
+			_, err := pgqueue.Step(s.ctx, s.task, "a", func(context.Context, string) (r struct{ V any }, _ error) {
+				s.calls = append(s.calls, "a")
+				if _, stringer := result.(fmt.Stringer); !stringer {
+					r.V = result
+				}
+				return r, nil
+			})
+			if stringer, ok := result.(fmt.Stringer); ok {
+				_, err = pgqueue.Step(s.ctx, s.task, "b", func(context.Context, string) (fmt.Stringer, error) { return stringer, nil })
+			}
+			if err != nil {
+				return s.step("fallback")
+			}
+			return nil
+		}).finish("DISCARDED in 1: a")
+		if o.Err == nil || !strings.Contains(o.Err.Error(), want) {
+			t.Errorf("%v, want %q", o.Err, want)
+		}
+	}
+}
+
+// E10
+func TestFailureWinsOverSuspension(t *testing.T) {
+	for i, c := range []struct {
+		outcome func(suspended error) error
+		want    pgqueue.TaskStatus
+	}{
+		{func(e error) error { return errors.Join(e, pgqueue.Discard(nil)) }, pgqueue.Discarded},
+		{func(e error) error { return fmt.Errorf("order: %w", errors.Join(errDeclined, errors.Join(e))) }, pgqueue.Failed},
+		{func(e error) error { return fmt.Errorf("%w, %w", e, pgqueue.Discard(nil)) }, pgqueue.Discarded},
+		{func(e error) error { return errors.New(e.Error()) }, pgqueue.Failed},
+		{func(e error) error { return errors.Join(e, nil, e) }, pgqueue.Ready},
+		{func(e error) error { return fmt.Errorf("%w: %w", errDeclined, e) }, pgqueue.Ready},
+		{pgqueue.Discard, pgqueue.Ready},
+		{func(error) error { return errors.Join(errDeclined, pgqueue.Snooze(time.Hour)) }, pgqueue.Ready},
+	} {
+		o := newScript(t, nil, func(s *script) error { return c.outcome(s.sleep("pause")) }, pgqueue.WithMaxAttempts(1)).Run()
+		if o.Status != c.want || o.Snoozed != (c.want == pgqueue.Ready) || strings.Contains(o.Err.Error(), "with %w") != (i == 3) {
+			t.Errorf("case %d: %+v, want %s", i, o, c.want)
+		}
+	}
+}
+
+func TestSuspensionMistakenForFailureStartsNoStep(t *testing.T) {
+	inGoroutine := func(f func(string) error, name string) (err error) {
+		var done sync.WaitGroup
+		done.Go(func() { err = f(name) })
+		done.Wait()
+		return err
+	}
+	newScript(t, nil, func(s *script) error {
+		if inGoroutine(s.sleep, "child") != nil {
+			return s.step("refund")
+		}
+		if s.sleep("parent") != nil {
+			return inGoroutine(s.step, "refund")
+		}
+		return s.step("ship")
+	}).finish("SUCCESSFUL in 1: ship")
+}
+
+func TestCrash(t *testing.T) {
+	handler := func(s *script) error {
+		if s.step("card") != nil {
+			return s.step("invoice")
+		}
+		return nil
+	}
+	s := newScript(t, map[string][]error{"card": {errDeclined}}, handler)
+	if o := s.Crash("invoice"); o.Status != pgqueue.Ready || !errors.Is(o.Err, pgqueue.ErrLeaseLost) {
+		t.Errorf("%+v", o)
+	}
+	s.finish("SUCCESSFUL in 2: card invoice invoice")
+
+	// A result that was not stored is no reason for the fallback.
+	s = newScript(t, nil, handler, pgqueue.WithMaxAttempts(1))
+	if o := s.Crash("card"); o.Status != pgqueue.Lost || len(s.calls) != 1 {
+		t.Errorf("%+v after %q", o, s.calls)
+	}
+}

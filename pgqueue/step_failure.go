@@ -1,0 +1,174 @@
+package pgqueue
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/errcopy"
+)
+
+// stepError is the error of a step's function. It is stored before the handler's next step, sleep or wait, which may depend on it, and deleted
+// if the handler ends with it.
+type stepError struct {
+	errcopy.Recorder
+
+	name     string
+	replayed bool // Err is a copy from an earlier run
+	stored   bool // guarded by runSteps.mu
+}
+
+func (e *stepError) Error() string { return fmt.Sprintf("step %q: %v", e.name, e.Err) }
+func (e *stepError) Unwrap() error { return e.Err }
+
+// fail returns the error for a step whose function has failed.
+func (s *runSteps) fail(ctx context.Context, name string, err error) error {
+	failure := &stepError{Recorder: errcopy.Recorder{Err: err}, name: name}
+	// A snooze asks to run the step again. So does a cancellation because a sibling was suspended, as in errgroup.WithContext.
+	if wrapsDeeper(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
+		return failure
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = append(s.failures, failure)
+	return failure
+}
+
+// replay returns the error that an earlier run stored for a step.
+func (s *runSteps) replay(name string, text json.RawMessage) error {
+	copied := errcopy.Decode(text, func(errorType string) {
+		s.unrestored.Store(new(fmt.Errorf(
+			"the stored error of step %q cannot be restored as %s: inspect it inside the step, and return a result or a sentinel error", name, errorType)))
+	})
+	failure := &stepError{Recorder: errcopy.Recorder{Err: copied}, name: name, replayed: true, stored: true}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = append(s.failures, failure)
+	return failure
+}
+
+// saveFailures stores an error again if its goroutine was still inspecting it when another one stored it. It requires s.mu.
+func (s *runSteps) saveFailures(ctx context.Context) error {
+	for _, failure := range s.failures {
+		if failure.replayed {
+			continue
+		}
+		copied := failure.Copy()
+		if copied == nil {
+			continue
+		}
+		text, err := encodeValue("error", copied)
+		if err == nil {
+			err = s.store.SaveError(ctx, failure.name, text)
+		}
+		if err != nil {
+			return fmt.Errorf("pgqueue: store the error of step %q: %w", failure.name, wrap(err))
+		}
+		failure.stored = true
+	}
+	return nil
+}
+
+// afterSteps returns the outcome of a handler that has returned err, and decides which failed steps the next run repeats.
+func (r *run) afterSteps(ctx context.Context, err error) error {
+	s := r.steps.Load()
+	if s == nil || r.completed || wrapsDeeper(err, maxErrorDepth) {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.unread != nil {
+		return s.unread
+	}
+	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil { // the handler may be on the wrong branch, so err means nothing
+		s.warn("failed steps run again", "reason", *unrestored)
+		return cmp.Or(s.deleteFailures(ctx, nil), Snooze(0))
+	}
+	if s.stopped != nil && (IsSnooze(err) || !errors.Is(err, s.stopped)) {
+		return s.stopped
+	}
+	snoozed, isSnooze := snoozeIn(err)
+	switch {
+	case len(s.suspensions) > 0 && (err == nil || isSnooze && snoozed.suspension):
+		for _, returned := range s.returned { // the first snooze in an error decides its delay
+			if other, ok := snoozeIn(returned); ok && (other.suspension || errors.Is(err, returned)) && (err == nil || other.delay < RequestedDelay(err)) {
+				err = errors.Join(returned, err)
+			}
+		}
+		return cmp.Or(s.saveFailures(ctx), err, s.suspensions[0].err)
+	case err == nil:
+		return nil
+	}
+	return s.afterError(ctx, err)
+}
+
+// afterError deletes the stored errors that the handler did not handle after all. It requires s.mu.
+func (s *runSteps) afterError(ctx context.Context, err error) error {
+	var names []string
+	for _, failure := range s.failures {
+		if failure.stored && reports(err, failure) {
+			names = append(names, failure.name)
+		}
+	}
+	// An error of the handler's own, such as "3 of 10 uploads failed", may stand for any of the failures.
+	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return reports(err, cause) })
+	if names != nil || unexplained && s.hasStoredFailures() {
+		if failed := s.deleteFailures(ctx, names); failed != nil {
+			return errors.Join(err, failed)
+		}
+	}
+	if s.onlyReplayed(err) {
+		return fmt.Errorf("running step %q again: %w", names[0], Snooze(0))
+	}
+	if !errors.As(err, new(snooze)) && slices.ContainsFunc(s.suspensions, func(p suspension) bool { return reports(err, p.err) }) {
+		return fmt.Errorf("%w (the task was not suspended: wrap that error with %%w)", err)
+	}
+	return err
+}
+
+// reports tells whether err wraps cause, or includes its text as after %v.
+func reports(err, cause error) bool {
+	return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
+}
+
+// onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then repeated
+// without using an attempt. Each such run deletes an error and stores none, so they cannot go on forever. It requires s.mu.
+func (s *runSteps) onlyReplayed(err error) bool {
+	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
+		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&
+		slices.ContainsFunc(s.failures, func(e *stepError) bool { return reports(err, e) })
+}
+
+// rerunsAfter reports whether the handler would run again in the same attempt if it returned err. s may be nil.
+func (s *runSteps) rerunsAfter(err error) bool {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.onlyReplayed(err)
+}
+
+func (s *runSteps) hasStoredFailures() bool {
+	if s.earlier == nil {
+		return false
+	}
+	for _, step := range s.earlier.Steps {
+		if step.State == gen.StepStateFailed {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.failures, func(e *stepError) bool { return e.stored })
+}
+
+func (s *runSteps) deleteFailures(ctx context.Context, names []string) error {
+	if err := s.store.DeleteErrors(ctx, names); err != nil {
+		return fmt.Errorf("pgqueue: delete the errors of steps that must run again: %w", err)
+	}
+	return nil
+}

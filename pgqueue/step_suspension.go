@@ -1,0 +1,71 @@
+package pgqueue
+
+import (
+	"fmt"
+	"regexp"
+	"runtime/debug"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+)
+
+// suspension is a sleep or wait that has not ended.
+type suspension struct {
+	err error
+	in  goroutine
+}
+
+// goroutine identifies a branch of a handler. Branches share their task and usually their context, so only the runtime can tell them apart.
+type goroutine struct{ id, parent string }
+
+var (
+	goroutineID     = regexp.MustCompile(`^goroutine (\d+)`)
+	goroutineParent = regexp.MustCompile(`\ncreated by .* in goroutine (\d+)\n`)
+)
+
+// currentGoroutine reads a stack trace. If that had another format, all goroutines would count as one, and would wait one after the other.
+func currentGoroutine() (g goroutine) {
+	stack := debug.Stack()
+	if id, parent := goroutineID.FindSubmatch(stack), goroutineParent.FindSubmatch(stack); id != nil && parent != nil {
+		g = goroutine{string(id[1]), string(parent[1])}
+	}
+	return g
+}
+
+func (s *runSteps) suspend(name string, delay time.Duration) error {
+	suspended := suspension{fmt.Errorf("suspended at %q: %w", name, snooze{max(delay, 0), true}), currentGoroutine()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.suspensions = append(s.suspensions, suspended)
+	return suspended.err
+}
+
+// checkSuspended keeps a handler that drops a suspension, or mistakes it for a failure, from running the code after it. A suspended goroutine can
+// do nothing more. Its parent and children may have been told of the suspension, so they start no new step. Other goroutines are independent.
+// It requires s.mu.
+func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
+	if len(s.suspensions) == 0 {
+		return nil
+	}
+	g := currentGoroutine()
+	for _, suspended := range s.suspensions {
+		if suspended.in.id == g.id {
+			return suspended.err
+		}
+	}
+	if _, saved := s.earlier.Steps[w.Name]; saved || w.Kind != gen.StepKindStep {
+		return nil
+	}
+	for _, suspended := range s.suspensions {
+		if suspended.in.parent == g.id || suspended.in.id == g.parent {
+			if !s.warned {
+				s.warned = true
+				s.warn("step postponed by a wait in its parent or child goroutine: give each branch a goroutine of its own, and return their errors",
+					"step", w.Name, "wait", suspended.err)
+			}
+			return suspended.err
+		}
+	}
+	return nil
+}

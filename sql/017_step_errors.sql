@@ -1,0 +1,23 @@
+-- A handler's steps keep the errors that it has handled, and a wait can have a name of its own and several signals.
+
+alter type pgqueue.step_state add value 'FAILED';
+comment on type pgqueue.step_state is
+'DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline came before the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from save_step_error; returned only on request.';
+
+alter table pgqueue.step add column signals text[] collate "C";
+comment on column pgqueue.step.signals is
+'The signals of await_any_signal, and once it is DONE only the one that it received. Null for await_signal, whose signal has the name of the step.';
+
+create type pgqueue.signal_wait as (
+	state pgqueue.step_state,
+	signal text,
+	value jsonb,
+	delay interval
+);
+comment on type pgqueue.signal_wait is 'The result of await_any_signal.
+Never null: state.';
+comment on column pgqueue.signal_wait.signal is 'If the state is DONE, the name of the signal that was received.';
+comment on column pgqueue.signal_wait.value is 'That signal''s value.';
+comment on column pgqueue.signal_wait.delay is 'If the state is WAITING, the delay to pass to snooze.';
+
+{{ .functions }}

@@ -1,0 +1,57 @@
+package sql
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Tasks that a release has suspended resume after the upgrade, and its workers can resume those of the working tree.
+func TestHistorySuspendedTasks(t *testing.T) {
+	const pkg, firstWithSteps = "./sql/testdata/suspended", 13
+	for _, version := range olderReleases(t) {
+		if version < firstWithSteps {
+			continue
+		}
+		source := checkout(t, version)
+		if err := os.RemoveAll(filepath.Join(source, pkg)); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.CopyFS(filepath.Join(source, pkg), os.DirFS(filepath.Join("..", pkg))); err != nil {
+			t.Fatal(err)
+		}
+		old, current := build(t, source, pkg), build(t, "..", pkg)
+		s := newDatabase(t)
+		s.cli(t, build(t, source, "./cmd/pgqueue"), "migrate")
+		conn := s.connect(t)
+		run := func(program, want string) {
+			t.Helper()
+			lines := slices.Sorted(strings.Lines(command(t, ".", program, s.url(t))))
+			if got := strings.ReplaceAll(strings.Join(lines, ""), "\n", ", "); got != want {
+				t.Fatalf("effects: %s\nwant: %s", got, want)
+			}
+		}
+		const endSleeps = "select pgqueue.run_now(array(select id from pgqueue.task))"
+
+		execute(t, conn, "select pgqueue.enqueue('order', to_jsonb(k), active_key => k) from unnest('{sleep,early,late,timeout}'::text[]) k")
+		run(old, "early charge, late charge, sleep charge, timeout charge, ")
+		execute(t, conn, `select pgqueue.send_signal('paid', '"before"', task_name => 'order', active_key => 'early')`)
+		mustMigrate(t, conn, mustLoad(t))
+		run(current, "early ship, ")
+		execute(t, conn, `select pgqueue.send_signal('paid', '"after"', task_name => 'order', active_key => 'late')`)
+		execute(t, conn, "select pgqueue.reschedule(id, delay => '0') from pgqueue.task where active_key = 'timeout'")
+		execute(t, conn, endSleeps)
+		run(current, "late ship, sleep ship, timeout ship, ")
+
+		// Schema 13 does not know stored errors, and must not take one for a result.
+		execute(t, conn, `select pgqueue.enqueue('order', '"fallback"', active_key => 'fallback')`)
+		run(current, "fallback card, fallback charge, ")
+		execute(t, conn, endSleeps)
+		run(old, map[bool]string{true: "fallback card, "}[version == firstWithSteps]+"fallback ship, ")
+
+		wantAnswer(t, conn, `select string_agg(concat_ws(' ', active_key, attempt, result ->> 0), ', ' order by active_key)
+			from pgqueue.task where status = 'SUCCESSFUL'`, "early 1 before, fallback 1 slept, late 1 after, sleep 1 slept, timeout 1 timed out")
+	}
+}
