@@ -219,8 +219,15 @@ func timerBars(g group, t *targets) {
 func steadyBars(g group, t *targets) {
 	own := func(name string) float64 { return median(pick(g.samples(mine), extra(name))) }
 	t.rateAtLeast(2, peerTuned)
-	t.rateAtLeast(0.8, graphileTunedSystem().name)
-	t.atLeast(1.1, "rate, "+forgetful+" / "+graphileTunedSystem().name, ratio(g.samples(forgetful), g.samples(graphileTunedSystem().name), rate))
+	graphile := graphileTunedSystem().name
+	for _, b := range []struct {
+		system string
+		target float64
+	}{{mine, 0.8}, {forgetful, 1.1}} {
+		of, to := g.samples(b.system), g.samples(graphile)
+		t.atLeast(b.target, "rate, "+b.system+" / "+graphile, ratio(of, to, rate))
+		t.atLeast(b.target, "upper quartile of the rate, "+b.system+" / "+graphile, ratio(of, to, extra("upper_quartile_rate")))
+	}
 	t.atLeast(0.9, "rate, last minute / first", own("last_to_first_minute"))
 	t.atMost(1.1, "peak table size, last quarter / second", own("table_growth"))
 	t.atMost(50, "peak memory of the worker, MB", own("worker_peak_mb"))

@@ -67,9 +67,14 @@ func (e *env) since(ctx context.Context, before meter, tasks int, took time.Dura
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
 // clientCPU is the CPU time of this process.
-func clientCPU() (time.Duration, error) {
+func clientCPU() (time.Duration, error) { return usedCPU(syscall.RUSAGE_SELF) }
+
+// childrenCPU is the CPU time of the child processes that have ended.
+func childrenCPU() (time.Duration, error) { return usedCPU(syscall.RUSAGE_CHILDREN) }
+
+func usedCPU(who int) (time.Duration, error) {
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+	if err := syscall.Getrusage(who, &u); err != nil {
 		return 0, fmt.Errorf("getrusage: %w", err)
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil

@@ -168,6 +168,7 @@ func (g group) remarks(v variant) string {
 		say("p99 %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W17":
 		for _, figure := range [][2]string{
+			{"upper_quartile_rate", "upper quartile %.0f/s"},
 			{"p99_ms", "p99 %.0f ms"}, {"last_to_first_minute", "last minute / first %.2f"}, {"table_mb", "tables %.0f MB"}, {"kept", "%.0f tasks kept"},
 			{"retention_s", "retention %.0f s"}, {"pruning_lag_s", "pruning %.0f s behind"}, {"scrape_ms", "scrape %.0f ms"}, {"worker_peak_mb", "worker %.0f MB"},
 		} {

@@ -82,7 +82,7 @@ func (i *instance) runTraffic(ctx context.Context, connections int, spec workerS
 	if sent := len(r.sentAt) * r.batch; last.Tasks != sent || found.pending != 0 {
 		return s, fmt.Errorf("%d tasks were sent, %d ran and %d are pending", sent, last.Tasks, found.pending)
 	}
-	s.ClientMicros += micros(last.CPU) / float64(last.Tasks)
+	s.ClientMicros += micros(last.CPU+last.NodeCPU) / float64(last.Tasks)
 	s.Extra["kept"] = float64(max(found.settled, 0))
 	return s, i.leave(ctx, false)
 }

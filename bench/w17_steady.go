@@ -70,12 +70,14 @@ func summarize(timeline []point) map[string]float64 {
 		first += timeline[i].Rate
 		final += timeline[n-1-i].Rate
 	}
-	sizes := make([]float64, n)
+	sizes, rates := make([]float64, n), make([]float64, n)
 	for i, p := range timeline {
-		sizes[i] = p.TableMB
+		sizes[i], rates[i] = p.TableMB, p.Rate
 	}
+	slices.Sort(rates)
 	// Peaks, because sizes rise and fall with vacuum. The first quarter is skipped: a freshly loaded table has no dead rows yet.
 	figures := map[string]float64{"table_growth": slices.Max(sizes[n-n/4:]) / slices.Max(sizes[n/4:n/2]), "table_mb": last.TableMB}
+	figures["upper_quartile_rate"] = percentile(rates, 75)
 	if first > 0 {
 		figures["last_to_first_minute"] = final / first
 	}

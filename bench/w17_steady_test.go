@@ -12,7 +12,7 @@ func TestSummarize(t *testing.T) {
 	for n, rate := range []float64{90, 110, 1, 1, 1, 1, 70, 90} {
 		timeline = append(timeline, point{Seconds: 30.01 * float64(n+1), Rate: rate, TableMB: sizes[n], WorkerPeakMB: float64(n)})
 	}
-	want := map[string]float64{"last_to_first_minute": 0.8, "table_growth": 1.5, "table_mb": 120, "worker_peak_mb": 7}
+	want := map[string]float64{"last_to_first_minute": 0.8, "table_growth": 1.5, "table_mb": 120, "worker_peak_mb": 7, "upper_quartile_rate": 90}
 	if got := summarize(timeline); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

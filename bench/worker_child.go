@@ -31,13 +31,14 @@ type workerSpec struct {
 
 // event is what the worker process says, a line of JSON each.
 type event struct {
-	Event  string        `json:"event"`            // ready, mark, sample, end
-	Number int           `json:"number,omitempty"` // of a sampled task
-	Tasks  int           `json:"tasks,omitempty"`
-	At     int64         `json:"at,omitempty"` // Unix time in nanoseconds
-	CPU    time.Duration `json:"cpu,omitempty"`
-	Memory int64         `json:"memory,omitempty"`
-	Peak   int64         `json:"peak,omitempty"`
+	Event   string        `json:"event"`            // ready, mark, sample, end
+	Number  int           `json:"number,omitempty"` // of a sampled task
+	Tasks   int           `json:"tasks,omitempty"`
+	At      int64         `json:"at,omitempty"` // Unix time in nanoseconds
+	CPU     time.Duration `json:"cpu,omitempty"`
+	NodeCPU time.Duration `json:"node_cpu,omitempty"` // includes its start, so it suits only long runs
+	Memory  int64         `json:"memory,omitempty"`
+	Peak    int64         `json:"peak,omitempty"`
 }
 
 const (
@@ -119,11 +120,15 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 	if err != nil {
 		return err
 	}
+	node, err := childrenCPU()
+	if err != nil {
+		return err
+	}
 	now, peak, err := memory()
 	if err != nil {
 		return err
 	}
-	return events.Encode(event{Event: eventEnd, Tasks: int(handled.Load()), CPU: after - before, Memory: now, Peak: peak})
+	return events.Encode(event{Event: eventEnd, Tasks: int(handled.Load()), CPU: after - before, NodeCPU: node, Memory: now, Peak: peak})
 }
 
 func warmWorker(ctx context.Context, q queue, spec workerSpec) error {
