@@ -238,6 +238,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	for _, c := range w.chores() {
 		helpers.Go(func() { w.repeat(fetching, c) })
 	}
+	helpers.Go(func() { w.vacuum(fetching) })
 	if !w.config.NoListen {
 		helpers.Go(func() {
 			w.db.Listen(fetching, &conn.Subscription{

@@ -18,6 +18,15 @@ begin
 	loop
 		execute format('alter table %s set (vacuum_truncate = off)', v_table);
 	end loop;
+
+	-- Every task counts as two changes of the history, whose statistics hardly change. An ANALYZE of it reads 30,000 cold pages, and
+	-- holds a snapshot meanwhile, which slows down claims.
+	if not exists (
+		select from pg_class c, pg_options_to_table(c.reloptions) o
+		where c.oid = 'pgqueue.task_history'::regclass and o.option_name = 'autovacuum_analyze_scale_factor'
+	) then
+		alter table pgqueue.task_history set (autovacuum_analyze_scale_factor = 1);
+	end if;
 end
 $$;
 

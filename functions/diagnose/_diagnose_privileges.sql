@@ -35,6 +35,7 @@ with privilege as (
 		when p.object ~ '^view' then p.privilege_type = 'SELECT' and exists (
 			select from pgqueue._grants() g
 			where g.role_name = r.rolname and g.namespace = '' and g.kind in ('READER', 'ADMIN'))
+		when p.object = 'table task_live' then p.privilege_type = 'MAINTAIN' -- lets a worker vacuum it
 		else false
 	end)
 	group by r.rolname, p.grantee

@@ -1,0 +1,41 @@
+package conn
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// vacuumDue is true if task_live has had $1 inserts since its last vacuum and has as many dead rows, and the session's role may vacuum it.
+//
+// The inserts must also be a fifth of all rows. A vacuum reads whole indexes, and beside an old snapshot it removes nothing, so this keeps
+// its cost per task constant. The statistics are the server's, so all workers share one schedule. On Citus they stay at zero.
+const vacuumDue = `
+select case when s.inserted >= $1 and s.dead >= $1 and s.inserted >= (s.live + s.dead) / 5 then
+	(pg_catalog.pg_has_role(c.relowner, 'usage') or pg_catalog.pg_has_role(d.datdba, 'usage') or case
+		when pg_catalog.current_setting('server_version_num')::integer >= 170000 then pg_catalog.has_table_privilege(c.oid, 'maintain')
+		else false end)
+	and not exists (select from pg_catalog.pg_options_to_table(c.reloptions) o
+		where case when o.option_name = 'autovacuum_enabled' then not o.option_value::boolean end)
+	and not exists (select from pg_catalog.pg_locks l where l.database = d.oid and l.relation = c.oid and l.mode = 'ShareUpdateExclusiveLock')
+	else false end
+from pg_catalog.pg_class c
+join pg_catalog.pg_database d on d.datname = pg_catalog.current_database()
+cross join lateral (
+	select pg_catalog.pg_stat_get_ins_since_vacuum(c.oid), pg_catalog.pg_stat_get_live_tuples(c.oid), pg_catalog.pg_stat_get_dead_tuples(c.oid)
+) s (inserted, live, dead)
+where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
+
+// Vacuum vacuums task_live if at least minRows tasks have passed through it since the last vacuum, and reports whether it did. It needs a DB from
+// ForWorker. This is not a function of the schema, because functions cannot run VACUUM.
+func (d *DB) Vacuum(ctx context.Context, minRows int) (due bool, err error) {
+	const vacuum = "vacuum (skip_locked, truncate false) pgqueue.task_live" //sql:connection
+	err = d.route.use(ctx, d.link.poolFor(Worker), func(conn *pgxpool.Conn) error {
+		if err := conn.QueryRow(ctx, vacuumDue, minRows).Scan(&due); err != nil || !due {
+			return err
+		}
+		_, err := conn.Exec(ctx, vacuum)
+		return err
+	})
+	return due && err == nil, err
+}
