@@ -1581,9 +1581,6 @@ type ClaimParams struct {
 // each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task
 // types that the lease does not list are skipped too.
 //
-// A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while
-// the queue has very many tasks of other types.
-//
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
 // queues notify channel 'pgqueue:<namespace>' for this long, with the queue name (or *, if you claimed from *) as payload. A
@@ -2068,9 +2065,9 @@ type DrainStepParams struct {
 
 // DrainStep calls pgqueue.drain_step.
 //
-// For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and
-// can find a task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules
-// until they have nothing left, and then this. If it returns true, pause briefly and claim again.
+// For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks. When
+// a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing left, and then this.
+// If it returns true, pause briefly and claim again.
 //
 // It wakes waiting tasks, and returns true if a task that the lease can run is due, or waits for a resource key that will have
 // free capacity within a second. Otherwise it archives and prunes one batch, and returns true if more is left. Paused queues,

@@ -1069,9 +1069,9 @@ create function pgqueue.discard(task_id uuid, namespace text default null) retur
 -- Returns a description of what it did. See docs/citus.md.
 create function pgqueue.distribute(shard_count integer default null) returns text;
 
--- For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and can find a
--- task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing
--- left, and then this. If it returns true, pause briefly and claim again.
+-- For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks. When a claim is
+-- empty and the worker runs no task, call reap_lost and run_schedules until they have nothing left, and then this. If it returns true,
+-- pause briefly and claim again.
 create function pgqueue.drain_step(lease_id uuid, prune boolean default null, namespace text default null) returns boolean;
 
 -- Ends a schedule. Tasks it has already enqueued are kept. namespace: default 'default'. Errors: PQ009 unknown schedule.
@@ -1774,7 +1774,17 @@ create function pgqueue.wake_step(namespace text default null, max_steps integer
 -- Internal types that tables use
 -- =========================================================================================================================================
 
--- The position of the first task of a lane in task_claim_idx.
+-- The part of a lane of task_claim_idx from run_after and id to the due time last_due. Without last_due it is a single task.
+create table pgqueue._claim_range ( -- type
+	queue text,
+	priority integer,
+	lane text,
+	run_after timestamptz,
+	id uuid,
+	last_due timestamptz
+);
+
+-- The type of rotation.heads.
 create table pgqueue._lane_head ( -- type
 	lane text,
 	run_after timestamptz,
@@ -1836,6 +1846,29 @@ create table pgqueue.chore ( -- table
 	"position" text,
 	-- Where wake_step resumes its search for manually deleted group members.
 	group_position text
+);
+
+-- Where the claimable tasks are, for claims that found task_claim_idx expensive to scan. Rows are appended and read newest first. Deleting
+-- them is safe.
+create table pgqueue.claim_position ( -- table
+	namespace text not null,
+	-- A hash of the claim's queues and task types.
+	key bigint not null,
+	version bigint not null,
+	-- Random, so that claims which write the same version do not wait for each other.
+	writer uuid not null,
+	-- They cover every task that was claimable and committed at valid_at. Null if too many are needed.
+	ranges pgqueue._claim_range[],
+	valid_at timestamptz not null,
+	-- How far back the claim that wrote the row searched for arrivals.
+	searched_from timestamptz,
+	-- The transactions that were in progress at valid_at.
+	open_xids bigint[],
+	-- For each of open_xids, a time at which it had not written yet.
+	open_since timestamptz[],
+	-- What it cost to find the ranges by a full scan, see _claim_reads.
+	scan_cost bigint not null,
+	expires_at timestamptz not null
 );
 
 -- Entries that maintenance has yet to add to task_count and statistic. Calls only append here, so they never wait for each other.
@@ -1966,22 +1999,22 @@ create table pgqueue.role_grant ( -- table
 -- Cursors of the round robin over lanes. Concurrent claims use different slots. Deleting a row only restarts its round.
 create table pgqueue.rotation ( -- table
 	namespace text not null,
+	-- The cursor of queue * takes turns among queues instead of lanes.
 	queue text not null,
 	priority integer not null,
 	-- Leases with different task types see different lanes. With a shared cursor they could skip each other's lanes forever.
 	task_names_hash bigint not null,
 	slot integer not null,
-	-- In whole seconds. It is in the key so that a lookup passes at most a second of row versions under an old snapshot.
+	-- Rounded to 50 ms. It is in the key so that a lookup passes few row versions under an old snapshot.
 	used_at timestamptz not null,
 	lane text not null,
 	-- How many tasks the lane has had in its current turn.
 	served integer not null,
 	-- The last task claimed, if it has resource keys. If they blocked it, the turn is over.
 	limited_task_id uuid,
-	-- The lanes that had due tasks at heads_at. Cached for a second when finding them is expensive.
+	-- Unused, as are heads_at, first_timer and first_timer_at. A subscriber needs them for changes made at schema 13.
 	heads pgqueue._lane_head[],
 	heads_at timestamptz,
-	-- The same cache for the timer lane: at first_timer_at, no task was due earlier.
 	first_timer timestamptz,
 	first_timer_at timestamptz
 );
@@ -2153,7 +2186,10 @@ create table pgqueue.task ( -- table
 	generation uuid,
 	-- The lease number under which the handler last had to wait. A READY task that still has this number is suspended: it sleeps or waits for
 	-- a signal until run_after.
-	suspended_in integer
+	suspended_in integer,
+	-- When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position. Null in
+	-- task_history.
+	requeued_at timestamptz
 );
 
 -- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed
@@ -2210,7 +2246,8 @@ create table pgqueue.task_history ( -- table
 	fairness_key text,
 	lane text not null,
 	generation uuid,
-	suspended_in integer
+	suspended_in integer,
+	requeued_at timestamptz
 );
 
 -- Pending tasks, and finished tasks that maintenance has not archived yet.
@@ -2274,7 +2311,8 @@ create table pgqueue.task_live ( -- table
 	fairness_key text,
 	lane text not null,
 	generation uuid,
-	suspended_in integer
+	suspended_in integer,
+	requeued_at timestamptz
 );
 
 -- Declared task types, with their defaults and key rules. Change them with declare_task.

@@ -51,7 +51,7 @@ func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
 		select format('%s lacks %s', p.proname, a.attname)
 		from pg_proc p, pg_attribute a
 		where p.pronamespace = 'pgqueue'::regnamespace and p.proname in ('_archive', '_reopen')
-			and a.attrelid = 'pgqueue.task'::regclass and a.attnum > 0 and a.attname not in ('claimable', 'counted', 'kept_for', 'lane', 'suspended_in')
+			and a.attrelid = 'pgqueue.task'::regclass and a.attnum > 0 and a.attname not in ('claimable', 'counted', 'kept_for', 'lane', 'requeued_at', 'suspended_in')
 			and p.prosrc !~ ('(t|v_old)\.' || a.attname || '\M')`)
 }
 

@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -117,65 +116,6 @@ func TestLockTableStaysSmall(t *testing.T) {
 	if n := value[int](t, e.pool, "select count(*) from pgqueue.unique_lock where namespace = $1::text", e.ns); n != 0 {
 		t.Errorf("%d keys of finished tasks are left", n)
 	}
-}
-
-// Case54: under a snapshot that another session holds, a claim does not walk over all that was claimed since, however slow the server
-// is; and what comes in before that place is found after a second.
-func TestClaimUnderOldSnapshot(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	e, clock := newClockEnv(t)
-	const batch, batches = 100, 40
-	exec(t, e.pool, "select pgqueue.enqueue('work', namespace => $1::text) from generate_series(1, $2::integer)", e.ns, batch*(batches+2))
-	// Time passes in looks from the beginning only.
-	clock.stop(t, noon)
-	exec(t, e.pool, "alter function pgqueue._claim_queue rename to _quick_claim_queue")
-	exec(t, e.pool, `create function pgqueue._claim_queue(p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
-			p_priority integer default null, p_after timestamptz default null, p_after_id uuid default null, p_seen timestamptz default null)
-			returns pgqueue._claimed language plpgsql as $$
-		begin
-			if p_priority is null then
-				perform setval('pgqueue_test.ahead_by', pg_sequence_last_value('pgqueue_test.ahead_by') + 2000000);
-			end if;
-			return pgqueue._quick_claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, p_priority, p_after, p_after_id, p_seen);
-		end $$`)
-	old := e.session(t, repeatableRead)
-	exec(t, old, "begin")
-	exec(t, old, "select count(*) from pgqueue.task")
-	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
-	cost := func() int64 {
-		t.Helper()
-		const walked = "select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)"
-		tx, err := conn.Begin(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		before := value[int64](t, tx, walked)
-		claimed := e.claimMany(t, tx, lease, batch)
-		after := value[int64](t, tx, walked)
-		for _, task := range claimed {
-			e.complete(t, tx, task)
-		}
-		if err := tx.Commit(t.Context()); err != nil || len(claimed) != batch {
-			t.Fatalf("claimed %d, %v", len(claimed), err)
-		}
-		return after - before
-	}
-	var total int64
-	for range batches {
-		total += cost()
-	}
-	// Walking over all that is gone would take batch * batches * batches / 2.
-	if most := int64(batch * batches * batches / 6); total > most {
-		t.Errorf("the claims walked over %d index entries, at most %d are expected", total, most)
-	}
-	clock.forward(t, time.Second+time.Microsecond)
-	early := e.add(t, gen.EnqueueParams{RunAfter: ptr(time.Unix(0, 0))})
-	if claimed := e.claimMany(t, conn, lease, batch); !slices.ContainsFunc(claimed, func(task gen.ClaimedTask) bool { return task.ID == early }) {
-		t.Error("a task that came in before the remembered place is not found after a second")
-	}
-	exec(t, old, "commit")
-	checkInvariants(t, e.pool)
 }
 
 // L7, L10: a retry of a task that is pruned at the same moment finds no task. It does not speak of a state that the task is not in.

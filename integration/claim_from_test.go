@@ -13,7 +13,7 @@ import (
 )
 
 // L13: tasks that a worker can't run stay as they are, for workers that can. However many stand at the head of its queue, and whatever their
-// priority, it walks over them once in a second at most.
+// priority, its claims do not keep reading them.
 func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -79,14 +79,13 @@ func TestL14_ClaimFromEveryQueue(t *testing.T) {
 	if named := e.claimMany(t, e.pool, lease, 200, "*", "urgent"); len(named) != 200 || slices.ContainsFunc(named, func(c gen.ClaimedTask) bool { return c.Queue != "urgent" }) {
 		t.Errorf("claimed %d tasks, want the 200 of the queue that is named", len(named))
 	}
-	// The chance that one of three queues is left out 150 times is 1 in 10^26.
 	turns := map[string]int{}
 	for range 150 {
 		for _, c := range e.claimMany(t, e.pool, lease, 1) {
 			turns[c.Queue]++
 		}
 	}
-	if turns["a"] == 0 || turns["b"] == 0 || turns["default"] == 0 || len(turns) != 3 {
+	if turns["a"] != 50 || turns["b"] != 50 || turns["default"] != 50 || len(turns) != 3 {
 		t.Errorf("claimed %v", turns)
 	}
 	if rest := e.claimMany(t, e.pool, lease, 1000); len(rest) != 450 {

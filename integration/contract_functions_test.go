@@ -154,6 +154,10 @@ var bodyRules = map[string]string{
 		select f.signature from function f
 		where f.name <> '_end_tasks' and f.prosrc ~ '\mfinished_at = (?!null)|pgqueue\._end_tasks\('
 			and f.prosrc !~ 'pgqueue\.(_gives_back|_end_tasks)\(.*pgqueue\._ended\('`,
+	"an update that makes a task claimable, or moves it in the claim index, sets requeued_at": functionsSQL + `
+		select f.signature from function f, regexp_matches(f.prosrc, 'update pgqueue\.task_live t\s+?(set .*?)\s+where t\.namespace', 'g') m
+		where m[1] ~ '(set|,)\s+(claimable|queue|priority|lane|run_after) = (?!false)' and m[1] !~ '\mrequeued_at = '
+			and f.name <> '_revive' -- it calls _set_waits`,
 	"only _revive revives a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
 	"deleted tasks are passed to _deleted": functionsSQL + `

@@ -135,14 +135,10 @@ func TestL19_NextDue(t *testing.T) {
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	lease := value[uuid.UUID](t, e.pool, "select pgqueue.open_lease('w', '1 hour', queues => '{*}', task_names => '{mine}', namespace => $1)", e.ns)
-	crowded := e.session(t, readCommitted)
-	exec(t, crowded, "select set_config(pgqueue._position_setting($1, 'default'), 'none', false)", e.ns)
 	expect := func(since, want time.Duration) {
 		t.Helper()
-		for name, db := range map[string]gen.DB{"usually": e.pool, "after an expensive claim": crowded} {
-			if got, err := gen.NextDue(t.Context(), db, gen.NextDueParams{LeaseID: lease, Since: &since, Namespace: &e.ns}); err != nil || got != want {
-				t.Errorf("%s, next_due is %s, %v, want %s", name, got, err, want)
-			}
+		if got, err := gen.NextDue(t.Context(), e.pool, gen.NextDueParams{LeaseID: lease, Since: &since, Namespace: &e.ns}); err != nil || got != want {
+			t.Errorf("next_due is %s, %v, want %s", got, err, want)
 		}
 	}
 	expect(0, 24*time.Hour)

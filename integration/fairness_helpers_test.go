@@ -26,8 +26,8 @@ func newTenants(t *testing.T) tenants {
 	return tenants{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
 }
 
-// onBothPaths runs a test on the fast path for namespaces without weights, and on the general path.
-func onBothPaths(t *testing.T, test func(*testing.T, tenants)) {
+// withAndWithoutWeights runs a test in a namespace without weights, and in one with.
+func withAndWithoutWeights(t *testing.T, test func(*testing.T, tenants)) {
 	t.Helper()
 	for name, weighted := range map[string]bool{"no weights": false, "weights": true} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // J1: keys that are prefixes of each other, or that look like internal lanes, take one turn each wherever a claim begins or ends.
 func TestJ1_KeysNextToEachOther(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
 		round := []string{"a", "a ", "aa", "k", "l", "t", "u", "ü", "none"}
 		for size := 1; size <= 2*len(round)+1; size++ {
 			q := base.fresh(t)
@@ -33,7 +33,7 @@ func TestJ1_KeysNextToEachOther(t *testing.T) {
 // J5: a task in its key's lane does not start early if the clock is set back.
 func TestJ5_ClockSetBack(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		q.load(t, "b", 1)
 		q.load(t, "a-", 1)
 		q.clock.stop(t, noon)

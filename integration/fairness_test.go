@@ -52,7 +52,7 @@ func TestJ1_WeightedRoundRobin(t *testing.T) {
 
 func TestJ1_PriorityComesFirst(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		q.load(t, "-", 1, `"priority": 100`)
 		q.load(t, "z", 1, `"priority": 9, "delay": "1 hour"`)
 		q.load(t, "cd", 2, `"priority": 1`)
@@ -68,7 +68,7 @@ func TestJ1_PriorityComesFirst(t *testing.T) {
 // J1, N2: the order does not depend on the query plan. On Citus, a function's planner settings do not reach other nodes.
 func TestJ1_WithoutIndexScans(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
 		q.load(t, "-", 4)
 		q.load(t, "ab", 2)
@@ -99,7 +99,7 @@ func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 // J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
 func TestJ3_OpenTransactions(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
 		for _, level := range []string{readCommitted, repeatableRead, serializable} {
 			first, second := base.session(t, level), base.session(t, readCommitted)
 			for _, delay := range []string{`"delay": "0"`, `"delay": "1 ms"`} {
@@ -119,7 +119,7 @@ func TestJ3_OpenTransactions(t *testing.T) {
 // J3: a worker for other task types does not move this worker's turn.
 func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		q.load(t, "abc", 4)
 		first, second := q.handling(t, "a", "b"), q.handling(t, "c")
 		for _, want := range []string{"a", "b", "a", "b"} {
@@ -153,7 +153,8 @@ func TestJ5_PostponedTasks(t *testing.T) {
 	base := newTenants(t)
 	for _, call := range []string{
 		"fail(id, lease_number, 'e', retry_after => '1 minute'", "snooze(id, lease_number, delay => '1 minute'",
-		"reschedule(id, delay => '1 minute'", "enqueue('b', active_key => 'k', on_duplicate => 'LATEST', delay => '1 minute'",
+		"reschedule(id, delay => '1 minute'", "run_now(array[id], delay => '1 minute'",
+		"enqueue('b', active_key => 'k', on_duplicate => 'LATEST', delay => '1 minute'",
 	} {
 		q := base.fresh(t)
 		id := q.add(t, gen.EnqueueParams{TaskName: "b", FairnessKey: new("b"), ActiveKey: new("k")})
@@ -164,6 +165,7 @@ func TestJ5_PostponedTasks(t *testing.T) {
 		if due := value[string](t, q.pool, "select pgqueue.next_due($1, namespace => $2)::text", q.worker, q.ns); due != "00:01:00" {
 			t.Errorf("%s: the next task is due in %s", call, due)
 		}
+		checkInvariants(t, q.pool)
 		q.load(t, "a-", 9)
 		q.turns(t, q.pool, 4)
 		q.clock.forward(t, time.Minute)
@@ -193,7 +195,7 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
 		const crowd = 3000
 		conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
 		exec(t, report, "begin")
@@ -232,7 +234,7 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 // J5: plans made for a few tasks do not scan a backlog that has grown since.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		conn := q.session(t, readCommitted)
 		want := []string{"aba", "baa"}
 		if q.weighted {
@@ -258,7 +260,7 @@ func TestJ5_PlansSuitABacklog(t *testing.T) {
 // J1: during an online upgrade the claim index has no lanes yet.
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
 		exec(t, q.pool, "drop index pgqueue.task_claim_idx")
 		exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
 		q.load(t, "-", 1)

@@ -123,18 +123,3 @@ func TestL9_SnoozeMany(t *testing.T) {
 	}
 	checkInvariants(t, e.pool)
 }
-
-// L1: whatever somebody wrote into the setting in which a session remembers its place in a queue, claims go on.
-func TestL1_ClaimWithAStrangePosition(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	conn := e.session(t, readCommitted)
-	lease := e.lease(t, time.Hour)
-	const id = "00000000-0000-0000-0000-000000000000"
-	for _, position := range []string{"garbage", "not what it was", "0 0 " + id + " 99999999999999999999", "x 0 " + id + " now", "0 0 id now",
-		"0 99999999999999999999 " + id + " now", "-999 -99999999999999999 " + id + " now", "999 99999999999999999 " + id + " now"} {
-		position = strings.Replace(position, "now", value[string](t, conn, "select ((extract(epoch from pgqueue._now()) * 1000000)::bigint)::text"), 1)
-		exec(t, conn, "select set_config('pgqueue.position_' || to_hex(hashtextextended('default', hashtextextended($1::text, 0))), $2::text, false)", e.ns, position)
-		e.complete(t, conn, e.claim(t, conn, lease, e.add(t, gen.EnqueueParams{})))
-	}
-}

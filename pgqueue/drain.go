@@ -88,7 +88,6 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 	if under == nil || w.leases.busy() {
 		return false, errNoLease
 	}
-	// On a claim's connection, whose position in the queue it resets.
 	return callFor(ctx, w.db, conn.Claim, func(db gen.DB) (bool, error) {
 		return gen.DrainStep(ctx, db, gen.DrainStepParams{LeaseID: under.id, Prune: new(!w.config.NoPruning), Namespace: &w.client.namespace})
 	})

@@ -35,6 +35,8 @@ begin
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
 			-- In a statement that writes, Citus passes columns only to immutable functions. It runs those on the node that has the row.
 			v_text := replace(replace(v_text, E'\n STABLE', ''), 'LANGUAGE sql', 'LANGUAGE sql IMMUTABLE');
+		elsif v_routine.proname = '_claim_reads' then
+			v_text := replace(v_text, v_routine.prosrc, ' select pgqueue._shard_reads(p_namespace) ');
 		elsif v_routine.proname = '_pin_shard' then
 			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
 		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then

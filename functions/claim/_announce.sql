@@ -4,7 +4,7 @@
 -- Returns the queues to notify: those with a task that becomes due within the renewed time. Its enqueue may not have notified, and workers
 -- reset their timers only when they are woken. Workers poll three times per p_wait_for, so several renewals can see such a task, and an
 -- enqueue that is uncommitted during the first is not missed.
-create or replace function pgqueue._announce(p_namespace text, p_queues text[], p_wait_for interval)
+create or replace function pgqueue._announce(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
 returns setof text
 language plpgsql
 volatile
@@ -42,7 +42,7 @@ begin
 		from free f
 		where q.namespace = p_namespace and q.name = f.name;
 		continue when not found;
-		if pgqueue._next_due(p_namespace, array[v_queue], null, v_now) <= v_until then
+		if pgqueue._next_due(p_namespace, array[v_queue], null, v_now, p_ranges) <= v_until then
 			return next v_queue;
 		end if;
 	end loop;

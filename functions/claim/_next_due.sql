@@ -1,30 +1,32 @@
 -- When the first claimable task of these queues and types (null for all) becomes due after p_after, or null. Skips paused queues.
-create or replace function pgqueue._next_due(p_namespace text, p_queues text[], p_task_names text[], p_after timestamptz)
+-- p_ranges: those of a position that includes these queues; null for none.
+create or replace function pgqueue._next_due(
+	p_namespace text, p_queues text[], p_task_names text[], p_after timestamptz, p_ranges pgqueue._claim_range[])
 returns timestamptz
 language plpgsql
 stable
 as $$
 declare
-	v_queues text[] := p_queues;
-	v_crowded text[];
 	v_due timestamptz;
 begin
-	if '*' = any (v_queues) then
-		v_queues := array(select q from pgqueue._every_queue(p_namespace) q);
+	if '*' = any (p_queues) and p_ranges is null then
+		p_queues := array(select q from pgqueue._every_queue(p_namespace) q);
 	end if;
-	-- Finding the priorities in use reads the front of the queue. Where claims found that expensive, probe every possible priority instead.
-	v_crowded := array(select q from unnest(v_queues) q where current_setting(pgqueue._position_setting(p_namespace, q), true) <> '');
-	with recursive level (name, priority) as (
-		select q, 101 from unnest(v_queues) q
+	with recursive scanned (name, priority) as (
+		select q collate "C", 101 from unnest(p_queues) q where p_ranges is null
 		union all
-		select l.name, case when l.name = any (v_crowded) then l.priority - 1 else (
+		select l.name, (
 			select t.priority::integer
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = l.name and t.claimable and t.priority < l.priority
 			order by t.priority desc
-			limit 1) end
-		from level l
-		where l.priority > -100
+			limit 1)
+		from scanned l
+		where l.priority is not null
+	), level as (
+		table scanned
+		union
+		select r.queue, r.priority from unnest(p_ranges) r where p_queues && array[r.queue::text, '*']
 	)
 	select min(n.run_after) into v_due
 	from level q

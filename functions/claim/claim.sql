@@ -26,7 +26,14 @@ declare
 	v_most integer := coalesce(claim.max_tasks, 1);
 	v_left integer := v_most;
 	v_now timestamptz := pgqueue._now();
+	v_name text;
 	v_queue text;
+	v_round integer;
+	v_position pgqueue.claim_position;
+	v_ranges pgqueue._claim_range[];
+	v_cost bigint;
+	v_rotation pgqueue.rotation;
+	v_served text;
 	v_found pgqueue._claimed;
 	v_tasks pgqueue.claimed_task[];
 	v_task pgqueue.claimed_task;
@@ -48,7 +55,9 @@ begin
 	-- The row lock keeps the reaper from removing the lease before this claim is committed; it does not hold off a renewal.
 	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.suspects into v_queues, v_task_names, v_suspects
 	from pgqueue.lease l
-	where l.namespace = v_namespace and l.id = claim.lease_id and l.expires_at > v_now
+	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
+	order by l.id desc -- the newest version first
+	limit 1
 	for key share;
 	if not found then
 		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
@@ -62,15 +71,29 @@ begin
 		end if;
 	end if;
 
+	v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
+	v_ranges := v_position.ranges;
+	v_cost := pgqueue._claim_reads(v_namespace);
 	v_order := v_queues;
-	if '*' = any (v_queues) then -- in random order, so that no queue starves another
-		v_order := array_remove(v_queues, '*') || array(select q from pgqueue._every_queue(v_namespace) q order by random());
+	if '*' = any (v_queues) then
+		v_order := array_remove(v_queues, '*') || text '*';
 	end if;
-	foreach v_queue in array v_order loop
-		for v_round in 1 .. 10 loop
-			exit when v_left = 0 or v_unsafe is not null and v_left <= claim.prefetch;
-			v_found := pgqueue._claim_from(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now);
-			v_tasks := v_found.tasks;
+	<<queues>>
+	foreach v_name in array v_order loop
+		v_queue := nullif(v_name, '*');
+		v_round := 0;
+		loop
+			exit queues when v_left = 0 or v_unsafe is not null and v_left <= claim.prefetch;
+			if v_name = '*' and v_round = 0 then
+				if v_queue is null then
+					v_rotation := pgqueue._take_rotation(v_namespace, '*', 0, v_task_names);
+				end if;
+				v_queue := pgqueue._next_queue(v_namespace, v_queue, v_rotation.lane, v_ranges, v_now);
+				exit when v_queue is null;
+			end if;
+			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now, v_ranges,
+				current_setting('transaction_isolation') <> 'read committed');
+			v_tasks := coalesce(v_found.tasks, '{}');
 			if v_found.limited or v_found.suspects or v_found.last_attempts or v_found.promoted then
 				if claim.prefetch > 0 and (v_found.limited or v_found.suspects or v_found.last_attempts) then
 					v_unsafe := pgqueue._unsafe_to_prefetch(v_namespace, v_found, v_left - claim.prefetch);
@@ -108,17 +131,34 @@ begin
 				return query select t.* from unnest(v_tasks) t;
 			end if;
 			v_left := v_left - cardinality(v_tasks);
-			exit when cardinality(v_tasks) = cardinality(v_found.tasks);
+			if v_name = '*' and v_found.tasks is not null then
+				v_served := v_queue;
+			end if;
 			-- Tasks that may not start have made way for others. Look for these, but not without end: the next claim goes on.
-			if v_round = 10 then
+			if cardinality(v_tasks) < cardinality(v_found.tasks) then
+				v_round := v_round + 1;
+				v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
+				continue when v_round < 10;
 				perform pgqueue._notify(v_namespace, v_queue);
 			end if;
+			exit when v_name is distinct from '*';
+			v_round := 0;
 		end loop;
 	end loop;
+	if v_served <> v_rotation.lane then
+		v_rotation.lane := v_served;
+		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
+	end if;
+	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
+	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_most - v_left);
+	if v_cost > coalesce(50 + cardinality(v_ranges), 500)
+		or v_ranges is not null and v_position.searched_from < v_now - interval '0.25 ms' * (160 + cardinality(v_ranges)) then
+		perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
+	end if;
 	if claim.wait_for is null then
 		return;
 	elsif claim.wait_for > interval '0' and v_left = v_most then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for, v_ranges) q;
 	elsif claim.wait_for = interval '0' and (v_left < v_most or claim.polling) then
 		v_quiet := v_left > 0;
 		if claim.polling and not v_quiet then -- a full worker turns notifications on only for the sake of other workers
@@ -133,7 +173,6 @@ end
 $$;
 comment on function pgqueue.claim is
 'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
-A new task at the front of the queue can be found up to a second late while another session holds an old snapshot, or while the queue has very many tasks of other types.
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.

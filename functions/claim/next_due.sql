@@ -31,7 +31,8 @@ begin
 	if not found then
 		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', next_due.lease_id);
 	end if;
-	v_due := pgqueue._next_due(v_namespace, v_queues, v_task_names, v_after);
+	v_due := pgqueue._next_due(v_namespace, v_queues, v_task_names, v_after,
+		(pgqueue._position(v_namespace, v_queues, v_task_names, v_now)).ranges);
 	return greatest(least(v_due - v_now, interval '24 hours'), interval '0');
 end
 $$;

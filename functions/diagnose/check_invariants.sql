@@ -41,6 +41,12 @@ begin
 		where t.namespace = v_namespace and (t.claimable <> pgqueue._claimable(t.status, t.waits_for) or t.status = 'RUNNING' and t.waits_for is not null
 			or t.waits_for is null and t.also_waits_for is not null)
 		union all
+		select v_namespace, 'a task is in the lane of its fairness key only if it is due', t.id,
+			format('its lane is %s, its key %s, and it is due at %s', t.lane, coalesce(t.fairness_key, 'none'), t.run_after)
+		from pgqueue.task_live t
+		where t.namespace = v_namespace and t.status = 'READY' and t.lane <> pgqueue._lane(t.fairness_key, false)
+			and t.lane <> pgqueue._lane(t.fairness_key, t.run_after <= greatest(v_now, t.created_at, t.requeued_at)) -- the clock can be set back
+		union all
 		select v_namespace, 'a READY task waits only for a resource key of its own', t.id,
 			format('it waits for %s, its keys are %s', t.waits_for, coalesce(t.resource_keys::text, 'none'))
 		from pgqueue.task t

@@ -40,7 +40,11 @@ begin
 			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
-			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), coalesce(i.start, i.kept_start) <= v_now)
+			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), coalesce(i.start, i.kept_start) <= v_now),
+			-- A task that keeps its place in the index gets a HOT update.
+			requeued_at = case when i.start is null and t.run_after = i.kept_start and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
+				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
+				then t.requeued_at else v_now end
 		from locked i
 		where t.namespace = p_namespace and t.ctid = i.place
 		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at, t.lease_number,

@@ -84,7 +84,7 @@ begin
 		) l
 	), moved as (
 		update pgqueue.task_live t
-		set lane = pgqueue._lane(t.fairness_key, true)
+		set lane = pgqueue._lane(t.fairness_key, true), requeued_at = p_now
 		where t.namespace = p_namespace and t.ctid = any (array(table in_turn union all table substitute union all table excess union all table newest))
 		returning t.id
 	)

@@ -6,7 +6,7 @@ volatile
 as $$
 declare
 	r alias for p_rotation;
-	v_second timestamptz := greatest(date_trunc('second', p_now), r.used_at);
+	v_used_at timestamptz := greatest(date_bin('50 ms', p_now, 'epoch'), r.used_at);
 begin
 	with free as materialized (
 		select o.ctid as place
@@ -17,17 +17,13 @@ begin
 		for update skip locked
 	)
 	update pgqueue.rotation o
-	set used_at = v_second, lane = r.lane, served = r.served, limited_task_id = r.limited_task_id, heads_at = r.heads_at,
-		first_timer = r.first_timer, first_timer_at = r.first_timer_at,
-		heads = case when o.heads = r.heads then o.heads else r.heads end -- keeps a TOASTed value
+	set used_at = v_used_at, lane = r.lane, served = r.served, limited_task_id = r.limited_task_id
 	from free f
 	where o.namespace = p_namespace and o.ctid = f.place;
 	if not found then
-		v_second := greatest(v_second, r.used_at + interval '1 second');
-		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id, heads, heads_at,
-			first_timer, first_timer_at)
-		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_second, r.lane, r.served, r.limited_task_id, r.heads, r.heads_at,
-			r.first_timer, r.first_timer_at)
+		v_used_at := greatest(v_used_at, r.used_at + interval '50 ms');
+		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id)
+		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_used_at, r.lane, r.served, r.limited_task_id)
 		on conflict do nothing;
 	end if;
 end

@@ -56,6 +56,7 @@ begin
 	delete from pgqueue.scope s where s.namespace = v_namespace;
 	delete from pgqueue.fairness_weight w where w.namespace = v_namespace;
 	delete from pgqueue.rotation r where r.namespace = v_namespace;
+	delete from pgqueue.claim_position p where p.namespace = v_namespace;
 	delete from pgqueue.task_type y where y.namespace = v_namespace;
 	delete from pgqueue.retention r where r.namespace = v_namespace;
 	delete from pgqueue.count_log l where l.namespace = v_namespace;

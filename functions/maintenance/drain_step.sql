@@ -19,7 +19,6 @@ declare
 	v_queues text[];
 	v_paused text[];
 	v_task_names text[];
-	v_queue text;
 	v_wake record;
 begin
 	select coalesce(l.queues, array['default']), l.task_names into v_queues, v_task_names
@@ -65,13 +64,10 @@ begin
 	if v_queues is null then
 		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
 	end if;
-	foreach v_queue in array v_queues loop
-		continue when v_queue = any (v_paused);
-		if pgqueue._any_due(v_namespace, v_queue, v_task_names, v_now) then
-			perform set_config(pgqueue._position_setting(v_namespace, v_queue), '', false); -- the next claim starts at the front
-			return true;
-		end if;
-	end loop;
+	v_queues := array(select unnest(v_queues) except select unnest(v_paused));
+	if exists (select from unnest(pgqueue._find_ranges(v_namespace, v_queues, v_task_names, v_now, null)) r where r.run_after <= v_now) then
+		return true;
+	end if;
 
 	if drain_step.prune is false then
 		return pgqueue._archive_step(v_namespace, 'infinity', 10000);
@@ -80,6 +76,6 @@ begin
 end
 $$;
 comment on function pgqueue.drain_step is
-'For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks and can find a task up to a second late. When a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing left, and then this. If it returns true, pause briefly and claim again.
+'For a worker that exits when its queues are empty. An empty claim does not prove that, because claims skip locked tasks. When a claim is empty and the worker runs no task, call reap_lost and run_schedules until they have nothing left, and then this. If it returns true, pause briefly and claim again.
 It wakes waiting tasks, and returns true if a task that the lease can run is due, or waits for a resource key that will have free capacity within a second. Otherwise it archives and prunes one batch, and returns true if more is left. Paused queues, other task types and tasks running on other workers do not count.
 prune: false only archives; default true. namespace: default ''default''. Errors: PQ009 the lease has expired or is unknown.';

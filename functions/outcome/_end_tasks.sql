@@ -50,6 +50,7 @@ begin
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
 			lane = case when i.run_after > p_now then pgqueue._lane(t.fairness_key, false) else t.lane end,
+			requeued_at = case when i.status = 'READY' then p_now else t.requeued_at end,
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.place

@@ -14,7 +14,10 @@ begin
 	if v_due is null then
 		return;
 	end if;
-	update pgqueue.task_live t set run_after = least(t.run_after, v_due) where t.namespace = p_namespace and t.id = p_task_id returning t.queue into v_queue;
+	update pgqueue.task_live t
+	set run_after = least(t.run_after, v_due), requeued_at = p_now
+	where t.namespace = p_namespace and t.id = p_task_id
+	returning t.queue into v_queue;
 	if v_due = p_now then
 		return query select q from pgqueue._listened(p_namespace, v_queue, p_now, p_now) q;
 	end if;

@@ -27,7 +27,7 @@ begin
 	end if;
 	update pgqueue.task_live t
 	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
-		lane = pgqueue._lane(t.fairness_key, false)
+		lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
 	returning t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number into v_due, v_waits_for, v_queue, v_suspended;
 	if not found then

@@ -54,7 +54,9 @@ begin
 			v_result.waits_for := case when v_result.run_after > v_now then v_signal else v_result.waits_for end;
 		elsif v_result.run_after > v_now or v_spread + v_delay > interval '0' then
 			v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
-			update pgqueue.task_live t set run_after = v_due where t.namespace = v_namespace and t.id = v_id;
+			update pgqueue.task_live t
+			set run_after = v_due, lane = pgqueue._lane(t.fairness_key, v_due = v_now), requeued_at = v_now
+			where t.namespace = v_namespace and t.id = v_id;
 			v_result.run_after := v_due;
 			if v_suspended then
 				perform pgqueue._move_deadline(v_namespace, v_id, v_due, p_only_sleeps => true);

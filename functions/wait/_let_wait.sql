@@ -5,6 +5,8 @@ returns void
 language plpgsql
 volatile
 as $$
+declare
+	v_now constant timestamptz := pgqueue._now();
 begin
 	with waiting as materialized (
 		select o.place, pgqueue._key_wait(k.key) as reason
@@ -12,7 +14,7 @@ begin
 		cross join lateral (select u.ctid as place from pgqueue.task_live u where u.namespace = p_namespace and u.id = k.id limit 1) o
 	)
 	update pgqueue.task_live t
-	set status = 'READY', claimable = pgqueue._claimable('READY', w.reason), waits_for = w.reason,
+	set status = 'READY', claimable = pgqueue._claimable('READY', w.reason), waits_for = w.reason, requeued_at = v_now,
 		attempt = t.attempt - 1, lease_number = t.lease_number - 1, started_at = null, lease_id = null
 	from waiting w
 	where t.namespace = p_namespace and t.ctid = w.place;

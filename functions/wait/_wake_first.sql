@@ -9,6 +9,7 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
+	v_now constant timestamptz := pgqueue._now();
 	v_first tid[];
 	v_queues text[];
 begin
@@ -33,7 +34,9 @@ begin
 		for no key update skip locked
 	) f
 	where l.queue <> '';
-	update pgqueue.task_live t set claimable = pgqueue._claimable(t.status, null), waits_for = null where t.namespace = p_namespace and t.ctid = any (v_first);
+	update pgqueue.task_live t
+	set claimable = pgqueue._claimable(t.status, null), waits_for = null, requeued_at = v_now
+	where t.namespace = p_namespace and t.ctid = any (v_first);
 	return v_queues;
 end
 $$;

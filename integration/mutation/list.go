@@ -111,13 +111,23 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "worker that claims what it can't run",
-		Edits: []Edit{{"_claim_queue", "(p_task_names is null or t.name = any (p_task_names))", "true"}},
+		Edits: []Edit{{"_claim_queue", "t.name = any (p_task_names) and ", ""}},
 		Tests: "TestL13_",
 	},
 	{
-		Name:  "place in a queue lost to a task of a higher priority",
-		Edits: []Edit{{"_claim_onward", "if (v_claimed.tasks[p_limit]).priority > v_position[1]::integer then", "if false then"}},
-		Tests: "TestL13_",
+		Name:  "position that forgets transactions in progress",
+		Edits: []Edit{{"_position", "least(p.searched_from, v_since)", "v_since"}},
+		Tests: "TestL33_LateCommit",
+	},
+	{
+		Name:  "position that misses woken tasks",
+		Edits: []Edit{{"_add_arrivals", "t.requeued_at >= p_since", "false"}},
+		Tests: "TestL33_SameTasks",
+	},
+	{
+		Name:  "position that a locked task holds back",
+		Edits: []Edit{{"_save_position", "t.xmax not in ('0', t.xmin)", "false"}},
+		Tests: "TestL32_PositionPasses",
 	},
 	{
 		Name:  "notifications turned off for workers of other types",

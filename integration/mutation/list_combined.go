@@ -64,7 +64,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "timer that ignores low priorities",
-		Edits: []Edit{{"_next_due", "l.priority > -100", "l.priority > 0"}},
+		Edits: []Edit{{"_next_due", "l.priority is not null", "l.priority > 0"}},
 		Tests: "TestL19_NextDue",
 	},
 	{

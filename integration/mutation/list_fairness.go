@@ -4,22 +4,17 @@ package mutation
 var fairness = []Mutation{
 	{
 		Name:  "turn that is forgotten between claims",
-		Edits: []Edit{{"_claim_turns", "if v_changed then", "if false then"}},
+		Edits: []Edit{{"_claim_turns", "if v_left < p_limit then", "if false then"}},
 		Tests: "TestJ1_",
 	},
 	{
 		Name:  "class weight that is ignored",
-		Edits: []Edit{{"_claim_lap", "pgqueue._class(substr(v.lane, 2))", "''"}},
+		Edits: []Edit{{"_lock_lap", "pgqueue._class(substr(v.lane, 2))", "''"}},
 		Tests: "TestJ2_",
 	},
 	{
-		Name:  "fast path that ignores weights",
-		Edits: []Edit{{"_claim_turns", "if v_weighted or v_heads", "if v_heads"}},
-		Tests: "TestJ2_",
-	},
-	{
-		Name:  "fast path that starts a task before it is due",
-		Edits: []Edit{{"_claim_plain_lap", "(t.run_after <= p_now) is true and ", ""}},
+		Name:  "skip scan that starts a task before it is due",
+		Edits: []Edit{{"_lock_lap", " and (t.run_after <= p_now) is true", ""}},
 		Tests: "TestJ5_ClockSetBack",
 	},
 	{
@@ -35,11 +30,6 @@ var fairness = []Mutation{
 	{
 		Name:  "retried task that stays in its key's lane",
 		Edits: []Edit{{"_end_tasks", "pgqueue._lane(t.fairness_key, false)", "t.lane"}},
-		Tests: "TestJ5_",
-	},
-	{
-		Name:  "lane heads that are never used",
-		Edits: []Edit{{"_claim_turns", "elsif r.heads is not null then", "elsif false then"}},
 		Tests: "TestJ5_",
 	},
 	{

@@ -1,0 +1,18 @@
+-- _claim_reads for a distributed table. The condition on the namespace runs the query on the node that has the shard.
+create or replace function pgqueue._shard_reads(p_namespace text)
+returns bigint
+language plpgsql
+volatile
+as $$
+declare
+	v_index text;
+	v_reads bigint;
+begin
+	execute 'select ''pgqueue.task_claim_idx_'' || get_shard_id_for_distribution_column(''pgqueue.task_live'', $1)' into v_index using p_namespace;
+	select count(*) + pg_stat_get_xact_tuples_returned(to_regclass(v_index)) + 2 * pg_stat_get_xact_blocks_fetched(to_regclass(v_index))
+	into v_reads
+	from pgqueue.claim_position p
+	where p.namespace = p_namespace and p.key = 0;
+	return v_reads;
+end
+$$;

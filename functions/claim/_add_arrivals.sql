@@ -1,0 +1,56 @@
+-- Extends p_ranges to cover the tasks that were created or requeued since p_since. Returns null if p_ranges is null, if p_limit tasks
+-- would have to be read, or if the result is too long to be of use.
+--
+-- A task with a recent due time moves the start of its lane's range. One with an old due time becomes a range of its own, because
+-- the index entries after it are mostly dead. That holds for the oldest 1000.
+create or replace function pgqueue._add_arrivals(
+	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz, p_limit bigint)
+returns pgqueue._claim_range[]
+language plpgsql
+stable
+as $$
+declare
+	v_first_id constant uuid := pgqueue._first_id(p_since);
+	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
+	v_read bigint;
+begin
+	if p_ranges is null then
+		return null;
+	end if;
+	with recent as materialized (
+		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id >= v_first_id
+		order by t.id
+		limit p_limit)
+		union all
+		(select t.queue, t.priority, t.lane, t.run_after, t.id, t.name, t.claimable
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.claimable and t.requeued_at >= p_since
+		order by t.requeued_at
+		limit p_limit)
+	), range as (
+		select t.queue, t.priority::integer, t.lane, min(t.run_after) as run_after, t.id, max(t.run_after) filter (where t.id = v_nil) as last_due
+		from (
+			select a.queue, a.priority, a.lane, a.run_after, case when a.run_after < p_since and a.lane <> 't' then a.id else v_nil end as id
+			from recent a
+			where a.claimable and p_queues && array[a.queue::text, '*'] and (a.name = any (p_task_names) or a.run_after > p_now) is not false
+		) t
+		group by t.queue, t.priority, t.lane, t.id
+		union all
+		select r.* from unnest(p_ranges) r where r.last_due is not null or r.id not in (select a.id from recent a)
+	), merged as (
+		select r.queue, r.priority, r.lane, r.run_after, r.id, r.wide, count(*) filter (where r.wide) over w as wide_so_far,
+			greatest(max(r.last_due) over (partition by r.queue, r.priority, r.lane), r.run_after) as last_due
+		from (select o.*, o.last_due is not null or row_number() over (order by o.last_due desc, o.run_after, o.id) > 1000 as wide from range o) r
+		window w as (partition by r.queue, r.priority, r.lane order by r.run_after, r.id, r.wide desc rows unbounded preceding)
+	)
+	select array(
+			select row(m.queue, m.priority, m.lane, m.run_after, m.id, case when m.wide then m.last_due end)::pgqueue._claim_range
+			from merged m
+			where m.wide_so_far = m.wide::integer
+		), (select count(*) from recent)
+	into p_ranges, v_read;
+	return case when (v_read < p_limit and cardinality(p_ranges) <= 3000) is not false then p_ranges end;
+end
+$$;

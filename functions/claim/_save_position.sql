@@ -1,0 +1,64 @@
+-- Appends a new version of a position from _position, after a claim that cost p_cost (see _claim_reads).
+create or replace function pgqueue._save_position(
+	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	p alias for p_position;
+	v_most constant bigint := least(p_cost / 3, 2000); -- more ranges would cost a claim more than they save
+	v_oldest bigint := p.version;
+begin
+	if p.ranges is not null then
+		-- Each range now starts at its first due task. If that was already its start and claims cannot take it, it becomes a range of its own.
+		p.ranges := array(
+			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range
+			from unnest(p.ranges) r
+			left join lateral (
+				select true as kept
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.id = r.id and t.claimable is true and (r.last_due is null
+					or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> 't' and (t.xmax not in ('0', t.xmin) or t.crash_limit is not null))
+				limit 1
+			) s on true
+			cross join lateral (
+				select r.run_after, r.id, null::timestamptz as last_due where s.kept
+				union all
+				select coalesce(f.run_after, greatest(r.run_after, p_now)), coalesce(f.id, '00000000-0000-0000-0000-000000000000'), r.last_due
+				from (select where r.last_due is not null) w
+				left join lateral (
+					select t.run_after, t.id
+					from pgqueue.task_live t
+					where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = r.lane
+						and (t.run_after, t.id) >= (r.run_after, r.id) and t.run_after <= p_now
+						and (t.name = any (p_task_names) and not (s.kept is true and t.id = r.id)) is not false
+					order by t.run_after, t.id
+					limit 1
+				) f on true
+				where f.id is not null or r.last_due > p_now
+			) n);
+	elsif p.expires_at > p_now or not exists (
+		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
+		return; -- a recent scan found too many lanes, or an upgrade is still building the indexes
+	else
+		p := pgqueue._note_transactions(p_namespace, p, p_now);
+		p.scan_cost := pgqueue._claim_reads(p_namespace);
+		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1);
+		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
+		p.expires_at := p_now + interval '2 ms' * least(p.scan_cost, 1800000);
+		if cardinality(p.ranges) > v_most then
+			p.ranges := null;
+		end if;
+		v_oldest := 0; -- concurrent claims leave extra rows behind
+	end if;
+	delete from pgqueue.claim_position d
+	where d.namespace = p_namespace and d.ctid = any (array(
+		select o.ctid from pgqueue.claim_position o where o.namespace = p_namespace and o.key = p.key and o.version between v_oldest and p.version
+		for update skip locked));
+	insert into pgqueue.claim_position
+		(namespace, key, version, writer, ranges, valid_at, searched_from, open_xids, open_since, scan_cost, expires_at)
+	values (p_namespace, p.key, coalesce(p.version, 0) + 1, gen_random_uuid(), p.ranges, p.valid_at, p.searched_from,
+		p.open_xids, p.open_since, p.scan_cost, p.expires_at);
+end
+$$;

@@ -1,0 +1,31 @@
+-- Marks the locked rows at p_places RUNNING, and appends their tasks to p_claimed in that order. A locked row keeps its ctid.
+create or replace function pgqueue._start_tasks(p_namespace text, p_lease_id uuid, p_now timestamptz, p_places tid[], p_claimed pgqueue._claimed)
+returns pgqueue._claimed
+language plpgsql
+volatile
+as $$
+declare
+	c pgqueue._claimed;
+begin
+	with started as (
+		update pgqueue.task_live t
+		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now, cancel_requested_at = null,
+			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline())
+		from unnest(p_places) with ordinality p (place, ordinal)
+		where t.namespace = p_namespace and t.ctid = p.place
+		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
+				(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null
+			)::pgqueue.claimed_task as task,
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt,
+			p.ordinal, pgqueue._mark_claim(t.xmin)
+	)
+	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean
+	into c
+	from started s;
+	if p_claimed.tasks is null then
+		return c;
+	end if;
+	return row(p_claimed.tasks || c.tasks, p_claimed.limited or c.limited, p_claimed.suspects or c.suspects,
+		p_claimed.last_attempts or c.last_attempts, p_claimed.promoted)::pgqueue._claimed;
+end
+$$;

@@ -1,0 +1,261 @@
+package integration_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// deadTasks is how many claimed tasks an old snapshot keeps in the claim index. Their scan cost keeps a position valid for 6 s.
+const deadTasks = 3000
+
+// besideSnapshot is a namespace in which deadTasks tasks have run since another session took its snapshot.
+type besideSnapshot struct{ tenants }
+
+// newBesideSnapshot takes further JSON members for those tasks, as an SQL expression of their number i.
+func newBesideSnapshot(t *testing.T, base tenants, fields string) besideSnapshot {
+	t.Helper()
+	q := besideSnapshot{base.fresh(t)}
+	exec(t, q.session(t, repeatableRead), "begin; select from pgqueue.task_live where namespace = '"+q.ns+"'")
+	q.worker = value[uuid.UUID](t, q.pool, "select pgqueue.open_lease('w', '1 day', '{*}', namespace => $1)", q.ns)
+	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
+		select jsonb_agg(jsonb_build_object('task_name', 'dead') || `+fields+`) from generate_series(1, $2::integer) i), namespace => $1::text)`,
+		q.ns, deadTasks)
+	exec(t, q.pool, `select count(*) from (select array_agg(id) ids, array_agg(lease_number) numbers from pgqueue.claim($1, max_tasks => $3,
+		namespace => $2::text)) c, pgqueue.complete_many(c.ids, c.numbers, namespace => $2::text)`, q.worker, q.ns, deadTasks)
+	q.clock.forward(t, time.Minute)
+	return q
+}
+
+// reads runs f in a new session, as behind a pooler, and returns its work in the claim index.
+func (q besideSnapshot) reads(t *testing.T, f func(gen.DB)) int64 {
+	t.Helper()
+	conn := q.db.Conn(t)
+	const counter = "select pgqueue._claim_reads($1)"
+	exec(t, conn, "begin")
+	before := value[int64](t, conn, counter, q.ns)
+	f(conn)
+	reads := value[int64](t, conn, counter, q.ns) - before
+	exec(t, conn, "commit")
+	if err := conn.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return reads
+}
+
+// settle makes claims until the position knows all transactions that are in progress.
+func (q besideSnapshot) settle(t *testing.T) {
+	t.Helper()
+	q.wantTurns(t, q.pool, "", 1)
+	// Other tests' transactions that were open before the first position would each cause one more full scan.
+	exec(t, q.pool, "update pgqueue.claim_position set open_xids = null, open_since = null where namespace = $1", q.ns)
+	q.clock.forward(t, 50*time.Millisecond)
+}
+
+func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	base := newTenants(t)
+	for name, fields := range map[string]string{
+		"plain":            `'{}'::jsonb`,
+		"other priorities": `jsonb_build_object('priority', i % 5)`,
+		"fairness keys":    `jsonb_build_object('fairness_key', chr(97 + i % 3))`,
+		"a key for each":   `jsonb_build_object('fairness_key', 'a' || i)`,
+		"other queues":     `jsonb_build_object('queue', 'q' || i % 50)`,
+	} {
+		q := newBesideSnapshot(t, base, fields)
+		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads < deadTasks {
+			t.Fatalf("%s: the first claim read only %d entries", name, reads)
+		}
+		q.settle(t)
+		// A locked task stays at the front, and the backdated ones come before everything that has run.
+		locked := q.add(t, gen.EnqueueParams{TaskName: "-", RunAfter: new(noon.Add(-time.Hour))})
+		locker := q.session(t, readCommitted)
+		exec(t, locker, "begin")
+		exec(t, locker, "select pgqueue.reschedule($1::uuid, priority => 0, namespace => $2::text)", locked, q.ns)
+		for i := range 12 {
+			key := []string{"-", "b"}[i%2]
+			q.load(t, key, 1, []string{`"delay": "0"`, `"delay": "1 ms"`, `"run_after": "2000-01-01Z"`}[i%3])
+			q.clock.forward(t, 70*time.Millisecond)
+			reads := q.reads(t, func(db gen.DB) {
+				q.wantTurns(t, db, key, 2)
+				exec(t, db, "select pgqueue.claim($1, wait_for => '6 s', namespace => $2::text)", q.worker, q.ns)
+				exec(t, db, "select pgqueue.next_due($1, namespace => $2::text)", q.worker, q.ns)
+			})
+			if reads > deadTasks/10 {
+				t.Errorf("%s: round %d read %d entries", name, i, reads)
+			}
+		}
+		exec(t, locker, "rollback")
+		q.wantTurns(t, q.pool, "-", 2)
+	}
+	checkInvariants(t, base.pool)
+}
+
+// L32: a task that stays locked at the front of a backlog does not hold the position there.
+func TestL32_PositionPassesALockedTask(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	locked := q.add(t, gen.EnqueueParams{TaskName: "first"})
+	q.clock.forward(t, time.Millisecond)
+	q.load(t, "-", 1000)
+	locker := q.session(t, readCommitted)
+	exec(t, locker, "begin")
+	exec(t, locker, "select pgqueue.reschedule($1::uuid, priority => 0, namespace => $2::text)", locked, q.ns)
+	q.clock.forward(t, time.Minute)
+	for range 9 {
+		q.claimMany(t, q.pool, q.worker, 100)
+		q.clock.forward(t, 70*time.Millisecond)
+	}
+	if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "-", 1) }); reads > 300 {
+		t.Errorf("a claim read %d entries after 900 tasks had overtaken a locked one", reads)
+	}
+	exec(t, locker, "rollback")
+	q.wantTurns(t, q.pool, "first", 1)
+}
+
+func TestL32_ClaimFromManyQueues(t *testing.T) {
+	t.Parallel()
+	q := besideSnapshot{newTenants(t)}
+	exec(t, q.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('t'::text, '{600}'),
+		queues => array(select 'q' || i / 2 from generate_series(0, 599) i), namespace => $1::text)`, q.ns)
+	served := map[string]bool{}
+	for range 10 {
+		if reads := q.reads(t, func(db gen.DB) { served[q.claimMany(t, db, q.worker, 1, "*")[0].Queue] = true }); reads > 50 {
+			t.Errorf("a claim of one task from 300 queues read %d entries", reads)
+		}
+	}
+	if len(served) != 10 {
+		t.Errorf("10 claims served the queues %v", served)
+	}
+}
+
+func TestL33_LateCommit(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q.settle(t)
+	producer := q.session(t, readCommitted)
+	exec(t, producer, "begin")
+	exec(t, producer, "select pgqueue.enqueue('late', priority => 1, namespace => $1::text)", q.ns)
+	for range 4 {
+		q.clock.forward(t, 700*time.Millisecond)
+		q.wantTurns(t, q.pool, "", 1)
+	}
+	exec(t, producer, "commit")
+	q.wantTurns(t, q.pool, "late", 1)
+}
+
+// L33: a task is found even if the position knew neither its time nor its transaction.
+func TestL33_PositionIsOnlyAHint(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q.settle(t)
+	q.wantTurns(t, q.pool, "", 1)
+	q.clock.forward(t, -200*time.Millisecond) // as if its enqueue had stalled for that long after reading the clock
+	q.add(t, gen.EnqueueParams{TaskName: "stalled"})
+	q.clock.forward(t, 200*time.Millisecond+1024*time.Millisecond)
+	q.wantTurns(t, q.pool, "stalled", 1)
+
+	id := q.add(t, gen.EnqueueParams{TaskName: "edited", Delay: new(time.Hour)})
+	q.clock.forward(t, 2*time.Minute)
+	q.wantTurns(t, q.pool, "", 1)
+	exec(t, q.pool, "update pgqueue.task_live set run_after = $3 where namespace = $1 and id = $2", q.ns, id, noon)
+	q.clock.forward(t, time.Minute)
+	q.wantTurns(t, q.pool, "edited", 1)
+}
+
+// L33: after any sequence of calls, a claim and next_due return what they would without a position.
+func TestL33_SameTasksWithoutAPosition(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	base := newTenants(t)
+	for seed := range uint64(3) {
+		q, random := newBesideSnapshot(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
+		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+		exec(t, q.pool, "select pgqueue.declare_scope('one', capacity => 1, namespace => $1::text)", q.ns)
+		q.weigh(t, "a", 1+int(seed))
+		leases := []uuid.UUID{q.worker, q.lease(t, 24*time.Hour), q.handling(t, "x").worker}
+		slowSession, reference := q.session(t, readCommitted), q.session(t, readCommitted)
+		exec(t, slowSession, "begin")
+
+		enqueue := func(db gen.DB, options string) {
+			exec(t, db, fmt.Sprintf("select pgqueue.enqueue(%s, queue => %s, priority => %s, fairness_key => %s, %s, %s, namespace => $1::text)",
+				pick("'x'", "'y'"), pick("null", "null", "'other'"), pick("0", "0", "1"), pick("null", "'a'", "'b'"),
+				pick("delay => null", "delay => null", "delay => '200 ms'", "run_after => timestamptz '2000-01-01' + $2::integer * interval '1 s'"),
+				options)+" where $2::integer >= 0", q.ns, random.IntN(1000))
+		}
+		// change calls a function on a random task with this status, unless it is locked.
+		change := func(db gen.DB, status, call string) {
+			task := value[*uuid.UUID](t, db, `select (select id from pgqueue.task_live where namespace = $1 and status::text = $2 and name <> 'dead'
+				order by md5(created_at::text || $3::integer) limit 1 for no key update skip locked)`, q.ns, status, random.IntN(1000))
+			if task != nil {
+				exec(t, db, "select pgqueue."+call+", namespace => $1::text) from pgqueue.get_task($2::uuid, $1::text)", q.ns, *task)
+			}
+		}
+		calls := [][2]string{
+			{"RUNNING", "complete(id, lease_number"},
+			{"RUNNING", "complete(id, lease_number"},
+			{"RUNNING", "fail(id, lease_number, 'e', retry_after => '100 ms'"},
+			{"RUNNING", "snooze(id, lease_number, delay => '0'"},
+			{"RUNNING", "hand_back(array[id], array[lease_number]"},
+			{"READY", "reschedule(id, priority => 3"},
+			{"READY", "reschedule(id, run_after => '1999-01-01'"},
+			{"READY", "run_now(array[id]"},
+			{"READY", "run_now(array[id], delay => '300 ms'"},
+			{"READY", "discard(id"},
+			{"DISCARDED", "retry(id"},
+		}
+		claims, withPosition := 0, 0
+		for step := range 300 {
+			q.clock.forward(t, time.Duration(1+random.IntN(80))*time.Millisecond)
+			switch n := random.IntN(20); {
+			case n < 4:
+				enqueue(q.pool, pick("metadata => null", "resource_keys => '{one}'", "active_key => 'k', on_duplicate => 'LATEST'"))
+			case n < 5:
+				enqueue(slowSession, "metadata => null")
+			case n < 6:
+				change(slowSession, "READY", "reschedule(id, delay => '0'")
+			case n < 7:
+				exec(t, slowSession, pick("commit and chain", "rollback and chain"))
+			case n < 13:
+				call := calls[random.IntN(len(calls))]
+				change(q.pool, call[0], call[1])
+			default:
+				lease, size := leases[random.IntN(len(leases))], 1+random.IntN(3)
+				observe := func(db gen.DB) []string {
+					seen := []string{value[string](t, db, "select pgqueue.next_due($1, namespace => $2::text)::text", lease, q.ns)}
+					for _, task := range q.claimMany(t, db, lease, size) {
+						seen = append(seen, task.ID.String())
+					}
+					return seen
+				}
+				exec(t, reference, "begin")
+				exec(t, reference, "delete from pgqueue.claim_position where namespace = $1", q.ns)
+				want := observe(reference)
+				exec(t, reference, "rollback")
+				claims++
+				withPosition += value[int](t, q.pool, `select count(ranges) from pgqueue._position($1, $2, $3, pgqueue._now())`, q.ns,
+					value[[]string](t, q.pool, "select coalesce(queues, '{default}') from pgqueue.lease where namespace = $1 and id = $2", q.ns, lease),
+					value[[]string](t, q.pool, "select task_names from pgqueue.lease where namespace = $1 and id = $2", q.ns, lease))
+				if got := observe(q.pool); !slices.Equal(got, want) {
+					t.Fatalf("seed %d, step %d: next_due and the claim returned %v, and without a position %v", seed, step, got, want)
+				}
+			}
+		}
+		exec(t, slowSession, "commit")
+		if withPosition < claims*2/3 {
+			t.Errorf("seed %d: only %d of %d claims had a position", seed, withPosition, claims)
+		}
+	}
+	checkInvariants(t, base.pool)
+}
