@@ -21,7 +21,7 @@ end $$;
 create function expect(status text, tasks integer) returns void language plpgsql as $$
 begin
 	assert (select count(*) from pgqueue.task_view t where t.status::text = expect.status) = tasks, format('expected %s %s tasks', tasks, status);
-	truncate pgqueue.task, pgqueue.group_member, pgqueue.group_check, pgqueue.resource_key, pgqueue.resource_start;
+	truncate pgqueue.task, pgqueue.group_member, pgqueue.group_check, pgqueue.resource_key, pgqueue.resource_state, pgqueue.resource_start;
 end $$;
 
 create function work(lease uuid, tasks integer) returns bigint language sql as $$

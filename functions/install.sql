@@ -48,6 +48,8 @@
 {{ template "common/_listened.sql" . }}
 {{ template "common/_notify.sql" . }}
 {{ template "common/_take_chore.sql" . }}
+{{ template "common/_snapshot_before.sql" . }}
+{{ template "common/_cleanup_deferred.sql" . }}
 
 -- role
 {{ template "role/_refuse_maintenance.sql" . }}
@@ -67,6 +69,9 @@
 
 -- wait
 {{ template "wait/_first_waiters.sql" . }}
+{{ template "wait/_first_floors.sql" . }}
+{{ template "wait/_check_floors.sql" . }}
+{{ template "wait/_move_floors.sql" . }}
 {{ template "wait/_wake_first.sql" . }}
 {{ template "fairness/_lane.sql" . }}
 {{ template "fairness/_lanes_indexed.sql" . }}
@@ -96,6 +101,7 @@
 -- scope
 {{ template "scope/_class.sql" . }}
 {{ template "scope/_idle_asking.sql" . }}
+{{ template "scope/_save_holders.sql" . }}
 {{ template "scope/_rooms.sql" . }}
 {{ template "scope/_add_resource_keys.sql" . }}
 {{ template "scope/_take_resource_keys.sql" . }}
@@ -404,6 +410,7 @@
 {{ template "maintenance/_prune_history.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
 {{ template "maintenance/_archive_step.sql" . }}
+{{ template "maintenance/_defer_cleanup.sql" . }}
 {{ template "maintenance/archive_step.sql" . }}
 {{ template "maintenance/_prune_namespaces.sql" . }}
 {{ template "maintenance/set_retention.sql" . }}

@@ -1450,7 +1450,8 @@ type ArchiveStepParams struct {
 // still finds them. Returns true if it should be called again immediately.
 //
 // Go workers call it every few seconds. prune_step, prune and maintain include it. A call that comes within a second of the
-// last batch, or while another runs in the namespace, returns false immediately. namespace: default 'default'.
+// last batch, or while another runs in the namespace, returns false immediately. So does one while an old snapshot keeps
+// thousands of deleted rows from being removed; prune and maintain do not wait for that. namespace: default 'default'.
 func ArchiveStep(ctx context.Context, db DB, p ArchiveStepParams) (bool, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -3243,7 +3244,8 @@ type ListUnhandledParams struct {
 // ListUnhandled calls pgqueue.list_unhandled.
 //
 // Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another
-// worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old.
+// worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old and, while archiving waits
+// for an old snapshot, at most 15.
 func ListUnhandled(ctx context.Context, db DB, p ListUnhandledParams) ([]UnhandledType, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
@@ -3580,8 +3582,9 @@ type PruneStepParams struct {
 //
 // Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Go workers
 // call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs
-// in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. namespace: default
-// 'default'.
+// in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. While an old snapshot
+// keeps thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait. namespace:
+// default 'default'.
 func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)

@@ -1403,7 +1403,8 @@ create function pgqueue.list_stuck_handlers(thorough boolean default null, names
 create function pgqueue.list_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.task_summary;
 
 -- Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another worker, or their
--- name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old.
+-- name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old and, while archiving waits for an old snapshot, at most
+-- 15.
 create function pgqueue.list_unhandled(lease_id uuid, namespace text default null) returns setof pgqueue.unhandled_type;
 
 -- Lists open window keys in order of expiry. See also explain_key and forget_window.
@@ -1505,7 +1506,8 @@ create function pgqueue.prune(
 
 -- Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Go workers call it every
 -- few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns
--- zeros immediately, so the cost does not grow with the number of workers. namespace: default 'default'.
+-- zeros immediately, so the cost does not grow with the number of workers. While an old snapshot keeps thousands of deleted rows from being
+-- removed, it deletes no more and returns zeros; prune does not wait. namespace: default 'default'.
 create function pgqueue.prune_step(namespace text default null) returns pgqueue.pruned;
 
 -- Returns throughput and latency: per queue and overall, both by time bucket and in total, and per task type in total. Empty buckets are
@@ -1804,6 +1806,15 @@ create table pgqueue._tally ( -- type
 	started_at timestamptz
 );
 
+-- Where to start reading the tasks of one queue and priority that wait for a resource key. next_due: the next value of due. See
+-- _move_floors.
+create table pgqueue._wait_floor ( -- type
+	queue text,
+	priority smallint,
+	due timestamptz,
+	next_due timestamptz
+);
+
 -- =========================================================================================================================================
 -- Internal tables, which any release may change
 -- =========================================================================================================================================
@@ -1960,7 +1971,9 @@ create table pgqueue.resource_key ( -- table
 	first_id uuid,
 	first_until timestamptz,
 	-- The number that the last task to start got.
-	fence bigint not null
+	fence bigint not null,
+	-- How many claims have updated the row. The eighth moves the key's state to resource_state, and the row then serves only as its lock.
+	writes bigint not null
 );
 
 -- How many tasks started at resource keys that have a rate. A row counts those of a hundredth of the time that the rate is for, and is
@@ -1972,6 +1985,24 @@ create table pgqueue.resource_start ( -- table
 	tasks integer not null,
 	-- The latest start that this row counts.
 	last_at timestamptz
+);
+
+-- The changing columns of resource_key for keys in frequent use, one row per key. Written only under the lock on the key's row in
+-- resource_key.
+create table pgqueue.resource_state ( -- table
+	namespace text not null,
+	key text not null,
+	-- writes / 8. It is in the primary key so that a lookup or a uniqueness check reads only the last few row versions under an old snapshot.
+	epoch bigint not null,
+	writes bigint not null,
+	holders uuid[] not null,
+	first_id uuid,
+	first_until timestamptz,
+	fence bigint not null,
+	-- The transaction that last checked for an old snapshot.
+	checked_xid bigint,
+	-- Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.
+	floors pgqueue._wait_floor[]
 );
 
 -- How long tasks are kept after their end, where it is not as built in. Write it with set_retention. Whoever sets a type and a queue sets

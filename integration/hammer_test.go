@@ -108,7 +108,7 @@ func TestHammerFindsFaults(t *testing.T) {
 			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
 		"no rate": {limits, `do $$ begin
 			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
-		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null) returns setof text
+		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null, p_exhaustive boolean default false) returns setof text
 			language sql as $$ select null::text where false $$`, "have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {

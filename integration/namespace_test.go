@@ -25,6 +25,11 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
 		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1), pgqueue.retry(r.task_id, $1) from pgqueue.enqueue('retried', namespace => $1) r", ns)
+		for range 9 { // enough for a row in resource_state
+			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
+			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
+				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)
+		}
 		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}

@@ -77,6 +77,15 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.discard((pgqueue.enqueue('archived')).task_id), pgqueue._archive_step('default', 'infinity', 100);
 		select pgqueue.discard(r.task_id), pgqueue.retry(r.task_id) from pgqueue.enqueue('retried', queue => 'retried') r;
 		select pgqueue.save_step(id, lease_number, 'a'), pgqueue.send_signal('b', task_id => id) from pgqueue.task where name = 'call';
+		do $$
+		declare
+			v_lease uuid := pgqueue.open_lease('busy');
+		begin
+			for i in 1 .. 9 loop -- enough for a row in resource_state
+				perform pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}');
+				perform pgqueue.complete(id, lease_number) from pgqueue.claim(v_lease, '{busy}');
+			end loop;
+		end $$;
 		select pgqueue.grant_admin('shop');
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)
 }

@@ -56,7 +56,8 @@ begin
 	-- the error's code.
 	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
-		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_lock_keys[1];
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between v_lock_keys[1] and v_lock_keys[1]
+		order by l.key desc limit 1;
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop

@@ -19,7 +19,9 @@ begin
 	foreach v_queue in array p_queues loop
 		select q.waiting_until > v_until - (v_until - v_now) / 6 into v_announced
 		from pgqueue.queue q
-		where q.namespace = p_namespace and q.name = v_queue;
+		where q.namespace = p_namespace and q.name between v_queue and v_queue
+		order by q.name desc
+		limit 1;
 		continue when v_announced;
 		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so it runs only for a new queue, and not for long
 			v_lock_timeout := current_setting('lock_timeout');
@@ -32,15 +34,17 @@ begin
 			end;
 		end if;
 		with free as materialized (
-			select q.name
+			select q.ctid as place
 			from pgqueue.queue q
-			where q.namespace = p_namespace and q.name = v_queue and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
+			where q.namespace = p_namespace and q.name between v_queue and v_queue and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
+			order by q.name desc
+			limit 1
 			for no key update skip locked
 		)
 		update pgqueue.queue q
 		set idle_until = greatest(q.idle_until, v_until), waiting_until = greatest(q.idle_until, v_until)
 		from free f
-		where q.namespace = p_namespace and q.name = f.name;
+		where q.namespace = p_namespace and q.ctid = f.place;
 		continue when not found;
 		if pgqueue._next_due(p_namespace, array[v_queue], null, v_now, p_ranges) <= v_until then
 			return next v_queue;

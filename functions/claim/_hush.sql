@@ -14,9 +14,12 @@ begin
 		select k.place
 		from unnest(p_queues) i (name)
 		cross join lateral (
+			select o.ctid as place from pgqueue.queue o where o.namespace = p_namespace and o.name between i.name and i.name order by o.name desc limit 1
+		) n
+		cross join lateral (
 			select q.ctid as place
 			from pgqueue.queue q
-			where q.namespace = p_namespace and q.name = i.name and q.idle_until > v_now and (q.waiting_until is null) <> p_quiet
+			where q.namespace = p_namespace and q.ctid = n.place and q.idle_until > v_now and (q.waiting_until is null) <> p_quiet
 				and (not p_quiet or p_task_names is null or not exists (
 					select from pgqueue.lease l
 					where l.namespace = p_namespace and l.closed_at is null and l.expires_at > v_now

@@ -17,6 +17,9 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_unhandled', list_unhandled.namespace);
 	v_since timestamptz := pgqueue._now() - interval '5 seconds';
+	-- Under an old snapshot, the search for 1000 tasks could read the entries of all that were deleted since.
+	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._first_id(v_since - interval '10 seconds')
+		else '00000000-0000-0000-0000-000000000000' end;
 begin
 	return query
 	select distinct n.queue::text, n.name::text
@@ -25,7 +28,7 @@ begin
 		-- By id and not by queue: under an old snapshot the front of a queue is crowded with index entries of tasks that are gone.
 		select t.queue, t.name, t.claimable, t.run_after
 		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.id < pgqueue._first_id(v_since)
+		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._first_id(v_since)
 		order by t.id desc
 		limit 1000
 	) n
@@ -35,4 +38,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_unhandled is
-'Lists task types that have been due for 5 seconds in a lease''s queues but that its worker cannot run. They need another worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old.';
+'Lists task types that have been due for 5 seconds in a lease''s queues but that its worker cannot run. They need another worker, or their name is misspelled. Checks the newest 1000 tasks that are at least 5 seconds old and, while archiving waits for an old snapshot, at most 15.';

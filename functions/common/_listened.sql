@@ -13,5 +13,7 @@ from (values (p_queue), ('*')) n (name)
 where (
 	select q.waiting_until > greatest(p_now, p_run_after) and q.paused_at is null
 	from pgqueue.queue q
-	where q.namespace = p_namespace and q.name = n.name)
+	where q.namespace = p_namespace and q.name between n.name and n.name
+	order by q.name desc
+	limit 1)
 $$;

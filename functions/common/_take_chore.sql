@@ -17,7 +17,7 @@ declare
 	v_lock_timeout text;
 begin
 	for v_next in 2 .. 5 loop
-		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name = v_name;
+		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name between v_name and v_name order by c.name desc limit 1;
 		if v_due > p_due_by then
 			return null;
 		elsif not found then
@@ -32,8 +32,10 @@ begin
 		end if;
 		select c.* into v_chore
 		from pgqueue.chore c
-		where c.namespace = p_namespace and c.name = v_name and c.due_at <= p_due_by
+		where c.namespace = p_namespace and c.name between v_name and v_name and c.due_at <= p_due_by
 			and pgqueue._lockable(c.xmin, c.xmax, c.tableoid, c.ctid)
+		order by c.name desc
+		limit 1
 		for update skip locked;
 		exit when found or (v_due < v_now - p_overdue) is not true;
 		v_name := p_name || ' ' || v_next;

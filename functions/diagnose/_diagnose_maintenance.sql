@@ -43,7 +43,7 @@ begin
 	select 'archiving', 'WARNING', p_namespace,
 		'At least 1000 tasks that finished over an hour ago are not archived or not counted, which slows down statistics and recovery.',
 		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, for example with pg_cron. '
-			|| 'If it does run, look for a stalled session, or for skipped rows in the server log.'
+			|| 'If it does run, look for an old snapshot or a stalled session, or for skipped rows in the server log.'
 	-- The hour starts no earlier than the upgrade that introduced archiving.
 	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
 		and 1000 <= (

@@ -33,7 +33,7 @@ with holder as (
 	from pg_replication_slots s
 )
 select 'old_snapshots', 'WARNING'::pgqueue.severity, null::text,
-	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, which slows down claims.', h.name,
+	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, so the tables grow, and archiving and pruning wait.', h.name,
 		coalesce(pgqueue._span(p_now - h.since), h.transactions || ' transactions')),
 	h.remedy
 from holder h

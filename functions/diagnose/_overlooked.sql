@@ -19,7 +19,14 @@ begin
 	loop
 		return query
 		select w.id, key, f.since
-		from (select s.holders from pgqueue.resource_key s where s.namespace = p_namespace and s.key = _overlooked.key limit 1) h
+		from (
+			select coalesce((
+				select o.holders from pgqueue.resource_state o where o.namespace = p_namespace and o.key = _overlooked.key order by o.epoch desc limit 1
+			), s.holders) as holders
+			from pgqueue.resource_key s
+			where s.namespace = p_namespace and s.key = _overlooked.key
+			limit 1
+		) h
 		cross join lateral (
 			select max(t.finished_at) as since, count(t.finished_at) as ended
 			from unnest(h.holders) i (id)

@@ -78,7 +78,10 @@ begin
 		from pgqueue.task t
 		cross join lateral unnest(t.resource_keys) k
 		left join lateral (select s.holders from pgqueue.resource_key s where s.namespace = v_namespace and s.key = k limit 1) h on true
-		where t.namespace = v_namespace and t.status = 'RUNNING' and (t.id = any (h.holders)) is not true
+		left join lateral (
+			select s.holders from pgqueue.resource_state s where s.namespace = v_namespace and s.key = k order by s.epoch desc limit 1
+		) m on true
+		where t.namespace = v_namespace and t.status = 'RUNNING' and (t.id = any (coalesce(m.holders, h.holders))) is not true
 		union all
 		select v_namespace, 'a RUNNING task has an open lease', t.id, format('lease %s', coalesce(t.lease_id::text, 'none'))
 		from pgqueue.task t

@@ -46,7 +46,7 @@ begin
 
 	while r.lock_key is not null loop
 		-- Most keys are new, so the holder is read only if the key has a row.
-		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = r.lock_key;
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key order by l.key desc limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
 			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then

@@ -7,7 +7,7 @@ parallel safe
 as $$
 select l.task_id, (t.status in ('READY', 'RUNNING')) is true,
 	row(1, l.task_id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null, null, null)::pgqueue.receipt
-from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = p_key limit 1) l
+from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key order by u.key desc limit 1) l
 -- limit 1 keeps the planner, which may know nothing of the table yet, from reading all of it.
 left join lateral (
 	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at from pgqueue.task_live h where h.namespace = p_namespace and h.id = l.task_id limit 1

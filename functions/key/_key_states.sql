@@ -14,7 +14,10 @@ select k.ordinal::integer, l.task_id, (h.status in ('READY', 'RUNNING')) is true
 			null, null, null, null, null)::pgqueue.receipt end
 from unnest(p_lock_keys, p_windows) with ordinality k (lock_key, window_hash, ordinal)
 left join (
-	lateral (select u.task_id, u.beside from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = k.lock_key limit 1) l
+	lateral (
+		select u.task_id, u.beside
+		from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between k.lock_key and k.lock_key order by u.key desc limit 1
+	) l
 	left join lateral (
 		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at
 		from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.task_id limit 1

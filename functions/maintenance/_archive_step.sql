@@ -1,4 +1,5 @@
 -- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more work is ready.
+-- Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup).
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -13,6 +14,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_chore pgqueue.chore;
 	v_max_bytes constant bigint := p_max * bigint '8192';
+	v_deferred boolean;
 	v_search record;
 	v_skipped bigint;
 	v_places tid[];
@@ -25,6 +27,12 @@ begin
 	if v_chore.name is null then
 		return false;
 	elsif not pgqueue._ensure_replica_identity() then
+		return false;
+	end if;
+	v_deferred := pgqueue._defer_cleanup(p_namespace);
+	if v_deferred and p_due_by < 'infinity' then
+		v_chore.due_at := v_now + interval '1 second';
+		update pgqueue.chore c set due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
 		return false;
 	end if;
 	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);

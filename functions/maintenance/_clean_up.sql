@@ -36,6 +36,14 @@ begin
 				select r.ctid as place from pgqueue.resource_start r where r.namespace = p_namespace and r.key = k.key offset 0
 			) o
 			where k.namespace = p_namespace and k.ctid = any (p_places)));
+		delete from pgqueue.resource_state s
+		where s.namespace = p_namespace and s.ctid = any (array(
+			select o.place
+			from pgqueue.resource_key k
+			cross join lateral (
+				select r.ctid as place from pgqueue.resource_state r where r.namespace = p_namespace and r.key = k.key order by r.epoch desc limit 1
+			) o
+			where k.namespace = p_namespace and k.ctid = any (p_places)));
 		delete from pgqueue.resource_key k where k.namespace = p_namespace and k.ctid = any (p_places);
 	elsif p_job = 'delete rotations' then
 		delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (p_places);

@@ -10,7 +10,7 @@ declare
 	v_chore pgqueue.chore;
 	v_keys text[];
 	v_unused text[];
-	v_fences numeric[];
+	v_fences bigint[];
 	v_places tid[];
 begin
 	if exists (select from pgqueue.resource_key s where s.namespace = p_namespace) then
@@ -23,22 +23,24 @@ begin
 	from (
 		select s.key, s.fence from pgqueue.resource_key s where s.namespace = p_namespace and s.key > coalesce(v_chore.position, '') order by s.key limit p_limit
 	) w;
-	select array_agg(l.key), array_agg(extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000) into v_unused, v_fences
-	from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) l;
+	select array_agg(l.key), array_agg(l.fence) into v_unused, v_fences
+	from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) l
+	where l.fence < extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000;
+	select array_agg(k.key), array_agg(k.fence), array_agg(u.place) into v_unused, v_fences, v_places
+	from unnest(v_unused, v_fences) k (key, fence)
+	cross join lateral (
+		select s.ctid as place
+		from pgqueue.resource_key s
+		where s.namespace = p_namespace and s.key = k.key and s.fence <= k.fence and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
+		limit 1
+		for update skip locked
+	) u;
+	-- In a statement of its own, so that it sees every claim that had these locks before.
 	v_places := array(
-		select u.place
-		from unnest(v_unused, v_fences) k (key, fence)
-		cross join lateral (
-			select s.ctid as place, s.holders
-			from pgqueue.resource_key s
-			where s.namespace = p_namespace and s.key = k.key and s.fence < k.fence and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
-			limit 1
-			for update skip locked
-		) u
-		where not exists (
-			select from unnest(u.holders) i
-			cross join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = i limit 1) t
-			where t.status = 'RUNNING'));
+		select k.place
+		from unnest(v_unused, v_fences, v_places) k (key, fence, place)
+		join pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) r on r.key = k.key
+		where r.fence = k.fence and r.holders = '{}');
 	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_places::text[], v_now);
 	v_chore.position := v_keys[p_limit];
 	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;

@@ -51,11 +51,11 @@ begin
 		end loop;
 	elsif p_job = 'delete steps' then -- items: IDs of deleted tasks
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
-	elsif p_job = 'wake' then -- items: resource keys
+	elsif p_job in ('wake', 'wake from floors') then -- items: resource keys
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)
 		into v_free, v_places, opens_at
 		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(p_items), p_now) r;
-		woken := array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places) q);
+		woken := array(select distinct q from pgqueue._wake(p_namespace, v_free, v_places, p_exhaustive => p_job = 'wake') q);
 		more := v_free is not null;
 	else
 		changed := pgqueue._clean_up(p_namespace, p_job, p_items::tid[]);

@@ -1,7 +1,7 @@
--- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and a search for pending members
+-- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and, if p_search, a search for pending members
 -- that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work is ready.
 create or replace function pgqueue._sweep_groups(
-	p_namespace text, p_after text, p_substitute boolean, out woken text[], out unfinished boolean, out last_member text)
+	p_namespace text, p_after text, p_substitute boolean, p_search boolean, out woken text[], out unfinished boolean, out last_member text)
 returns record
 language plpgsql
 volatile
@@ -38,17 +38,20 @@ begin
 		order by m.group_id desc, m.joined_at desc, m.task_id desc
 		offset v_skipped_members
 		limit 1000);
-	select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000], (array_agg(m.task_id))[1000]
-	into v_deleted, v_last.group_id, v_last.joined_at, v_last.task_id
-	from (
-		select o.group_id, o.joined_at, o.task_id
-		from pgqueue.group_member o
-		where o.namespace = p_namespace and o.state = 'PENDING' and (o.group_id, o.joined_at, o.task_id) > (v_after.group_id, v_after.joined_at, v_after.task_id)
-		order by o.group_id, o.joined_at, o.task_id
-		limit 1000
-	) m
-	left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true;
-	last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
+	last_member := p_after;
+	if p_search then
+		select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000], (array_agg(m.task_id))[1000]
+		into v_deleted, v_last.group_id, v_last.joined_at, v_last.task_id
+		from (
+			select o.group_id, o.joined_at, o.task_id
+			from pgqueue.group_member o
+			where o.namespace = p_namespace and o.state = 'PENDING' and (o.group_id, o.joined_at, o.task_id) > (v_after.group_id, v_after.joined_at, v_after.task_id)
+			order by o.group_id, o.joined_at, o.task_id
+			limit 1000
+		) m
+		left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true;
+		last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
+	end if;
 	-- In random order, so that a member of very many groups does not use up every step's budget.
 	select array_agg(m.id order by random()) into v_members from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,

@@ -1,5 +1,8 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
 -- pause: the time until the next step. woken: the queues to notify. unfinished: groups or signals have more work. more_keys: it stopped before the last resource key.
+--
+-- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the time (the chore
+-- 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -10,7 +13,9 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'wake', p_due_by, '2 seconds');
 	v_substitute boolean := v_chore.name <> 'wake';
-	v_followers record;
+	v_search pgqueue.chore;
+	v_searching boolean := true;
+	v_followers_freed boolean;
 	v_groups record;
 	v_steps record;
 	v_keys text[];
@@ -19,18 +24,33 @@ begin
 	if v_chore.name is null then
 		return;
 	end if;
-	v_followers := pgqueue._end_superseded(p_namespace, v_now);
-	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position, v_substitute);
+	if p_due_by < 'infinity' and not v_substitute and pgqueue._cleanup_deferred(p_namespace) then
+		v_search := pgqueue._take_chore(p_namespace, 'search', v_now);
+		v_searching := v_search.name is not null;
+	end if;
+	if v_searching then
+		select f.freed, f.woken into v_followers_freed, woken from pgqueue._end_superseded(p_namespace, v_now) f;
+	end if;
+	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position, v_substitute, v_searching);
 	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
-	woken := v_followers.woken || v_groups.woken || v_steps.woken;
+	woken := woken || v_groups.woken || v_steps.woken;
 	unfinished := v_groups.unfinished or v_steps.unfinished;
-	v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
-	v_freed := pgqueue._run_batch(p_namespace, 'wake', v_keys, v_now);
+	if v_searching then
+		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
+		v_chore.position := v_keys[1000];
+	else
+		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
+	end if;
+	v_freed := pgqueue._run_batch(p_namespace, case when v_searching then 'wake' else 'wake from floors' end, v_keys, v_now);
 	woken := woken || v_freed.woken;
-	v_chore.position := v_keys[1000];
 	more_keys := v_chore.position is not null;
+	if v_search.name is not null then
+		v_search.due_at := v_now + 100 * (pgqueue._now() - v_now);
+		v_search.position := v_keys::text;
+		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position where c.namespace = p_namespace and c.name = 'search';
+	end if;
 	-- Where it found work, calls are racing and may miss each other again.
-	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers.freed or v_steps.woken is not null then interval '0.1 seconds'
+	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c

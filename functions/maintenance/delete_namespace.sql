@@ -51,6 +51,7 @@ begin
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;
+	delete from pgqueue.resource_state s where s.namespace = v_namespace;
 	delete from pgqueue.resource_start s where s.namespace = v_namespace;
 	delete from pgqueue.schedule s where s.namespace = v_namespace;
 	delete from pgqueue.scope s where s.namespace = v_namespace;

@@ -27,9 +27,14 @@ begin
 	for v_batch in 1 .. 10 loop
 		exit when not pgqueue._archive_step(v_namespace, v_now + interval '0.5 seconds', 5000);
 	end loop;
-	v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false);
-	v_pruned := (v_part.tasks, v_part.windows, pgqueue.release_stale(1000, v_namespace), v_part.last_id);
-	v_chore.due_at := v_now + case when v_part.unfinished then interval '0' else interval '5 seconds' end;
+	v_chore.due_at := v_now + interval '5 seconds';
+	if not pgqueue._defer_cleanup(v_namespace) then
+		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false);
+		v_pruned := (v_part.tasks, v_part.windows, pgqueue.release_stale(1000, v_namespace), v_part.last_id);
+		if v_part.unfinished then
+			v_chore.due_at := v_now;
+		end if;
+	end if;
 	update pgqueue.chore c
 	set due_at = v_chore.due_at
 	where c.namespace = v_namespace and c.name = v_chore.name;
@@ -37,4 +42,4 @@ begin
 end
 $$;
 comment on function pgqueue.prune_step is
-'Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Go workers call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. namespace: default ''default''.';
+'Runs the next step of archiving and pruning, at a cost that depends on what it deletes and not on what is kept. Go workers call it every few seconds. Call it again immediately if it deleted tasks. A call that comes too early, or while another runs in the namespace, returns zeros immediately, so the cost does not grow with the number of workers. While an old snapshot keeps thousands of deleted rows from being removed, it deletes no more and returns zeros; prune does not wait. namespace: default ''default''.';

@@ -18,9 +18,16 @@ declare
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step record;
 	v_next interval;
-	v_waiting boolean := coalesce(
-		(select true from pgqueue.task_live t where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY' order by t.waits_for limit 1), false);
+	-- Under an old snapshot, assuming that tasks wait costs less than finding out.
+	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
+	if not v_waiting then
+		perform from pgqueue.task_live t
+		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
+		order by t.waits_for
+		limit 1;
+		v_waiting := found;
+	end if;
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is null then

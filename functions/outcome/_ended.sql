@@ -26,8 +26,9 @@ begin
 			cross join lateral (
 				select l.ctid as place
 				from pgqueue.unique_lock l
-				where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is null
+				where l.namespace = p_namespace and l.key between e.lock_key and e.lock_key and l.task_id = e.task_id and l.beside is null
 					and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
+				order by l.key desc
 				limit 1
 				for update skip locked
 			) h

@@ -1,4 +1,5 @@
--- Notes how many tasks start at resource keys that have a rate, and forgets what is too old to count.
+-- Notes how many tasks start at resource keys that have a rate, and forgets what is too old to count. A key with floors is under an old snapshot, where
+-- deleting would only leave dead entries for every later claim to read, so its rows stay until afterwards.
 create or replace function pgqueue._note_starts(p_namespace text, p_rooms pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql
@@ -11,7 +12,7 @@ declare
 	v_old timestamptz[];
 begin
 	select array_agg(r.key), array_agg(date_bin(p.length / 100, p_now, timestamptz 'epoch') + p.length / 100),
-		array_agg(cardinality(r.asking)), array_agg(p_now - 2 * p.length)
+		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
 	into v_keys, v_times, v_starts, v_old
 	from unnest(p_rooms) r
 	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- see _rooms
@@ -25,6 +26,12 @@ begin
 	where s.namespace = p_namespace and s.ctid = any (array(
 		select k.place
 		from unnest(v_keys, v_old) i (key, started_at)
-		cross join lateral (select o.ctid as place from pgqueue.resource_start o where o.namespace = p_namespace and o.key = i.key and o.started_at < i.started_at offset 0) k));
+		cross join lateral (
+			select o.ctid as place
+			from pgqueue.resource_start o
+			where o.namespace = p_namespace and o.key = i.key and o.started_at < i.started_at
+			order by o.started_at
+			limit 1000
+		) k));
 end
 $$;

@@ -7,19 +7,34 @@ returns void
 language plpgsql
 volatile
 as $$
+declare
+	v_until constant timestamptz := p_now + interval '1 minute';
+	v_keys text[];
+	v_ids uuid[];
 begin
-	update pgqueue.resource_key s
-	set first_id = f.id, first_until = p_now + interval '1 minute'
+	select array_agg(f.key), array_agg(f.id) into v_keys, v_ids
 	from (
-		select distinct on (r.key) k.place, t.id
+		select distinct on (r.key) r.key, t.id
 		from unnest(p_rooms) r
-		cross join lateral (select o.ctid as place from pgqueue.resource_key o where o.namespace = p_namespace and o.key = r.key limit 1) k
 		cross join lateral unnest(r.asking) i (id)
 		cross join lateral (select o.id, o.priority, o.run_after, o.resource_keys, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) t
 		where t.status = 'READY' and cardinality(t.resource_keys) > 1 and t.run_after < p_now - interval '1 minute'
 			and ((-r.first_priority, r.first_due, r.first_id) < (-t.priority, t.run_after, t.id)) is not true
 		order by r.key, t.priority desc, t.run_after, t.id
-	) f
-	where s.namespace = p_namespace and s.ctid = f.place;
+	) f;
+	if v_ids is not null then
+		update pgqueue.resource_key s
+		set first_id = f.id, first_until = v_until
+		from unnest(v_keys, v_ids) f (key, id)
+		cross join lateral (select o.ctid as place, o.writes from pgqueue.resource_key o where o.namespace = p_namespace and o.key = f.key limit 1) k
+		where s.namespace = p_namespace and s.ctid = k.place and k.writes < 8;
+		update pgqueue.resource_state s
+		set first_id = f.id, first_until = v_until
+		from unnest(v_keys, v_ids) f (key, id)
+		cross join lateral (
+			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = f.key order by o.epoch desc limit 1
+		) k
+		where s.namespace = p_namespace and s.ctid = k.place;
+	end if;
 end
 $$;

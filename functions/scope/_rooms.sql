@@ -8,7 +8,8 @@ as $$
 select a.key,
 	case when l.closed_until > p_now then 0 else least(l.capacity - cardinality(h.holders), l.rate - r.tasks) end,
 	case when l.closed_until > p_now then l.closed_until when l.rate <= r.tasks then r.since + p.length end,
-	l.per, k.place, h.holders, a.tasks, f.priority, f.run_after, f.id, w.waits_for is not null, l.capacity, l.rate, l.closed_until
+	l.per, k.place, h.holders, a.tasks, f.priority, f.run_after, f.id, w.waits_for is not null, l.capacity, l.rate, l.closed_until,
+	k.writes, k.fence, k.floors
 from unnest(p_asking) a
 left join lateral (select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = a.key limit 1) s on true
 left join lateral (
@@ -24,7 +25,17 @@ cross join lateral (
 -- In seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	select o.ctid as place, o.holders, o.first_id, o.first_until from pgqueue.resource_key o where o.namespace = p_namespace and o.key = a.key limit 1
+	-- writes tells the caller which table the place is in.
+	(select o.ctid as place, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
+	from pgqueue.resource_state o
+	where o.namespace = p_namespace and o.key = a.key
+	order by o.epoch desc
+	limit 1)
+	union all
+	select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, null
+	from pgqueue.resource_key o
+	where o.namespace = p_namespace and o.key = a.key
+	limit 1
 ) k on true
 cross join lateral (
 	select array(
@@ -40,10 +51,21 @@ left join lateral (
 ) f on (f.status = 'READY' or f.id = any (a.tasks)) and k.first_until > p_now
 	and f.run_after <= p_now and a.key = any (f.resource_keys) and pgqueue._is_wait(f.waits_for, 'key') is not false
 left join lateral (
-	select t.waits_for
+	(select t.waits_for
 	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(a.key)
+	where k.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(a.key)
 	order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+	limit 1)
+	union all
+	select t.waits_for
+	from unnest(k.floors) b
+	cross join lateral (
+		select o.waits_for
+		from pgqueue.task_live o
+		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority and o.run_after >= b.due
+		order by o.run_after, o.id
+		limit 1
+	) t
 	limit 1
 ) w on true
 cross join lateral (

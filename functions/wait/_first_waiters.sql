@@ -9,11 +9,25 @@ begin
 	select array_agg(r.ordinality::integer), array_agg(w.priority::integer), array_agg(w.run_after), array_agg(w.id) into rooms, priorities, dues, ids
 	from unnest(p_rooms) with ordinality r
 	cross join lateral (
-		select t.priority, t.run_after, t.id
+		(select t.priority, t.run_after, t.id
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue and t.status = 'READY'
+		where r.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue and t.status = 'READY'
 		order by t.priority desc, t.run_after, t.id
-		limit r.free
+		limit r.free)
+		union all
+		(select t.priority, t.run_after, t.id
+		from unnest(r.floors) f
+		cross join lateral (
+			select o.priority, o.run_after, o.id
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(r.key) and o.queue = f.queue and o.priority = f.priority
+				and o.run_after >= f.due and o.status = 'READY'
+			order by o.run_after, o.id
+			limit r.free
+		) t
+		where f.queue = p_queue
+		order by t.priority desc, t.run_after, t.id
+		limit r.free)
 	) w
 	where r.waiting and r.free > 0;
 end

@@ -302,7 +302,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "waiting tasks woken in no order",
-		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\tlimit l.places", "order by t.id desc\n\t\tlimit l.places"}},
+		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\t\tlimit l.places", "order by t.id desc\n\t\t\tlimit l.places"}},
 		Tests: "TestS8_",
 	},
 	{
@@ -322,7 +322,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key in use taken for an old one",
-		Edits: []Edit{{"_release_resource_keys", "where t.status = 'RUNNING'", "where false"}},
+		Edits: []Edit{{"_release_resource_keys", " and r.holders = '{}'", ""}},
 		Tests: "TestS4_",
 	},
 	{
@@ -371,7 +371,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "precedence without end",
-		Edits: []Edit{{"_put_first", "first_until = p_now + interval '1 minute'", "first_until = p_now + interval '1 day'"}},
+		Edits: []Edit{{"_put_first", ":= p_now + interval '1 minute'", ":= p_now + interval '1 day'"}},
 		Tests: "TestS9_",
 	},
 	{

@@ -1,0 +1,40 @@
+-- Whether routine archiving and pruning should wait for an old snapshot to end. Under one, deleting frees nothing, and every step would read the index
+-- entries of all rows deleted so far. The caller holds the archive or the prune chore.
+--
+-- The chore 'snapshot' allows a number of deletions. When they are used up, the next allowance is given once the rows deleted before this one can be
+-- removed. It doubles if maintenance had to wait, so that snapshots which overlap without end, as on a busy standby, do not starve it. It halves otherwise.
+create or replace function pgqueue._defer_cleanup(p_namespace text)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_min_allowance constant bigint := 5000::bigint;
+	v_state jsonb; -- xid, deleted: at the start of the allowance
+	v_deleted bigint;
+	v_allowance bigint;
+	v_waiting boolean;
+	v_position text;
+begin
+	select c.position::jsonb into v_state from pgqueue.chore c where c.namespace = p_namespace and c.name = 'snapshot';
+	-- A finished task is deleted twice: when it is archived and, unless it is still kept, when it is pruned.
+	select coalesce(sum(2 * c.finished - c.kept), 0)::bigint into v_deleted from pgqueue.task_count c where c.namespace = p_namespace;
+	v_allowance := coalesce((v_state ->> 'allowance')::bigint, v_min_allowance);
+	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then
+		return false;
+	end if;
+	v_waiting := pgqueue._snapshot_before((v_state ->> 'xid')::bigint) is true;
+	if v_waiting and v_state ? 'waiting' then
+		return true;
+	elsif v_waiting then
+		v_position := (v_state || '{"waiting": true}')::text;
+	else
+		v_position := jsonb_build_object('xid', pg_current_xact_id()::text::bigint, 'deleted', v_deleted,
+			'allowance', case when v_state ? 'waiting' then 2 * v_allowance else greatest(v_allowance / 2, v_min_allowance) end)::text;
+	end if;
+	if (pgqueue._take_chore(p_namespace, 'snapshot', 'infinity')).name is not null then
+		update pgqueue.chore c set position = v_position where c.namespace = p_namespace and c.name = 'snapshot';
+	end if;
+	return v_waiting;
+end
+$$;

@@ -1,0 +1,34 @@
+-- Adds the tasks that start (asking) to the holders of resource keys whose rows the caller has locked. A key's eighth write moves its state to resource_state.
+-- That write also updates its row in resource_key, so a transaction whose snapshot lacks the move fails to lock the key.
+-- p_min_writes, p_max_writes: over p_rooms, to skip statements that would change nothing.
+create or replace function pgqueue._save_holders(p_namespace text, p_rooms pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
+returns void
+language plpgsql
+volatile
+as $$
+begin
+	if p_max_writes >= 8 then
+		update pgqueue.resource_state s
+		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1, epoch = (r.writes + 1) / 8
+		from unnest(p_rooms) r
+		where s.namespace = p_namespace and s.ctid = r.place and r.writes >= 8;
+	end if;
+	if p_min_writes < 8 then
+		update pgqueue.resource_key s
+		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
+		from unnest(p_rooms) r
+		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
+			and (s.fence <> p_fence or s.holders <> r.asking); -- a new row usually has all this already
+		if p_max_writes >= 7 then
+			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence)
+			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence
+			from pgqueue.resource_key k
+			where k.namespace = p_namespace and k.ctid = any (array(
+				select o.place
+				from unnest(p_rooms) r
+				cross join lateral (select u.ctid as place from pgqueue.resource_key u where u.namespace = p_namespace and u.key = r.key limit 1) o
+				where r.writes = 7));
+		end if;
+	end if;
+end
+$$;

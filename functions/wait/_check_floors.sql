@@ -1,0 +1,25 @@
+-- Gives floors to the resource keys that have reached a multiple of 128 writes, if a snapshot is older than the previous such check, and otherwise removes
+-- their floors. p_rooms: as read before _save_holders. The caller has locked the keys.
+create or replace function pgqueue._check_floors(p_namespace text, p_rooms pgqueue._room[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_xid constant bigint := pg_current_xact_id()::text::bigint;
+	v_key record;
+	v_state record;
+	v_floors pgqueue._wait_floor[];
+begin
+	for v_key in select r.key, (r.writes + 1) / 8 as epoch from unnest(p_rooms) r where r.writes % 128 = 127 loop
+		select s.checked_xid, s.floors into v_state
+		from pgqueue.resource_state s
+		where s.namespace = p_namespace and s.key = v_key.key and s.epoch = v_key.epoch;
+		v_floors := case when pgqueue._snapshot_before(v_state.checked_xid)
+			then coalesce(v_state.floors, pgqueue._first_floors(p_namespace, v_key.key)) end;
+		update pgqueue.resource_state s
+		set checked_xid = v_xid, floors = v_floors
+		where s.namespace = p_namespace and s.key = v_key.key and s.epoch = v_key.epoch;
+	end loop;
+end
+$$;

@@ -1,0 +1,53 @@
+-- Maintains the floors of resource keys that the caller has locked. p_rooms: as read before _save_holders. p_blocked: some of the asking tasks now wait.
+--
+-- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read only the queues and
+-- priorities that have a floor, starting there. A floor is lowered to the asking tasks, and rises to the first waiting task with every eighth write.
+-- It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A task that still ends up below it is found by
+-- wake_step, which ignores floors.
+create or replace function pgqueue._move_floors(p_namespace text, p_rooms pgqueue._room[], p_blocked boolean, p_now timestamptz)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_idle constant timestamptz := p_now - interval '1 second';
+begin
+	with moved as materialized (
+		select s.place, array(
+			select case when r.writes % 8 = 7
+				then row(f.queue, f.priority, least(f.next_due, w.run_after), coalesce(least(f.asked, w.run_after), v_idle))::pgqueue._wait_floor
+				else row(f.queue, f.priority, f.due, f.next_due)::pgqueue._wait_floor end
+			from (
+				select o.queue, o.priority, min(o.due) as due, min(o.next_due) as next_due, min(o.asked) as asked
+				from (
+					select l.queue, l.priority, l.due, l.next_due, null as asked from unnest(r.floors) l
+					union all
+					select t.queue, t.priority, t.run_after, t.run_after, t.run_after
+					from unnest(r.asking) i (id)
+					cross join lateral (
+						select u.queue, u.priority, u.run_after from pgqueue.task_live u where u.namespace = p_namespace and u.id = i.id limit 1
+					) t
+				) o
+				group by o.queue, o.priority
+			) f
+			left join lateral (
+				select t.run_after
+				from pgqueue.task_live t
+				where r.writes % 8 = 7 and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = f.queue
+					and t.priority = f.priority and t.run_after >= f.due
+				order by t.run_after, t.id
+				limit 1
+			) w on true
+			order by f.queue, f.priority desc) as floors
+		from unnest(p_rooms) r
+		cross join lateral (
+			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key order by o.epoch desc limit 1
+		) s
+		where r.floors is not null and (p_blocked or r.writes % 8 = 7)
+	)
+	update pgqueue.resource_state s
+	set floors = m.floors
+	from moved m
+	where s.namespace = p_namespace and s.ctid = m.place and s.floors <> m.floors;
+end
+$$;

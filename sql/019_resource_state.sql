@@ -1,0 +1,32 @@
+create type pgqueue._wait_floor as (
+	queue text collate "C",
+	priority smallint,
+	due timestamptz,
+	next_due timestamptz
+);
+comment on type pgqueue._wait_floor is 'Where to start reading the tasks of one queue and priority that wait for a resource key. next_due: the next value of due. See _move_floors.';
+
+alter table pgqueue.resource_key add column writes bigint not null default 0;
+comment on column pgqueue.resource_key.writes is 'How many claims have updated the row. The eighth moves the key''s state to resource_state, and the row then serves only as its lock.';
+
+create table pgqueue.resource_state (
+	namespace text collate "C" not null,
+	key text collate "C" not null,
+	epoch bigint not null,
+	writes bigint not null,
+	holders uuid[] not null,
+	first_id uuid,
+	first_until timestamptz,
+	fence bigint not null,
+	checked_xid bigint,
+	floors pgqueue._wait_floor[],
+	primary key (namespace, key, epoch)
+) with (fillfactor = 50, autovacuum_vacuum_scale_factor = 0.05, vacuum_truncate = off);
+comment on table pgqueue.resource_state is 'The changing columns of resource_key for keys in frequent use, one row per key. Written only under the lock on the key''s row in resource_key.';
+comment on column pgqueue.resource_state.epoch is 'writes / 8. It is in the primary key so that a lookup or a uniqueness check reads only the last few row versions under an old snapshot.';
+comment on column pgqueue.resource_state.checked_xid is 'The transaction that last checked for an old snapshot.';
+comment on column pgqueue.resource_state.floors is 'Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.';
+
+alter type pgqueue._room add attribute writes bigint, add attribute fence bigint, add attribute floors pgqueue._wait_floor[];
+
+{{ .functions }}
