@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
 func (s *stepTask) want(query, want string) {
@@ -149,6 +151,31 @@ func TestE10_JoinedFailureIsRecorded(t *testing.T) {
 	wantInOutput(t, *h.onlyAttempt(t, id).Error, "sold out")
 }
 
+func TestE8_StoredErrorKeepsItsType(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	w := h.quick()
+	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
+		_, failure := pgqueue.StepTx(ctx, task, "divide", func(ctx context.Context, tx pgx.Tx) (any, error) { return tx.Exec(ctx, "select 1 / 0") })
+		if _, err := pgqueue.AwaitSignal[bool](ctx, task, "go", time.Hour); err != nil {
+			return err
+		}
+		if server, ok := errors.AsType[*pgconn.PgError](failure); !ok || server.Code != "22012" {
+			t.Errorf("the stored error is %v", failure)
+		}
+		return pgqueue.Discard(failure)
+	})
+	id := h.enqueue(t, 1)
+	pgqueuetest.Drain(t, w)
+	if _, err := h.Signal(t.Context(), pgqueue.Signal{Name: "go", TaskID: id}); err != nil {
+		t.Fatal(err)
+	}
+	pgqueuetest.Drain(t, w)
+	if a := h.onlyAttempt(t, id); a.LeaseNumber != 2 || a.ErrorType == nil || *a.ErrorType != "*pgconn.PgError" {
+		t.Errorf("%s", show(a))
+	}
+}
+
 // Only the database knows the total size. A commit that it rejects is the step's own failure, which a handler may handle.
 func TestE11_RejectedByTheDatabase(t *testing.T) {
 	slow.Test(t)
@@ -156,7 +183,8 @@ func TestE11_RejectedByTheDatabase(t *testing.T) {
 	h := newHouse(t)
 	h.exec(t, "create table public.effect (n integer unique deferrable initially deferred)")
 	var calls atomic.Int32
-	w := h.quick()
+	var log watched
+	w := h.quick(logTo(t, &log))
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (any, error) {
 			return tx.Exec(ctx, "insert into public.effect values (1), (1)")
@@ -177,6 +205,7 @@ func TestE11_RejectedByTheDatabase(t *testing.T) {
 	id := h.enqueue(t, 1)
 	h.awaitStatus(t, id, pgqueue.Discarded)
 	wantInOutput(t, *h.onlyAttempt(t, id).Error, "cannot be stored", "at most 16777216")
+	wantInOutput(t, log.String(), "step result rejected")
 	if calls.Load() != 16 {
 		t.Errorf("%d calls", calls.Load())
 	}

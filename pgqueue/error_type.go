@@ -3,6 +3,8 @@ package pgqueue
 import (
 	"fmt"
 	"regexp"
+
+	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
 // vague are types that say nothing of what went wrong: those of errors.New and fmt.Errorf, and what wraps errors here.
@@ -17,7 +19,11 @@ func errorType(err error) string {
 	if f, ok := err.(*frozenError); ok { //nolint:errorlint // wrapped errors have their turn below
 		return f.kind
 	}
-	if name := fmt.Sprintf("%T", err); !vague.MatchString(name) {
+	name := fmt.Sprintf("%T", err)
+	if copied, ok := err.(*errcopy.Error); ok { //nolint:errorlint // as above
+		name = copied.Type
+	}
+	if !vague.MatchString(name) {
 		return name
 	}
 	switch e := err.(type) { //nolint:errorlint // it looks at this error alone; those in it have their turn

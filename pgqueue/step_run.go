@@ -115,7 +115,11 @@ func (s *runSteps) note(err error) {
 func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stopped == nil || errors.As(err, new(discard)) {
+	permanent := errors.As(err, new(discard))
+	if permanent { // the handler did not ask for this discard, which is otherwise logged only as information
+		s.warn("step result rejected, discarding the task", "error", err)
+	}
+	if s.stopped == nil || permanent {
 		s.stopped = err
 	}
 	return err

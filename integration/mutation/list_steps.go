@@ -13,6 +13,21 @@ var steps = []Mutation{
 		Tests: "TestE1_E3_",
 	},
 	{
+		Name:  "step error shown to clients that did not ask",
+		Edits: []Edit{{"get_checkpoint", " and (s.state <> 'FAILED' or get_checkpoint.errors)", ""}},
+		Tests: "TestE8_",
+	},
+	{
+		Name:  "signal closed by a wait for any signal",
+		Edits: []Edit{{"send_signal", " filter (where s.signals is null)", ""}},
+		Tests: "TestE9_",
+	},
+	{
+		Name:  "wait timed out by run_now beside a sleep",
+		Edits: []Edit{{"run_now", ", p_only_sleeps => true", ""}},
+		Tests: "TestE7_RunNow",
+	},
+	{
 		Name:  "signal check dropped while its task runs",
 		Edits: []Edit{{"_sweep_steps", " and o.status <> 'RUNNING'", ""}},
 		Tests: "TestE5_E6_SignalAtEveryPoint",
