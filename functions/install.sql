@@ -257,7 +257,7 @@
 {{ template "fairness/list_fairness_weights.sql" . }}
 {{ template "fairness/list_fairness_keys.sql" . }}
 {{ template "claim/_claim_queue.sql" . }}
-{{ template "claim/_every_queue.sql" . }}
+{{ template "diagnose/_every_queue.sql" . }}
 {{ template "claim/_next_queue.sql" . }}
 {{ template "citus/_shard_reads.sql" . }}
 {{ template "claim/_claim_reads.sql" . }}
@@ -276,10 +276,9 @@
 {{ template "claim/_put_back.sql" . }}
 {{ template "claim/_isolate_suspects.sql" . }}
 {{ template "claim/_unsafe_to_prefetch.sql" . }}
-{{ template "claim/_over_budget.sql" . }}
 {{ template "claim/claim.sql" . }}
 {{ template "claim/next_due.sql" . }}
-{{ template "claim/_any_key_opening.sql" . }}
+{{ template "scope/_any_key_opening.sql" . }}
 {{ template "claim/list_unhandled.sql" . }}
 {{ template "claim/pause_queue.sql" . }}
 {{ template "claim/resume_queue.sql" . }}

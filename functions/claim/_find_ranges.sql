@@ -1,37 +1,40 @@
-{{- $first := `select t.priority::integer, t.lane, t.run_after, t.id
+{{- $first := `select t.queue, t.priority::integer, t.lane, t.run_after, t.id
 				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = h.queue and t.claimable
-					and (t.name = any (p_task_names) or t.run_after > p_now) is not false` -}}
+				where t.namespace = p_namespace and t.claimable and (t.name = any (p_task_names) or t.run_after > p_now) is not false` -}}
 -- Scans task_claim_idx from the front, and returns a range for each of up to p_limit lanes that have tasks of these types.
--- Tasks that are not due count whatever their type, for _announce.
-create or replace function pgqueue._find_ranges(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_limit bigint)
+-- Tasks that are not due count whatever their type, for _announce. p_all_lanes: false returns only the first lane of each priority.
+create or replace function pgqueue._find_ranges(
+	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_limit bigint, p_all_lanes boolean)
 returns pgqueue._claim_range[]
 language plpgsql
 stable
 as $$
+declare
+	v_all_queues constant boolean := '*' = any (p_queues);
 begin
-	if '*' = any (p_queues) then
-		p_queues := array(select q from pgqueue._every_queue(p_namespace) q);
-	end if;
 	return array(
 		with recursive head (queue, priority, lane, run_after, id) as (
-			select q collate "C", 101, text '' collate "C", null::timestamptz, null::uuid from unnest(p_queues) q
+			select q collate "C", 101, text '' collate "C", null::timestamptz, null::uuid
+			from unnest(case when v_all_queues then '{""}' else p_queues end) q
 			union all
-			select h.queue, n.*
+			select n.*
 			from head h
 			cross join lateral (
-				({{ $first }} and t.priority = h.priority and t.lane > h.lane
+				({{ $first }} and p_all_lanes and t.queue = h.queue and t.priority = h.priority and t.lane > h.lane
 				order by t.lane, t.run_after, t.id limit 1)
 				union all
-				({{ $first }} and t.priority < h.priority
-				order by t.priority desc, t.lane, t.run_after, t.id limit 1)
+				({{ $first }} and t.queue = h.queue and t.priority < h.priority
+				order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after, t.id limit 1)
+				union all
+				({{ $first }} and v_all_queues and t.queue > h.queue
+				order by t.queue, t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after, t.id limit 1)
 				limit 1
 			) n
 		)
 		select row(h.queue, h.priority, h.lane, h.run_after, h.id, (
 				select t.run_after
 				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = h.queue and t.claimable and t.priority = h.priority and t.lane = h.lane
+				where t.namespace = p_namespace and t.queue = h.queue and t.claimable and t.priority = h.priority and t.lane = h.lane and p_all_lanes
 				order by t.run_after desc
 				limit 1)
 			)::pgqueue._claim_range

@@ -9,27 +9,11 @@ as $$
 declare
 	v_due timestamptz;
 begin
-	if '*' = any (p_queues) and p_ranges is null then
-		p_queues := array(select q from pgqueue._every_queue(p_namespace) q);
+	if p_ranges is null then
+		p_ranges := pgqueue._find_ranges(p_namespace, p_queues, null, p_after, null, false);
 	end if;
-	with recursive scanned (name, priority) as (
-		select q collate "C", 101 from unnest(p_queues) q where p_ranges is null
-		union all
-		select l.name, (
-			select t.priority::integer
-			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = l.name and t.claimable and t.priority < l.priority
-			order by t.priority desc
-			limit 1)
-		from scanned l
-		where l.priority is not null
-	), level as (
-		table scanned
-		union
-		select r.queue, r.priority from unnest(p_ranges) r where p_queues && array[r.queue::text, '*']
-	)
 	select min(n.run_after) into v_due
-	from level q
+	from (select distinct r.queue as name, r.priority from unnest(p_ranges) r where p_queues && array[r.queue::text, '*']) q
 	cross join (values ('t'), ('u')) a (lane) -- the other lanes hold only due tasks
 	cross join lateral (
 		select s.run_after
@@ -43,8 +27,7 @@ begin
 		where (s.name = any (p_task_names)) is not false
 			and not exists (select from pgqueue.queue o where o.namespace = p_namespace and o.name = q.name and o.paused_at is not null)
 		limit 1
-	) n
-	where q.priority <= 100;
+	) n;
 	return v_due;
 end
 $$;

@@ -44,7 +44,7 @@ begin
 	else
 		p := pgqueue._note_transactions(p_namespace, p, p_now);
 		p.scan_cost := pgqueue._claim_reads(p_namespace);
-		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1);
+		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1, true);
 		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
 		p.expires_at := p_now + interval '2 ms' * least(p.scan_cost, 1800000);
 		if cardinality(p.ranges) > v_most then

@@ -1,19 +1,38 @@
--- Those of the tasks after the first p_starting that must not wait inside a worker: a crash would spend a last attempt, a resource key would count a start
--- that has not happened, and a suspect would be blamed for a crash in which it did not run. Null if there are none.
-create or replace function pgqueue._unsafe_to_prefetch(p_namespace text, p_claimed pgqueue._claimed, p_starting integer)
-returns uuid[]
+-- ids: those of the tasks after the first p_starting that must not wait inside a worker; null if there are none. A crash would spend a last
+-- attempt, a resource key would count a start that has not happened, and a suspect would be blamed for a crash in which it did not run.
+-- They also include all from the first that exceeds a budget of p_bytes.
+create or replace function pgqueue._unsafe_to_prefetch(
+	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, out ids uuid[], out bytes_left bigint)
+returns record
 language plpgsql
 stable
 as $$
 declare
-	v_prefetched pgqueue.claimed_task[] := p_claimed.tasks[greatest(p_starting, 0) + 1:];
-	v_suspects boolean := p_claimed.suspects;
-	v_ids uuid[];
+	c alias for p_claimed;
+	v_task pgqueue.claimed_task;
 begin
-	select array_agg(c.id) into v_ids
-	from unnest(v_prefetched) c
-	where c.attempt >= c.max_attempts or c.resource_keys <> '{}'
-		or v_suspects and (select t.crash_limit from pgqueue.task_live t where t.namespace = p_namespace and t.id = c.id) is not null;
-	return v_ids;
+	if c.limited or c.suspects or c.last_attempts then
+		select array_agg(p.id) into ids
+		from unnest(c.tasks[p_starting + 1:]) p
+		where p.attempt >= p.max_attempts or p.resource_keys <> '{}'
+			or c.suspects and (select t.crash_limit from pgqueue.task_live t where t.namespace = p_namespace and t.id = p.id) is not null;
+	end if;
+	bytes_left := p_bytes - pg_column_size(c.tasks);
+	if bytes_left >= 0 then
+		perform from (select unnest(c.tasks) as task) t
+		where coalesce(pg_column_compression((t.task).payload), pg_column_compression((t.task).metadata)) is not null
+		limit 1;
+	end if;
+	if bytes_left < 0 or bytes_left >= 0 and found then -- the stored size does not prove that all fit
+		bytes_left := p_bytes;
+		foreach v_task in array c.tasks[p_starting + 1:] loop
+			if bytes_left >= 0 then -- the empty path returns a value uncompressed
+				bytes_left := bytes_left - pg_column_size(v_task.payload #> '{}') - coalesce(pg_column_size(v_task.metadata #> '{}'), 0);
+			end if;
+			if bytes_left < 0 then
+				ids := ids || v_task.id;
+			end if;
+		end loop;
+	end if;
 end
 $$;

@@ -21,7 +21,6 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
-	v_order text[];
 	v_task_names text[];
 	v_most integer := coalesce(claim.max_tasks, 1);
 	v_left integer := v_most;
@@ -40,9 +39,9 @@ declare
 	v_woken text[];
 	v_suspects uuid[];
 	v_floor integer;
-	v_unsafe uuid[];
+	v_enough integer := 0; -- the claim ends when no more than this many tasks are left to find
+	v_prefetch record;
 	v_bytes bigint := claim.prefetch_bytes;
-	v_excess uuid[];
 	v_quiet boolean;
 begin
 	if v_left not between 1 and 10000 then
@@ -74,16 +73,12 @@ begin
 	v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
 	v_cost := pgqueue._claim_reads(v_namespace);
-	v_order := v_queues;
-	if '*' = any (v_queues) then
-		v_order := array_remove(v_queues, '*') || text '*';
-	end if;
 	<<queues>>
-	foreach v_name in array v_order loop
+	foreach v_name in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_queue := nullif(v_name, '*');
 		v_round := 0;
 		loop
-			exit queues when v_left = 0 or v_unsafe is not null and v_left <= claim.prefetch;
+			exit queues when v_left <= v_enough;
 			if v_name = '*' and v_round = 0 then
 				if v_queue is null then
 					v_rotation := pgqueue._take_rotation(v_namespace, '*', 0, v_task_names);
@@ -94,34 +89,24 @@ begin
 			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now, v_ranges,
 				current_setting('transaction_isolation') <> 'read committed');
 			v_tasks := coalesce(v_found.tasks, '{}');
-			if v_found.limited or v_found.suspects or v_found.last_attempts or v_found.promoted then
-				if claim.prefetch > 0 and (v_found.limited or v_found.suspects or v_found.last_attempts) then
-					v_unsafe := pgqueue._unsafe_to_prefetch(v_namespace, v_found, v_left - claim.prefetch);
-					if v_unsafe is not null then
-						v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_unsafe);
-						perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
-					end if;
-				end if;
-				if v_found.promoted then
-					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
-				end if;
-				if v_found.suspects then
-					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
-				end if;
-				if v_found.limited then
-					select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
-					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+			if cardinality(v_tasks) > v_left - claim.prefetch then
+				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_left - claim.prefetch, 0), v_bytes);
+				v_bytes := v_prefetch.bytes_left;
+				if v_prefetch.ids is not null then
+					v_enough := claim.prefetch;
+					v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_prefetch.ids);
+					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
-			if v_bytes is not null then
-				if cardinality(v_tasks) > v_left - claim.prefetch then
-					select b.ids, b.bytes_left into v_excess, v_bytes from pgqueue._over_budget(v_tasks, v_left - claim.prefetch, v_bytes) b;
-					if v_excess is not null then
-						v_unsafe := v_excess;
-						v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_excess);
-						perform pgqueue._notify(v_namespace, v_queue);
-					end if;
-				end if;
+			if v_found.promoted then
+				perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+			end if;
+			if v_found.suspects then
+				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+			end if;
+			if v_found.limited then
+				select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
+				perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 			end if;
 			if cardinality(v_tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
 				foreach v_task in array v_tasks loop

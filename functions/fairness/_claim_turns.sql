@@ -17,6 +17,7 @@ declare
 	v_heads pgqueue._lane_start[];
 	v_current pgqueue._lane_start[];
 	v_lap record;
+	v_last pgqueue.claimed_task;
 begin
 	if p_ranges is not null then
 		select coalesce(min(o.run_after), 'infinity') into v_timer
@@ -58,7 +59,8 @@ begin
 		v_current := null;
 	end loop;
 	if v_left < p_limit then
-		r.limited_task_id := (select t.id from unnest(c.tasks[cardinality(c.tasks):]) t where v_left = 0 and t.resource_keys is not null);
+		v_last := c.tasks[cardinality(c.tasks)];
+		r.limited_task_id := case when v_left = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, r, p_now);
 	end if;
 	if v_promoted is not null then

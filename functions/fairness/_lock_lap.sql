@@ -1,3 +1,9 @@
+{{- define "fairness weight" -}}
+coalesce(
+				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = {{ . }} limit 1),
+				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = pgqueue._class({{ . }}) limit 1),
+				1)
+{{- end -}}
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
@@ -46,17 +52,13 @@ begin
 		select v.step, v.lane, w.weight, c.*
 		from visit v
 		cross join lateral (
-			select case when p_weighted then coalesce(
-				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = substr(v.lane, 2) limit 1),
-				(select f.weight from pgqueue.fairness_weight f
-					where f.namespace = p_namespace and f.key = pgqueue._class(substr(v.lane, 2)) limit 1),
-				1) else 1 end as weight
+			select case when p_weighted then {{ template "fairness weight" "substr(v.lane, 2)" }} else 1 end as weight
 			offset 0 -- evaluate it once
 		) w
 		cross join lateral (
 			select v.place, 0::bigint as single, v.run_after, v.id, v.singles where v.place is not null
 			union all
-			select o.ctid, s.ordinal, v.run_after, v.id, v.singles[s.ordinal + 1:]
+			select o.ctid, s.ordinal, v.run_after, v.id, v.singles
 			from unnest(v.singles) with ordinality s (id, ordinal)
 			cross join lateral (
 				select t.ctid

@@ -1,3 +1,11 @@
+{{- $lock := `
+			select t.ctid as place from pgqueue.task_live t
+			where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+			limit 1 for no key update skip locked` -}}
+{{- $timers := `
+				select t.ctid as place from pgqueue.task_live t
+				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
 -- Moves due tasks from the timer lane to the lanes of their keys, and returns their ids.
 --
 -- They stay locked until the caller commits. So of the oldest ones it moves only those that this claim could take, and leaves the rest to other claims.
@@ -17,7 +25,7 @@ begin
 		select t.ctid as place, t.fairness_key, t.run_after, t.id
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after between p_since and p_now
-			and (p_task_names is null or t.name = any (p_task_names)) and (t.crash_limit > p_floor) is not false
+			and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
 	), oldest as materialized (
 		select d.place, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane, row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
 		from (select * from due d order by d.run_after, d.id limit v_ranked) d
@@ -26,66 +34,33 @@ begin
 			row_number() over (order by (o.ahead + case when o.lane = r.lane then least(r.served, w.weight) else 0 end) / w.weight, o.lane < r.lane, o.lane, o.ahead) as rank
 		from oldest o
 		cross join lateral (
-			select coalesce(
-				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = o.fairness_key limit 1),
-				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = pgqueue._class(o.fairness_key) limit 1),
-				1) as weight
+			select {{ template "fairness weight" "o.fairness_key" }} as weight
 			offset 0 -- evaluate it once
 		) w
 	), in_turn as materialized (
 		-- A locked task is replaced by the next of its key, so that the key keeps its turn.
 		select l.place
 		from (select array_agg(o.place order by o.rank) as places, count(*) filter (where o.rank <= p_limit) as quota from ranked o group by o.lane) k
-		cross join lateral (
-			select x.place
-			from unnest(k.places) o (place)
-			cross join lateral (
-				select t.ctid as place from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't'
-					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-				limit 1 for no key update skip locked
-			) x
-			limit k.quota
-		) l
+		cross join lateral (select x.place from unnest(k.places) o (place) cross join lateral ({{ $lock }}) x limit k.quota) l
 	), substitute as materialized (
-		select l.place
+		select x.place
 		from (select k.place from ranked k where k.rank > p_limit and k.place not in (table in_turn) order by k.rank offset 0) o
-		cross join lateral (
-			select t.ctid as place from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't'
-				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			limit 1 for no key update skip locked
-		) l
+		cross join lateral ({{ $lock }}) x
 		limit p_limit - (select count(*) from in_turn)
-	), edge as materialized (
-		select d.run_after, d.id from due d order by d.run_after, d.id offset v_ranked limit 1
 	), excess as materialized (
 		select l.place
-		from edge e
+		from (select d.run_after, d.id from due d order by d.run_after, d.id offset v_ranked limit 1) e
 		cross join lateral (
-			select t.ctid as place
-			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
-				and (t.run_after, t.id) >= (e.run_after, e.id) and (p_task_names is null or t.name = any (p_task_names))
-				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			order by t.run_after, t.id
-			limit greatest(1000, p_limit)
-			for no key update skip locked
-		) l
-	), newest as materialized (
-		select l.place
-		from edge e
-		cross join lateral (
-			select t.ctid as place
-			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
-				and t.run_after > e.run_after and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			order by t.run_after desc, t.id desc
-			limit 100
-			for no key update skip locked
+			select * from ({{ $timers }} and (t.run_after, t.id) >= (e.run_after, e.id) and (t.name = any (p_task_names)) is not false
+				order by t.run_after, t.id limit greatest(1000, p_limit) for no key update skip locked) oldest
+			union all
+			select * from ({{ $timers }} and t.run_after > e.run_after
+				order by t.run_after desc, t.id desc limit 100 for no key update skip locked) newest
 		) l
 	), moved as (
 		update pgqueue.task_live t
 		set lane = pgqueue._lane(t.fairness_key, true), requeued_at = p_now
-		where t.namespace = p_namespace and t.ctid = any (array(table in_turn union all table substitute union all table excess union all table newest))
+		where t.namespace = p_namespace and t.ctid = any (array(table in_turn union all table substitute union all table excess))
 		returning t.id
 	)
 	select array_agg(m.id) into v_ids from moved m;

@@ -8,18 +8,14 @@ declare
 	r alias for p_rotation;
 	v_used_at timestamptz := greatest(date_bin('50 ms', p_now, 'epoch'), r.used_at);
 begin
-	with free as materialized (
-		select o.ctid as place
-		from pgqueue.rotation o
-		where o.namespace = p_namespace and o.queue = r.queue and o.priority = r.priority and o.task_names_hash = r.task_names_hash and o.slot = r.slot
-			and o.used_at = r.used_at
-		limit 1
-		for update skip locked
-	)
-	update pgqueue.rotation o
+	update pgqueue.rotation u
 	set used_at = v_used_at, lane = r.lane, served = r.served, limited_task_id = r.limited_task_id
-	from free f
-	where o.namespace = p_namespace and o.ctid = f.place;
+	where u.namespace = p_namespace and u.ctid = (
+		select o.ctid
+		from pgqueue.rotation o
+		where (o.namespace, o.queue, o.priority, o.task_names_hash, o.slot, o.used_at) = (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, r.used_at)
+		limit 1
+		for update skip locked);
 	if not found then
 		v_used_at := greatest(v_used_at, r.used_at + interval '50 ms');
 		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id)

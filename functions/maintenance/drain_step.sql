@@ -61,11 +61,9 @@ begin
 		return true;
 	end if;
 	v_now := pgqueue._now();
-	if v_queues is null then
-		v_queues := array(select q from pgqueue._every_queue(v_namespace) q);
-	end if;
-	v_queues := array(select unnest(v_queues) except select unnest(v_paused));
-	if exists (select from unnest(pgqueue._find_ranges(v_namespace, v_queues, v_task_names, v_now, null)) r where r.run_after <= v_now) then
+	perform from unnest(pgqueue._find_ranges(v_namespace, coalesce(v_queues, '{*}'), v_task_names, v_now, null, true)) r
+	where r.run_after <= v_now and r.queue <> all (v_paused);
+	if found then
 		return true;
 	end if;
 

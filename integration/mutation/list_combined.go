@@ -49,7 +49,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "last attempt that is prefetched",
-		Edits: []Edit{{"_unsafe_to_prefetch", "c.attempt >= c.max_attempts", "false"}},
+		Edits: []Edit{{"_unsafe_to_prefetch", "p.attempt >= p.max_attempts", "false"}},
 		Tests: "TestL17_Prefetch",
 	},
 	{
@@ -64,7 +64,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "timer that ignores low priorities",
-		Edits: []Edit{{"_next_due", "l.priority is not null", "l.priority > 0"}},
+		Edits: []Edit{{"_find_ranges", "t.priority < h.priority", "t.priority < h.priority and t.priority >= 0"}},
 		Tests: "TestL19_NextDue",
 	},
 	{
