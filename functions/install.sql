@@ -252,7 +252,7 @@
 {{ template "claim/_mark_claim.sql" . }}
 {{ template "claim/_start_tasks.sql" . }}
 {{ template "fairness/_lock_lap.sql" . }}
-{{ template "fairness/_claim_turns.sql" . }}
+{{ template "claim/_claim_turns.sql" . }}
 {{ template "fairness/set_fairness_weight.sql" . }}
 {{ template "fairness/list_fairness_weights.sql" . }}
 {{ template "fairness/list_fairness_keys.sql" . }}

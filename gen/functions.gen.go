@@ -1597,8 +1597,8 @@ type ClaimParams struct {
 //
 // A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 //
-// Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or
-// is unknown, 22023 bad argument.
+// Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001, and claims slow down beside an old
+// snapshot. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.
 func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)

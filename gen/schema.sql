@@ -2218,8 +2218,8 @@ create table pgqueue.task ( -- table
 	-- The lease number under which the handler last had to wait. A READY task that still has this number is suspended: it sleeps or waits for
 	-- a signal until run_after.
 	suspended_in integer,
-	-- When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position. Null in
-	-- task_history.
+	-- When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position.
+	-- Also set on a new task whose ID is older than its insert. Null in task_history.
 	requeued_at timestamptz
 );
 

@@ -179,7 +179,7 @@ func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt,
 // stored is everything in the namespace. Keys are hashes, the same for both twins, and written such that they get no label.
 func (w *twin) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
-		select 'task ' || (to_jsonb(t) || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
+		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
 			'generation', t.generation is not null))::text from pgqueue.task t where t.namespace = $1::text
 		union all select 'lock ' || (to_jsonb(l) || jsonb_build_object('key', encode(uuid_send(l.key), 'hex')))::text from pgqueue.unique_lock l where l.namespace = $1::text
 		union all select 'member ' || (to_jsonb(m) - 'joined_at')::text from pgqueue.group_member m where m.namespace = $1::text

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -152,6 +153,67 @@ func TestL33_LateCommit(t *testing.T) {
 	}
 	exec(t, producer, "commit")
 	q.wantTurns(t, q.pool, "late", 1)
+}
+
+// L33: a batch chooses its IDs before it waits for a key, and has no transaction ID while it waits.
+func TestL33_BatchThatWaited(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	holder, producer := q.session(t, readCommitted), q.session(t, readCommitted)
+	exec(t, holder, "begin")
+	exec(t, holder, "select pgqueue.enqueue('a', window_key => 'k', window_length => '1 day', namespace => $1::text)", q.ns)
+	exec(t, producer, "begin")
+	done := make(chan error, 1)
+	go func() {
+		_, err := producer.Exec(t.Context(), `select from pgqueue.enqueue_many(
+			'[{"task_name": "a", "window_key": "k", "window_length": "1 day"}, {"task_name": "b"}]', namespace => $1::text)`, q.ns)
+		done <- err
+	}()
+	pgtest.WaitBlocked(t, q.pool, producer.PgConn().PID())
+	q.clock.forward(t, time.Hour)
+	q.settle(t)
+	exec(t, holder, "rollback")
+	if err := wait(t, done); err != nil {
+		t.Fatal(err)
+	}
+	exec(t, producer, "commit")
+	q.wantTurns(t, q.pool, "ab", 2)
+}
+
+// L32: a position is given up for good when more tasks have arrived than a scan from the front would read.
+func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q.settle(t)
+	q.load(t, "-", 2*deadTasks, `"priority": 1`) // in front of the dead entries, so that claims are cheap without a position
+	q.clock.forward(t, time.Second)
+	q.wantTurns(t, q.pool, "-", 1)
+	conn := q.session(t, readCommitted)
+	exec(t, conn, "begin")
+	q.wantTurns(t, conn, "-", 1)
+	if n := value[int](t, conn, `select sum(pg_stat_get_xact_tuples_returned(oid))::integer from pg_class
+		where relnamespace = 'pgqueue'::regnamespace`); n > 100 {
+		t.Errorf("the second claim after a burst read %d rows", n)
+	}
+}
+
+// L33: a claim with an old snapshot neither conflicts with a newer position, nor saves one that lacks what it cannot see.
+func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q.settle(t)
+	strict := q.session(t, repeatableRead)
+	exec(t, strict, "begin")
+	exec(t, strict, "select from pgqueue.lease where namespace = $1 for key share", q.ns)
+	q.wantTurns(t, q.pool, "", 1)
+	q.load(t, "-", 1)
+	q.clock.forward(t, time.Second)
+	q.wantTurns(t, strict, "", 1)
+	exec(t, strict, "commit")
+	q.wantTurns(t, q.pool, "-", 1)
 }
 
 // L33: a task is found even if the position knew neither its time nor its transaction.

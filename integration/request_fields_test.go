@@ -102,7 +102,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		members, err := client.GroupResults(t.Context(), r.GroupID)
 		return show(len(members)) + value[string](t, e.pool, `
-			select jsonb_agg(to_jsonb(t) - '{id,namespace,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key) order by t.id)::text
+			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key) order by t.id)::text
 			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
 			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
 	}

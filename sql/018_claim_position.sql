@@ -2,7 +2,8 @@
 
 alter table pgqueue.task add column requeued_at timestamptz;
 comment on column pgqueue.task.requeued_at is
-'When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position. Null in task_history.';
+'When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position.
+Also set on a new task whose ID is older than its insert. Null in task_history.';
 
 alter type pgqueue._claimed drop attribute keyed_priority;
 comment on column pgqueue.rotation.heads is 'Unused, as are heads_at, first_timer and first_timer_at. A subscriber needs them for changes made at schema 13.';

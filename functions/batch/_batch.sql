@@ -19,10 +19,8 @@ declare
 	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
 	v_patience integer := 10;
-	-- IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the batch. The counter
-	-- starts at random, because people tell tasks apart by the ends of their IDs.
-	v_prefix constant bytea := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
-	v_start constant integer := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
+	v_prefix bytea;
+	v_start integer;
 	v_ids uuid[];
 	v_lock_keys uuid[];
 	v_windows uuid[];
@@ -39,6 +37,10 @@ declare
 	v_context text;
 begin
 	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
+	-- IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the batch. The counter
+	-- starts at random, because people tell tasks apart by the ends of their IDs.
+	v_prefix := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
+	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
 		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
 		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end, bool_or(i.grouped)

@@ -5,14 +5,17 @@ returns pgqueue.receipt[]
 language plpgsql
 volatile
 as $$
+declare
+	-- Claims find new tasks by the time in their IDs, which is out of date if the batch has waited for a key.
+	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._first_id(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at,
-		created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane)
+		created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at)
 	select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', i.awaits),
 		case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) end, coalesce(i.priority, 0), coalesce(i.max_attempts, 10),
 		coalesce(i.run_after, pgqueue._later(p_now, i.delay), p_now), coalesce(i.scheduled_at, i.run_after, pgqueue._later(p_now, i.delay)),
 		p_now, i.lock_key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null'), i.resource_keys, i.grouped, i.policy,
-		i.fairness_key, pgqueue._lane(i.fairness_key, (i.run_after > p_now or i.delay > interval '0') is not true)
+		i.fairness_key, pgqueue._lane(i.fairness_key, (i.run_after > p_now or i.delay > interval '0') is not true), v_requeued_at
 	from rows from (unnest(p_ids, p_creates), unnest(p_requests)) i (id, creates)
 	where i.creates is not false;
 	return array(

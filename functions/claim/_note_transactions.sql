@@ -16,7 +16,7 @@ begin
 	where o.namespace = p_namespace and o.key = 0;
 	-- A snapshot does not list the transactions from its xmax on.
 	select array_agg(n.xid) filter (where n.xid is not null),
-		array_agg(coalesce(o.since, p.valid_at, '-infinity')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
+		array_agg(coalesce(o.since, p.valid_at, 'epoch')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
 	into p.open_xids, p.open_since, p.searched_from
 	from (
 		select pg_snapshot_xip(v_snapshot)::text::bigint

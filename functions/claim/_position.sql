@@ -18,17 +18,19 @@ begin
 	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
 	if p.ranges is null or p.expires_at <= p_now then
 		p.key := v_key;
+		p.searched_from := null;
 		p.ranges := null;
 		return p;
 	end if;
 	-- A writer reads the clock just before it gets its transaction ID, and can stall in between. So whenever the clock passes a multiple
-	-- of 4^n ms, up to 16 s, twice that time is searched again.
+	-- of 4^n ms, up to 16 s, twice that time is searched again. So is twice the duration of a transaction that has ended.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._note_transactions(p_namespace, p, p_now);
-	p.searched_from := least(p.searched_from, v_since);
+	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
 	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
-	if p.ranges is null then
+	if p.ranges is null then -- the claim replaces the position, or every claim would repeat this search
+		p.searched_from := '-infinity';
 		p.expires_at := p_now;
 	end if;
 	return p;

@@ -7,10 +7,12 @@ volatile
 as $$
 declare
 	p alias for p_position;
-	v_most constant bigint := least(p_cost / 3, 2000); -- more ranges would cost a claim more than they save
+	v_most constant bigint := least(greatest(p_cost, 0) / 3, 2000); -- more ranges would cost a claim more than they save
 	v_oldest bigint := p.version;
 begin
-	if p.ranges is not null then
+	if current_setting('transaction_isolation') <> 'read committed' then
+		return; -- its snapshot can be much older than p_now
+	elsif p.ranges is not null then
 		-- Each range now starts at its first due task. If that was already its start and claims cannot take it, it becomes a range of its own.
 		p.ranges := array(
 			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range

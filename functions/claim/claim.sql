@@ -137,7 +137,7 @@ begin
 	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_most - v_left);
 	if v_cost > coalesce(50 + cardinality(v_ranges), 500)
-		or v_ranges is not null and v_position.searched_from < v_now - interval '0.25 ms' * (160 + cardinality(v_ranges)) then
+		or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 		perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
 	end if;
 	if claim.wait_for is null then
@@ -161,4 +161,4 @@ comment on function pgqueue.claim is
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
-Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';
+Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001, and claims slow down beside an old snapshot. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';

@@ -116,7 +116,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "position that forgets transactions in progress",
-		Edits: []Edit{{"_position", "least(p.searched_from, v_since)", "v_since"}},
+		Edits: []Edit{{"_position", "least(p.searched_from - (p_now - p.searched_from), v_since)", "v_since"}},
 		Tests: "TestL33_LateCommit",
 	},
 	{
