@@ -30,6 +30,7 @@ func TestDeleteNamespace(t *testing.T) {
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
 				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)
 		}
+		exec(t, e.pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._position($1, '{none}', null, now()), 1000)", ns)
 		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}
