@@ -64,6 +64,10 @@ func TestM7_ResourceKey(t *testing.T) {
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(1), Rate: ptr(1000), Per: ptr(time.Second)})
 	conn, lease := e.backlogUnderSnapshot(t, 1000)
 	e.repeatCommitted(t, conn, lease, 600, "perform setval('pgqueue_test.ahead_by', i * 1000000); "+runOneTask)
+	// Statistics of two rows in many pages must not change the plans.
+	e.repeatCommitted(t, conn, lease, 9, `perform pgqueue.enqueue('work', queue => 'other', resource_keys => '{other}', namespace => ns);
+		perform pgqueue.complete(id, lease_number, namespace => ns) from pgqueue.claim(lease, '{other}', namespace => ns)`)
+	exec(t, conn, "analyze pgqueue.resource_key, pgqueue.resource_state, pgqueue.resource_start, pgqueue.task_live")
 	for indexes, limit := range map[string]int64{"task_wait_idx": 100, "resource_key_pkey resource_state_pkey": 12, "resource_start_pkey": 10} {
 		read := entriesRead(t, conn, indexes, func() { e.complete(t, conn, e.claimMany(t, conn, lease, 1)[0]) })
 		if read > limit {

@@ -27,6 +27,15 @@ comment on column pgqueue.resource_state.epoch is 'writes / 8. It is in the prim
 comment on column pgqueue.resource_state.checked_xid is 'The transaction that last checked for an old snapshot.';
 comment on column pgqueue.resource_state.floors is 'Where the waiting tasks start in task_wait_idx; null unless an old snapshot keeps dead entries there.';
 
+-- These tables are read newest first, and under an old snapshot hold few rows in many pages. If the planner knew that the first index column follows the
+-- table's order, it would expect an index scan to read a share of those pages, and prefer to fetch and sort every version of the row.
+alter table pgqueue.resource_state alter column namespace set statistics 0;
+alter table pgqueue.claim_position alter column namespace set statistics 0;
+alter table pgqueue.rotation alter column namespace set statistics 0;
+alter table pgqueue.queue alter column namespace set statistics 0;
+alter table pgqueue.chore alter column namespace set statistics 0;
+alter table pgqueue.unique_lock alter column namespace set statistics 0;
+
 alter type pgqueue._room add attribute writes bigint, add attribute fence bigint, add attribute floors pgqueue._wait_floor[];
 
 {{ .functions }}
