@@ -47,7 +47,7 @@ begin
 	end if;
 	perform pgqueue._save_holders(p_namespace, v_rooms, v_fence, v_min_writes, v_max_writes);
 	if v_floored and (v_rising or v_waiting_ids is not null) then
-		perform pgqueue._move_floors(p_namespace, coalesce(v_asked, v_rooms), v_waiting_ids is not null, p_now);
+		perform pgqueue._move_floors(p_namespace, v_rooms, p_tasks, v_waiting_ids is not null, p_now);
 	end if;
 	if v_checking then
 		perform pgqueue._check_floors(p_namespace, v_rooms);
@@ -56,7 +56,9 @@ begin
 		perform pgqueue._note_starts(p_namespace, v_rooms, p_now);
 	end if;
 	if v_full is not null then
-		perform pgqueue._put_first(p_namespace, v_asked, p_now);
+		if exists (select from unnest(p_tasks) t where cardinality(t.resource_keys) > 1) then
+			perform pgqueue._put_first(p_namespace, v_asked, p_now);
+		end if;
 		woken := pgqueue._pass_on(p_namespace, v_rooms);
 	end if;
 	tasks := array(

@@ -1,17 +1,30 @@
--- Maintains the floors of resource keys that the caller has locked. p_rooms: as read before _save_holders. p_blocked: some of the asking tasks now wait.
+-- Maintains the floors of resource keys that the caller has locked. p_rooms: as read before _save_holders. p_tasks: the claim's tasks.
+-- p_blocked: some of them now wait.
 --
 -- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read only the queues and
--- priorities that have a floor, starting there. A floor is lowered to the asking tasks, and rises to the first waiting task with every eighth write.
+-- priorities that have a floor, starting there. A floor is lowered to the claim's tasks, and rises to the first waiting task with every eighth write.
 -- It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A task that still ends up below it is found by
 -- wake_step, which ignores floors.
-create or replace function pgqueue._move_floors(p_namespace text, p_rooms pgqueue._room[], p_blocked boolean, p_now timestamptz)
+create or replace function pgqueue._move_floors(
+	p_namespace text, p_rooms pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void
 language plpgsql
 volatile
 as $$
 declare
 	v_idle constant timestamptz := p_now - interval '1 second';
+	v_keys text[];
+	v_queues text[];
+	v_priorities smallint[];
+	v_dues timestamptz[];
 begin
+	select array_agg(a.key), array_agg(a.queue), array_agg(a.priority::smallint), array_agg(a.due) into v_keys, v_queues, v_priorities, v_dues
+	from (
+		select k.key, t.queue, t.priority, min(t.run_after) as due
+		from unnest(p_tasks) t
+		cross join lateral unnest(t.resource_keys) k (key)
+		group by k.key, t.queue, t.priority
+	) a;
 	with moved as materialized (
 		select s.place, array(
 			select case when r.writes % 8 = 7
@@ -22,11 +35,9 @@ begin
 				from (
 					select l.queue, l.priority, l.due, l.next_due, null as asked from unnest(r.floors) l
 					union all
-					select t.queue, t.priority, t.run_after, t.run_after, t.run_after
-					from unnest(r.asking) i (id)
-					cross join lateral (
-						select u.queue, u.priority, u.run_after from pgqueue.task_live u where u.namespace = p_namespace and u.id = i.id limit 1
-					) t
+					select a.queue, a.priority, a.due, a.due, a.due
+					from unnest(v_keys, v_queues, v_priorities, v_dues) a (key, queue, priority, due)
+					where a.key = r.key
 				) o
 				group by o.queue, o.priority
 			) f
