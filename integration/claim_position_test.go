@@ -233,7 +233,7 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	q.wantTurns(t, q.pool, "", 1)
 	exec(t, q.pool, "update pgqueue.task_live set run_after = $3 where namespace = $1 and id = $2", q.ns, id, noon)
 	q.clock.forward(t, time.Minute)
-	q.wantTurns(t, q.pool, "edited", 1)
+	q.wantTurns(t, q.pool, "edited", 1, 1) // the first claim replaces the expired position
 }
 
 // L33: after any sequence of calls, a claim and next_due return what they would without a position.

@@ -16,10 +16,9 @@ begin
 		v_key := v_key + coalesce(hashtextextended(v_queue, 0) >> 20, 0);
 	end loop;
 	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
-	if p.ranges is null or p.expires_at <= p_now then
+	if p.ranges is null then
 		p.key := v_key;
 		p.searched_from := null;
-		p.ranges := null;
 		return p;
 	end if;
 	-- A writer reads the clock just before it gets its transaction ID, and can stall in between. So whenever the clock passes a multiple
@@ -29,7 +28,7 @@ begin
 	p := pgqueue._note_transactions(p_namespace, p, p_now);
 	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
 	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
-	if p.ranges is null then -- the claim replaces the position, or every claim would repeat this search
+	if p.ranges is null or p.expires_at <= p_now then -- this makes the claim replace the position
 		p.searched_from := '-infinity';
 		p.expires_at := p_now;
 	end if;

@@ -7,12 +7,13 @@ volatile
 as $$
 declare
 	p alias for p_position;
-	v_most constant bigint := least(greatest(p_cost, 0) / 3, 2000); -- more ranges would cost a claim more than they save
+	-- More ranges than this would cost a claim more than they save.
+	v_most constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
 	v_oldest bigint := p.version;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
 		return; -- its snapshot can be much older than p_now
-	elsif p.ranges is not null then
+	elsif p.ranges is not null and p.expires_at > p_now then
 		-- Each range now starts at its first due task. If that was already its start and claims cannot take it, it becomes a range of its own.
 		p.ranges := array(
 			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range
@@ -49,7 +50,7 @@ begin
 		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1, true);
 		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
 		p.expires_at := p_now + interval '2 ms' * least(p.scan_cost, 1800000);
-		if cardinality(p.ranges) > v_most then
+		if cardinality(p.ranges) > v_most or p.scan_cost < 500 then
 			p.ranges := null;
 		end if;
 		v_oldest := 0; -- concurrent claims leave extra rows behind

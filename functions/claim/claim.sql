@@ -119,10 +119,13 @@ begin
 			if v_name = '*' and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- Tasks that may not start have made way for others. Look for these, but not without end: the next claim goes on.
-			if cardinality(v_tasks) < cardinality(v_found.tasks) then
+			-- Tasks that may not start have made way for others. Look for these, unless the queue was exhausted, but only ten times.
+			if cardinality(v_tasks) < cardinality(v_found.tasks)
+				and (cardinality(v_found.tasks) - cardinality(v_tasks) = v_left or v_enough > 0 or v_woken is not null) then
 				v_round := v_round + 1;
-				v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
+				if v_woken is not null then
+					v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
+				end if;
 				continue when v_round < 10;
 				perform pgqueue._notify(v_namespace, v_queue);
 			end if;
