@@ -24,7 +24,7 @@ type besideSnapshot struct{ tenants }
 func newBesideSnapshot(t *testing.T, base tenants, fields string) besideSnapshot {
 	t.Helper()
 	q := besideSnapshot{base.fresh(t)}
-	exec(t, q.session(t, repeatableRead), "begin; select from pgqueue.task_live where namespace = '"+q.ns+"'")
+	q.holdSnapshot(t)
 	q.worker = value[uuid.UUID](t, q.pool, "select pgqueue.open_lease('w', '1 day', '{*}', namespace => $1)", q.ns)
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
 		select jsonb_agg(jsonb_build_object('task_name', 'dead') || `+fields+`) from generate_series(1, $2::integer) i), namespace => $1::text)`,
@@ -51,19 +51,34 @@ func (q besideSnapshot) reads(t *testing.T, f func(gen.DB)) int64 {
 	return reads
 }
 
-// settle makes claims until the position knows all transactions that are in progress.
+// settle makes a claim that saves a position.
 func (q besideSnapshot) settle(t *testing.T) {
 	t.Helper()
 	q.wantTurns(t, q.pool, "", 1)
-	// Other tests' transactions that were open before the first position would each cause one more full scan.
-	exec(t, q.pool, "update pgqueue.claim_position set open_xids = null, open_since = null where namespace = $1", q.ns)
 	q.clock.forward(t, 50*time.Millisecond)
+}
+
+// ignoreOpenTransactions keeps claims from searching again when a transaction ends. They cannot tell those of other tests on the server
+// from this test's, so their cost would depend on what else is running.
+func (e *env) ignoreOpenTransactions(t *testing.T) {
+	t.Helper()
+	exec(t, e.pool, `create or replace function pgqueue._note_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
+		returns pgqueue.claim_position language plpgsql stable
+		as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`)
+}
+
+// newQuietTenants is newTenants for tests that measure or rule out such searches.
+func newQuietTenants(t *testing.T) tenants {
+	t.Helper()
+	q := newTenants(t)
+	q.ignoreOpenTransactions(t)
+	return q
 }
 
 func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newTenants(t)
+	base := newQuietTenants(t)
 	for name, fields := range map[string]string{
 		"plain":            `'{}'::jsonb`,
 		"other priorities": `jsonb_build_object('priority', i % 5)`,
@@ -104,7 +119,7 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 func TestL32_PositionPassesALockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
 	locked := q.add(t, gen.EnqueueParams{TaskName: "first"})
 	q.clock.forward(t, time.Millisecond)
 	q.load(t, "-", 1000)
@@ -159,7 +174,7 @@ func TestL33_LateCommit(t *testing.T) {
 func TestL33_BatchThatWaited(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
 	holder, producer := q.session(t, readCommitted), q.session(t, readCommitted)
 	exec(t, holder, "begin")
 	exec(t, holder, "select pgqueue.enqueue('a', window_key => 'k', window_length => '1 day', namespace => $1::text)", q.ns)
@@ -185,7 +200,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
 	q.settle(t)
 	q.load(t, "-", 2*deadTasks, `"priority": 1`) // in front of the dead entries, so that claims are cheap without a position
 	q.clock.forward(t, time.Second)
@@ -203,7 +218,7 @@ func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
 	q.settle(t)
 	strict := q.session(t, repeatableRead)
 	exec(t, strict, "begin")
@@ -220,7 +235,7 @@ func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
 	q.settle(t)
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, -200*time.Millisecond) // as if its enqueue had stalled for that long after reading the clock

@@ -59,6 +59,9 @@ func TestContractsFindBreaches(t *testing.T) {
 		"nobody looks at the name of a constraint or a table": `create function pgqueue._careless() returns void language plpgsql as $$ declare v text;
 			begin perform 1; exception when others then get stacked diagnostics v = constraint_name; end $$`,
 
+		"an update that makes a task claimable, or moves it in the claim index, sets requeued_at": body(
+			"update pgqueue.task_live t set attempt = 0, priority = 1 where t.namespace = v_namespace;"),
+
 		"every relation has a comment":      "comment on table pgqueue.lease is null",
 		"every type has a comment":          "comment on type pgqueue.task_status is null",
 		"the schema has a comment":          "comment on schema pgqueue is null",

@@ -179,6 +179,8 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		},
 		"claimable means READY and waiting for nothing": {fmt.Sprintf(update, "claimable = false"), fmt.Sprintf(update, "waits_for = 'x'"),
 			fmt.Sprintf(update, "status = 'FAILED', finished_at = now()")},
+		"a task is in the lane of its fairness key only if it is due": {fmt.Sprintf(update, "fairness_key = 'a'"),
+			fmt.Sprintf(update, "fairness_key = 'a', lane = 'ka', run_after = now() + interval '1 hour'")},
 		"a READY task waits only for a resource key of its own": {fmt.Sprintf(update, "claimable = false, waits_for = 'key other'"),
 			fmt.Sprintf(update, "claimable = false, waits_for = 'key tenant:42', resource_keys = null")},
 		"a RUNNING task is among the holders of its resource keys": {fmt.Sprintf(update, "status = 'RUNNING', claimable = false, attempt = 1"),

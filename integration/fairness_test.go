@@ -196,6 +196,7 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
+		base.ignoreOpenTransactions(t)
 		const crowd = 3000
 		conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
 		exec(t, report, "begin")
