@@ -274,7 +274,8 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 		// change calls a function on a random task with this status, unless it is locked.
 		change := func(db gen.DB, status, call string) {
 			task := value[*uuid.UUID](t, db, `select (select id from pgqueue.task_live where namespace = $1 and status::text = $2 and name <> 'dead'
-				order by md5(created_at::text || $3::integer) limit 1 for no key update skip locked)`, q.ns, status, random.IntN(1000))
+				and (lock_key is null or not $4) -- a LATEST enqueue may wait for its key's task
+				order by md5(created_at::text || $3::integer) limit 1 for no key update skip locked)`, q.ns, status, random.IntN(1000), db == gen.DB(slowSession))
 			if task != nil {
 				exec(t, db, "select pgqueue."+call+", namespace => $1::text) from pgqueue.get_task($2::uuid, $1::text)", q.ns, *task)
 			}

@@ -123,7 +123,7 @@ begin
 			if cardinality(v_tasks) < cardinality(v_found.tasks)
 				and (cardinality(v_found.tasks) - cardinality(v_tasks) = v_left or v_enough > 0 or v_woken is not null) then
 				v_round := v_round + 1;
-				if v_woken is not null then
+				if v_woken is not null or v_found.promoted or v_enough > 0 then -- this claim has requeued tasks
 					v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 				end if;
 				continue when v_round < 10;
