@@ -1877,7 +1877,9 @@ create table pgqueue.claim_position ( -- table
 	open_xids bigint[],
 	-- For each of open_xids, a time at which it had not written yet.
 	open_since timestamptz[],
-	-- What it cost to find the ranges by a full scan, see _claim_reads.
+	-- The transaction that last found the ranges by a full scan.
+	scan_xid bigint not null,
+	-- What that scan cost (see _claim_reads), doubled for each scan that was skipped since.
 	scan_cost bigint not null,
 	expires_at timestamptz not null
 );

@@ -138,6 +138,21 @@ func TestL32_PositionPassesALockedTask(t *testing.T) {
 	q.wantTurns(t, q.pool, "first", 1)
 }
 
+// L32: an expired position is not rebuilt while the snapshot lasts.
+func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
+	notOnCitus(t, "a claim sees only the snapshots of the node that it calls")
+	slow.Test(t)
+	t.Parallel()
+	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q.settle(t)
+	for minutes := range 30 {
+		q.clock.forward(t, time.Minute)
+		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads > deadTasks/10 {
+			t.Fatalf("after %d minutes a claim read %d entries", minutes+1, reads)
+		}
+	}
+}
+
 func TestL32_ClaimFromManyQueues(t *testing.T) {
 	t.Parallel()
 	q := besideSnapshot{newTenants(t)}
@@ -243,12 +258,18 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	q.clock.forward(t, 200*time.Millisecond+1024*time.Millisecond)
 	q.wantTurns(t, q.pool, "stalled", 1)
 
-	id := q.add(t, gen.EnqueueParams{TaskName: "edited", Delay: new(time.Hour)})
+	id := q.add(t, gen.EnqueueParams{TaskName: "edited", Delay: new(24 * time.Hour)})
 	q.clock.forward(t, 2*time.Minute)
 	q.wantTurns(t, q.pool, "", 1)
 	exec(t, q.pool, "update pgqueue.task_live set run_after = $3 where namespace = $1 and id = $2", q.ns, id, noon)
-	q.clock.forward(t, time.Minute)
-	q.wantTurns(t, q.pool, "edited", 1, 1) // the first claim replaces the expired position
+	started := ""
+	for range 24 { // two hours
+		q.clock.forward(t, 5*time.Minute)
+		started += q.turns(t, q.pool, 1)
+	}
+	if started != "edited" {
+		t.Errorf("started %q after a task was edited by hand", started)
+	}
 }
 
 // L33: after any sequence of calls, a claim and next_due return what they would without a position.

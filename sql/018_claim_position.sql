@@ -41,6 +41,7 @@ create table pgqueue.claim_position (
 	searched_from timestamptz,
 	open_xids bigint[],
 	open_since timestamptz[],
+	scan_xid bigint not null,
 	scan_cost bigint not null,
 	expires_at timestamptz not null,
 	primary key (namespace, key, version, writer)
@@ -53,6 +54,7 @@ comment on column pgqueue.claim_position.ranges is 'They cover every task that w
 comment on column pgqueue.claim_position.searched_from is 'How far back the claim that wrote the row searched for arrivals.';
 comment on column pgqueue.claim_position.open_xids is 'The transactions that were in progress at valid_at.';
 comment on column pgqueue.claim_position.open_since is 'For each of open_xids, a time at which it had not written yet.';
-comment on column pgqueue.claim_position.scan_cost is 'What it cost to find the ranges by a full scan, see _claim_reads.';
+comment on column pgqueue.claim_position.scan_xid is 'The transaction that last found the ranges by a full scan.';
+comment on column pgqueue.claim_position.scan_cost is 'What that scan cost (see _claim_reads), doubled for each scan that was skipped since.';
 
 {{ .functions }}

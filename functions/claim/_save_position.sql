@@ -13,7 +13,13 @@ declare
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
 		return; -- its snapshot can be much older than p_now
-	elsif p.ranges is not null and p.expires_at > p_now then
+	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < 500000 then
+		if pgqueue._snapshot_before(p.scan_xid) then -- a full scan would only have become slower, so skip it for up to about an hour
+			p.scan_cost := 2 * p.scan_cost;
+			p.expires_at := p_now + interval '2 ms' * p.scan_cost;
+		end if;
+	end if;
+	if p.ranges is not null and p.expires_at > p_now then
 		-- Each range now starts at its first due task. If that was already its start and claims cannot take it, it becomes a range of its own.
 		p.ranges := array(
 			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range
@@ -46,6 +52,7 @@ begin
 		return; -- a recent scan found too many lanes, or an upgrade is still building the indexes
 	else
 		p := pgqueue._note_transactions(p_namespace, p, p_now);
+		p.scan_xid := pg_current_xact_id()::text::bigint;
 		p.scan_cost := pgqueue._claim_reads(p_namespace);
 		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1, true);
 		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
@@ -60,8 +67,8 @@ begin
 		select o.ctid from pgqueue.claim_position o where o.namespace = p_namespace and o.key = p.key and o.version between v_oldest and p.version
 		for update skip locked));
 	insert into pgqueue.claim_position
-		(namespace, key, version, writer, ranges, valid_at, searched_from, open_xids, open_since, scan_cost, expires_at)
+		(namespace, key, version, writer, ranges, valid_at, searched_from, open_xids, open_since, scan_xid, scan_cost, expires_at)
 	values (p_namespace, p.key, coalesce(p.version, 0) + 1, gen_random_uuid(), p.ranges, p.valid_at, p.searched_from,
-		p.open_xids, p.open_since, p.scan_cost, p.expires_at);
+		p.open_xids, p.open_since, p.scan_xid, p.scan_cost, p.expires_at);
 end
 $$;
