@@ -4,7 +4,8 @@
 -- A task with a recent due time moves the start of its lane's range. One with an old due time becomes a range of its own, because
 -- the index entries after it are mostly dead. That holds for the oldest 1000.
 create or replace function pgqueue._add_arrivals(
-	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz, p_limit bigint)
+	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
+	p_limit bigint)
 returns pgqueue._claim_range[]
 language plpgsql
 stable
@@ -30,11 +31,14 @@ begin
 		order by t.requeued_at
 		limit p_limit)
 	), range as (
-		select t.queue, t.priority::integer, t.lane, min(t.run_after) as run_after, t.id, max(t.run_after) filter (where t.id = v_nil) as last_due
+		select t.queue, t.priority::integer, t.lane, min(t.run_after) as run_after, t.id,
+			max(t.run_after) filter (where t.id = v_nil) as last_due
 		from (
-			select a.queue, a.priority, a.lane, a.run_after, case when a.run_after < p_since and a.lane <> 't' then a.id else v_nil end as id
+			select a.queue, a.priority, a.lane, a.run_after,
+				case when a.run_after < p_since and a.lane <> 't' then a.id else v_nil end as id
 			from recent a
-			where a.claimable and p_queues && array[a.queue::text, '*'] and (a.name = any (p_task_names) or a.run_after > p_now) is not false
+			where a.claimable and p_queues && array[a.queue::text, '*']
+				and (a.name = any (p_task_names) or a.run_after > p_now) is not false
 		) t
 		group by t.queue, t.priority, t.lane, t.id
 		union all
@@ -42,7 +46,10 @@ begin
 	), merged as (
 		select r.queue, r.priority, r.lane, r.run_after, r.id, r.wide, count(*) filter (where r.wide) over w as wide_so_far,
 			greatest(max(r.last_due) over (partition by r.queue, r.priority, r.lane), r.run_after) as last_due
-		from (select o.*, o.last_due is not null or row_number() over (order by o.last_due desc, o.run_after, o.id) > 1000 as wide from range o) r
+		from (
+			select o.*, o.last_due is not null or row_number() over (order by o.last_due desc, o.run_after, o.id) > 1000 as wide
+			from range o
+		) r
 		window w as (partition by r.queue, r.priority, r.lane order by r.run_after, r.id, r.wide desc rows unbounded preceding)
 	)
 	select array(

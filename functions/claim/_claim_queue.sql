@@ -27,7 +27,11 @@ begin
 				upper(current_setting('transaction_isolation')));
 		end;
 	end if;
-	select q.paused_at into v_paused_at from pgqueue.queue q where q.namespace = p_namespace and q.name between p_queue and p_queue order by q.name desc limit 1;
+	select q.paused_at into v_paused_at
+	from pgqueue.queue q
+	where q.namespace = p_namespace and q.name between p_queue and p_queue
+	order by q.name desc -- the newest version first
+	limit 1;
 	if v_paused_at is not null then
 		return c;
 	end if;

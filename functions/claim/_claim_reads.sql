@@ -5,5 +5,6 @@ returns bigint
 language sql
 volatile
 as $$
-select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass) + 2 * pg_stat_get_xact_blocks_fetched('pgqueue.task_claim_idx'::regclass)
+select pg_stat_get_xact_tuples_returned('pgqueue.task_claim_idx'::regclass)
+	+ 2 * pg_stat_get_xact_blocks_fetched('pgqueue.task_claim_idx'::regclass)
 $$;

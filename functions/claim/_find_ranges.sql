@@ -34,7 +34,8 @@ begin
 		select row(h.queue, h.priority, h.lane, h.run_after, h.id, (
 				select t.run_after
 				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = h.queue and t.claimable and t.priority = h.priority and t.lane = h.lane and p_all_lanes
+				where t.namespace = p_namespace and t.queue = h.queue and t.claimable and t.priority = h.priority and t.lane = h.lane
+					and p_all_lanes
 				order by t.run_after desc
 				limit 1)
 			)::pgqueue._claim_range

@@ -14,7 +14,8 @@ begin
 		select k.place
 		from unnest(p_queues) i (name)
 		cross join lateral (
-			select o.ctid as place from pgqueue.queue o where o.namespace = p_namespace and o.name between i.name and i.name order by o.name desc limit 1
+			select o.ctid as place from pgqueue.queue o where o.namespace = p_namespace and o.name between i.name and i.name
+			order by o.name desc limit 1
 		) n
 		cross join lateral (
 			select q.ctid as place

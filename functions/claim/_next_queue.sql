@@ -1,6 +1,7 @@
 -- The queue with claimable tasks that follows p_after, in a cycle that ends with p_last; null when the cycle is complete.
 -- p_after is null to begin. p_ranges: as for _claim_queue.
-create or replace function pgqueue._next_queue(p_namespace text, p_after text, p_last text, p_ranges pgqueue._claim_range[], p_now timestamptz)
+create or replace function pgqueue._next_queue(
+	p_namespace text, p_after text, p_last text, p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns text
 language plpgsql
 stable
@@ -12,7 +13,8 @@ declare
 begin
 	loop
 		if p_ranges is null then
-			select t.queue into v_queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable and t.queue > v_from order by 1 limit 1;
+			select t.queue into v_queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable and t.queue > v_from
+			order by 1 limit 1;
 		else
 			select min(r.queue) into v_queue from unnest(p_ranges) r where r.queue > v_from and r.run_after <= p_now;
 		end if;

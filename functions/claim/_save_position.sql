@@ -20,7 +20,7 @@ begin
 		end if;
 	end if;
 	if p.ranges is not null and p.expires_at > p_now then
-		-- Each range now starts at its first due task. If that was already its start and claims cannot take it, it becomes a range of its own.
+		-- Each range moves up to its first due task. A locked or suspect task that is still at the start is split off as a single.
 		p.ranges := array(
 			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range
 			from unnest(p.ranges) r
@@ -28,13 +28,15 @@ begin
 				select true as kept
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.id = r.id and t.claimable is true and (r.last_due is null
-					or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> 't' and (t.xmax not in ('0', t.xmin) or t.crash_limit is not null))
+					or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> 't'
+						and (t.xmax not in ('0', t.xmin) or t.crash_limit is not null))
 				limit 1
 			) s on true
 			cross join lateral (
 				select r.run_after, r.id, null::timestamptz as last_due where s.kept
 				union all
-				select coalesce(f.run_after, greatest(r.run_after, p_now)), coalesce(f.id, '00000000-0000-0000-0000-000000000000'), r.last_due
+				select coalesce(f.run_after, greatest(r.run_after, p_now)), coalesce(f.id, '00000000-0000-0000-0000-000000000000'),
+					r.last_due
 				from (select where r.last_due is not null) w
 				left join lateral (
 					select t.run_after, t.id
@@ -64,7 +66,8 @@ begin
 	end if;
 	delete from pgqueue.claim_position d
 	where d.namespace = p_namespace and d.ctid = any (array(
-		select o.ctid from pgqueue.claim_position o where o.namespace = p_namespace and o.key = p.key and o.version between v_oldest and p.version
+		select o.ctid from pgqueue.claim_position o where o.namespace = p_namespace and o.key = p.key
+			and o.version between v_oldest and p.version
 		for update skip locked));
 	insert into pgqueue.claim_position
 		(namespace, key, version, writer, ranges, valid_at, searched_from, open_xids, open_since, scan_xid, scan_cost, expires_at)

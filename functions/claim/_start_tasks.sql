@@ -1,5 +1,6 @@
 -- Marks the locked rows at p_places RUNNING, and appends their tasks to p_claimed in that order. A locked row keeps its ctid.
-create or replace function pgqueue._start_tasks(p_namespace text, p_lease_id uuid, p_now timestamptz, p_places tid[], p_claimed pgqueue._claimed)
+create or replace function pgqueue._start_tasks(
+	p_namespace text, p_lease_id uuid, p_now timestamptz, p_places tid[], p_claimed pgqueue._claimed)
 returns pgqueue._claimed
 language plpgsql
 volatile

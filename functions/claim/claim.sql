@@ -139,6 +139,7 @@ begin
 	end if;
 	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_most - v_left);
+	-- A save costs about as much as 50 entries and one per range, or a search of 40 ms of arrivals. A first position must be worth 500.
 	if v_cost > coalesce(50 + cardinality(v_ranges), 500)
 		or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 		perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);

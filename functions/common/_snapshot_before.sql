@@ -1,5 +1,6 @@
--- Whether another session, a prepared transaction or a standby may still see rows that transaction p_xid deleted, so that neither vacuum nor an index scan can
--- remove them. p_xid: a pg_current_xact_id(); one from the future, as after a restore, counts as past. On Citus it sees only this node.
+-- Whether another session, a prepared transaction or a standby may still see rows that transaction p_xid deleted, so that neither vacuum
+-- nor an index scan can remove them. p_xid: a pg_current_xact_id(); one from the future, as after a restore, counts as past. On Citus it
+-- sees only this node.
 create or replace function pgqueue._snapshot_before(p_xid bigint)
 returns boolean
 language plpgsql

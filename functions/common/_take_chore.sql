@@ -17,7 +17,8 @@ declare
 	v_lock_timeout text;
 begin
 	for v_next in 2 .. 5 loop
-		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name between v_name and v_name order by c.name desc limit 1;
+		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name between v_name and v_name
+		order by c.name desc limit 1;
 		if v_due > p_due_by then
 			return null;
 		elsif not found then

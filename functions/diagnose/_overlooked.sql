@@ -21,7 +21,8 @@ begin
 		select w.id, key, f.since
 		from (
 			select coalesce((
-				select o.holders from pgqueue.resource_state o where o.namespace = p_namespace and o.key = _overlooked.key order by o.epoch desc limit 1
+				select o.holders from pgqueue.resource_state o where o.namespace = p_namespace and o.key = _overlooked.key
+				order by o.epoch desc limit 1
 			), s.holders) as holders
 			from pgqueue.resource_key s
 			where s.namespace = p_namespace and s.key = _overlooked.key

@@ -46,7 +46,8 @@ begin
 
 	while r.lock_key is not null loop
 		-- Most keys are new, so the holder is read only if the key has a row.
-		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key order by l.key desc limit 1;
+		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
+		order by l.key desc limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
 			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then
@@ -93,12 +94,14 @@ begin
 		end if;
 	end if;
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
-		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at)
+		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane,
+			requeued_at)
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
 		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)),
-		case when r.task_id is not null then v_now end); -- claims find new tasks by the time in their IDs, but a batch chose this one earlier
+		-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
+		case when r.task_id is not null then v_now end);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
 		0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

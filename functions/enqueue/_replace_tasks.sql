@@ -42,7 +42,8 @@ begin
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), coalesce(i.start, i.kept_start) <= v_now),
 			-- A task that keeps its place in the index gets a HOT update.
-			requeued_at = case when i.start is null and t.run_after = i.kept_start and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
+			requeued_at = case when i.start is null and t.run_after = i.kept_start
+				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
 				then t.requeued_at else v_now end
 		from locked i

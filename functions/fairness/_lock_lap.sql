@@ -1,7 +1,8 @@
 {{- define "fairness weight" -}}
 coalesce(
 				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = {{ . }} limit 1),
-				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = pgqueue._class({{ . }}) limit 1),
+				(select f.weight from pgqueue.fairness_weight f
+					where f.namespace = p_namespace and f.key = pgqueue._class({{ . }}) limit 1),
 				1)
 {{- end -}}
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
@@ -72,7 +73,8 @@ begin
 			from (
 				select t.ctid, t.run_after, t.id
 				from pgqueue.task_live t
-				where t.lane = v.lane and (t.run_after, t.id) >= (v.run_after, v.id) and t.run_after <= p_now and t.ctid is distinct from v.place
+				where t.lane = v.lane and (t.run_after, t.id) >= (v.run_after, v.id) and t.run_after <= p_now
+					and t.ctid is distinct from v.place
 					and {{ $lockable }}
 				order by t.run_after, t.id
 				limit p_limit
@@ -88,7 +90,10 @@ begin
 	into places, lane, served, heads, round
 	from (
 		select *
-		from (select l.*, p_served + (row_number() over (partition by l.step order by l.single, l.run_after, l.id))::integer as served from locked l) n
+		from (
+			select l.*, p_served + (row_number() over (partition by l.step order by l.single, l.run_after, l.id))::integer as served
+			from locked l
+		) n
 		order by (n.served - 1) / n.weight, n.step, n.served
 	) c;
 end

@@ -1,10 +1,12 @@
 {{- $lock := `
 			select t.ctid as place from pgqueue.task_live t
-			where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+			where t.namespace = p_namespace and t.ctid = o.place and t.status = 'READY' and t.lane = 't'
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1 for no key update skip locked` -}}
 {{- $timers := `
 				select t.ctid as place from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after <= p_now
+				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't'
+					and t.run_after <= p_now
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
 -- Moves due tasks from the timer lane to the lanes of their keys, and returns their ids.
 --

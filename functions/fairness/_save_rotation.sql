@@ -13,7 +13,8 @@ begin
 	where u.namespace = p_namespace and u.ctid = (
 		select o.ctid
 		from pgqueue.rotation o
-		where (o.namespace, o.queue, o.priority, o.task_names_hash, o.slot, o.used_at) = (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, r.used_at)
+		where (o.namespace, o.queue, o.priority, o.task_names_hash, o.slot, o.used_at)
+			= (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, r.used_at)
 		limit 1
 		for update skip locked);
 	if not found then

@@ -29,7 +29,8 @@ begin
 	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_places)) t
 	cross join lateral (select o.worker from pgqueue.lease o where o.namespace = p_namespace and o.id = t.lease_id limit 1) l;
 	if not pgqueue._distributed() then
-		-- The insert reads the deleted rows, which the statement's snapshot still sees. Returning them would spill payloads to a temporary file.
+		-- The insert reads the deleted rows, which the statement's snapshot still sees. Returning them would spill payloads to a temporary
+		-- file.
 		with moved as (
 			delete from pgqueue.task_live t
 			where t.namespace = p_namespace and t.ctid = any (p_places)

@@ -41,7 +41,8 @@ begin
 			select o.place
 			from pgqueue.resource_key k
 			cross join lateral (
-				select r.ctid as place from pgqueue.resource_state r where r.namespace = p_namespace and r.key = k.key order by r.epoch desc limit 1
+				select r.ctid as place from pgqueue.resource_state r where r.namespace = p_namespace and r.key = k.key
+				order by r.epoch desc limit 1
 			) o
 			where k.namespace = p_namespace and k.ctid = any (p_places)));
 		delete from pgqueue.resource_key k where k.namespace = p_namespace and k.ctid = any (p_places);

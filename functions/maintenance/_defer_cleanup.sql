@@ -1,8 +1,9 @@
--- Whether routine archiving and pruning should wait for an old snapshot to end. Under one, deleting frees nothing, and every step would read the index
--- entries of all rows deleted so far. The caller holds the archive or the prune chore.
+-- Whether routine archiving and pruning should wait for an old snapshot to end. Under one, deleting frees nothing, and every step would
+-- read the index entries of all rows deleted so far. The caller holds the archive or the prune chore.
 --
--- The chore 'snapshot' allows a number of deletions. When they are used up, the next allowance is given once the rows deleted before this one can be
--- removed. It doubles if maintenance had to wait, so that snapshots which overlap without end, as on a busy standby, do not starve it. It halves otherwise.
+-- The chore 'snapshot' allows a number of deletions. When they are used up, the next allowance is given once the rows deleted before this
+-- one can be removed. It doubles if maintenance had to wait, so that snapshots which overlap without end, as on a busy standby, do not
+-- starve it. It halves otherwise.
 create or replace function pgqueue._defer_cleanup(p_namespace text)
 returns boolean
 language plpgsql

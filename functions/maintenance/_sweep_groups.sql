@@ -1,5 +1,6 @@
--- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and, if p_search, a search for pending members
--- that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work is ready.
+-- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and, if p_search, a
+-- search for pending members that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work
+-- is ready.
 create or replace function pgqueue._sweep_groups(
 	p_namespace text, p_after text, p_substitute boolean, p_search boolean, out woken text[], out unfinished boolean, out last_member text)
 returns record
@@ -40,12 +41,14 @@ begin
 		limit 1000);
 	last_member := p_after;
 	if p_search then
-		select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000], (array_agg(m.task_id))[1000]
+		select array_agg(m.task_id) filter (where t.id is null), (array_agg(m.group_id))[1000], (array_agg(m.joined_at))[1000],
+			(array_agg(m.task_id))[1000]
 		into v_deleted, v_last.group_id, v_last.joined_at, v_last.task_id
 		from (
 			select o.group_id, o.joined_at, o.task_id
 			from pgqueue.group_member o
-			where o.namespace = p_namespace and o.state = 'PENDING' and (o.group_id, o.joined_at, o.task_id) > (v_after.group_id, v_after.joined_at, v_after.task_id)
+			where o.namespace = p_namespace and o.state = 'PENDING'
+				and (o.group_id, o.joined_at, o.task_id) > (v_after.group_id, v_after.joined_at, v_after.task_id)
 			order by o.group_id, o.joined_at, o.task_id
 			limit 1000
 		) m

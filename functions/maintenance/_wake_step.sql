@@ -1,8 +1,8 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
 -- pause: the time until the next step. woken: the queues to notify. unfinished: groups or signals have more work. more_keys: it stopped before the last resource key.
 --
--- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the time (the chore
--- 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
+-- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
+-- time (the chore 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -47,7 +47,8 @@ begin
 	if v_search.name is not null then
 		v_search.due_at := v_now + 100 * (pgqueue._now() - v_now);
 		v_search.position := v_keys::text;
-		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position where c.namespace = p_namespace and c.name = 'search';
+		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
+		where c.namespace = p_namespace and c.name = 'search';
 	end if;
 	-- Where it found work, calls are racing and may miss each other again.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'

@@ -27,7 +27,8 @@ declare
 	v_checking boolean;
 begin
 	-- In a statement of its own, so that it sees what those who had these rows before have decided.
-	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting), bool_or(r.per is not null),
+	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
+		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),
 		bool_or(r.floors is not null), bool_or(r.writes % 8 = 7), bool_or(r.writes % 128 = 127)
 	into v_rooms, v_crowded, v_rated, v_fence, v_min_writes, v_max_writes, v_floored, v_rising, v_checking
@@ -42,7 +43,8 @@ begin
 		v_asked := v_rooms;
 		v_rooms := array(
 			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i where not v_waiting ? i::text),
-				r.first_priority, r.first_due, r.first_id, r.waiting, r.capacity, r.rate, r.closed_until, r.writes, r.fence, r.floors)::pgqueue._room
+				r.first_priority, r.first_due, r.first_id, r.waiting, r.capacity, r.rate, r.closed_until, r.writes, r.fence,
+					r.floors)::pgqueue._room
 			from unnest(v_asked) r);
 	end if;
 	perform pgqueue._save_holders(p_namespace, v_rooms, v_fence, v_min_writes, v_max_writes);
@@ -63,7 +65,8 @@ begin
 	end if;
 	tasks := array(
 		select row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number, t.timeout,
-			t.run_after, t.scheduled_at, t.created_at, t.claimed_at, case when t.resource_keys <> '{}' then v_fence - cardinality(p_tasks) + t.ordinality end)::pgqueue.claimed_task
+			t.run_after, t.scheduled_at, t.created_at, t.claimed_at,
+				case when t.resource_keys <> '{}' then v_fence - cardinality(p_tasks) + t.ordinality end)::pgqueue.claimed_task
 		from rows from (unnest(v_full), unnest(p_tasks)) with ordinality t (full_key)
 		where t.full_key is null
 		order by t.ordinality);

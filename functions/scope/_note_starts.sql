@@ -1,5 +1,5 @@
--- Notes how many tasks start at resource keys that have a rate, and forgets what is too old to count. A key with floors is under an old snapshot, where
--- deleting would only leave dead entries for every later claim to read, so its rows stay until afterwards.
+-- Notes how many tasks start at resource keys that have a rate, and forgets what is too old to count. A key with floors is under an old
+-- snapshot, where deleting would only leave dead entries for every later claim to read, so its rows stay until afterwards.
 create or replace function pgqueue._note_starts(p_namespace text, p_rooms pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

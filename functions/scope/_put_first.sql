@@ -32,7 +32,8 @@ begin
 		set first_id = f.id, first_until = v_until
 		from unnest(v_keys, v_ids) f (key, id)
 		cross join lateral (
-			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = f.key order by o.epoch desc limit 1
+			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = f.key
+			order by o.epoch desc limit 1
 		) k
 		where s.namespace = p_namespace and s.ctid = k.place;
 	end if;

@@ -62,7 +62,8 @@ left join lateral (
 	cross join lateral (
 		select o.waits_for
 		from pgqueue.task_live o
-		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority and o.run_after >= b.due
+		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority
+			and o.run_after >= b.due
 		order by o.run_after, o.id
 		limit 1
 	) t

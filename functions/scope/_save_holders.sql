@@ -1,7 +1,8 @@
--- Adds the tasks that start (asking) to the holders of resource keys whose rows the caller has locked. A key's eighth write moves its state to resource_state.
--- That write also updates its row in resource_key, so a transaction whose snapshot lacks the move fails to lock the key.
+-- Adds the tasks that start (asking) to the holders of resource keys whose rows the caller has locked. A key's eighth write moves its state
+-- to resource_state. That write also updates its row in resource_key, so a transaction whose snapshot lacks the move fails to lock the key.
 -- p_min_writes, p_max_writes: over p_rooms, to skip statements that would change nothing.
-create or replace function pgqueue._save_holders(p_namespace text, p_rooms pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
+create or replace function pgqueue._save_holders(
+	p_namespace text, p_rooms pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
 returns void
 language plpgsql
 volatile

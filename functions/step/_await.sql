@@ -1,7 +1,8 @@
 -- Begins a sleep or a wait for a signal, and decides it if possible. The task keeps running: its worker's snooze suspends it.
 -- Without p_signals, the signal has the name of the wait, and a timeout closes it to senders. With them, a timeout ends only this wait.
 create or replace function pgqueue._await(
-	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval, p_signals text[] default null)
+	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval,
+	p_signals text[] default null)
 returns pgqueue.signal_wait
 language plpgsql
 volatile
@@ -68,7 +69,8 @@ begin
 	end if;
 	update pgqueue.step s
 	set lease_number = p_lease_number, signals = p_signals
-	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name and (s.lease_number <> p_lease_number or s.signals <> p_signals);
+	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name
+		and (s.lease_number <> p_lease_number or s.signals <> p_signals);
 	update pgqueue.task_live t set suspended_in = p_lease_number where t.namespace = p_namespace and t.id = p_task_id;
 	return row(v_state, null, null, case when v_deadline > v_now then v_deadline - v_now else interval '1 second' end)::pgqueue.signal_wait;
 end

@@ -28,7 +28,8 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	return pgqueue._await(
-		v_namespace, await_any_signal.task_id, await_any_signal.lease_number, await_any_signal.name, 'SIGNAL', await_any_signal.timeout, v_signals);
+		v_namespace, await_any_signal.task_id, await_any_signal.lease_number, await_any_signal.name, 'SIGNAL', await_any_signal.timeout,
+			v_signals);
 end
 $$;
 comment on function pgqueue.await_any_signal is

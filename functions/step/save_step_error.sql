@@ -26,7 +26,8 @@ begin
 	end if;
 	perform pgqueue._hold_steps(v_namespace, save_step_error.task_id, save_step_error.lease_number);
 	return pgqueue._add_step(
-		v_namespace, save_step_error.task_id, save_step_error.lease_number, save_step_error.name, 'STEP', 'FAILED', v_now, save_step_error.error);
+		v_namespace, save_step_error.task_id, save_step_error.lease_number, save_step_error.name, 'STEP', 'FAILED', v_now,
+			save_step_error.error);
 end
 $$;
 comment on function pgqueue.save_step_error is

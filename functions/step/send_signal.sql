@@ -46,7 +46,8 @@ begin
 	end if;
 	select min(s.deadline) filter (where s.signals is null) as deadline, max(s.lease_number) as lease_number into v_wait
 	from pgqueue.step s
-	where s.namespace = v_namespace and s.task_id = v_id and s.kind = 'SIGNAL' and send_signal.name = any (coalesce(s.signals, array[s.name]));
+	where s.namespace = v_namespace and s.task_id = v_id and s.kind = 'SIGNAL'
+		and send_signal.name = any (coalesce(s.signals, array[s.name]));
 	if v_task.status <> 'SUCCESSFUL' and (v_wait.deadline <= v_now) is not true then
 		v_bytes := octet_length(v_value::text);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)

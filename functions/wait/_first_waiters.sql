@@ -11,7 +11,8 @@ begin
 	cross join lateral (
 		(select t.priority, t.run_after, t.id
 		from pgqueue.task_live t
-		where r.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue and t.status = 'READY'
+		where r.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue
+			and t.status = 'READY'
 		order by t.priority desc, t.run_after, t.id
 		limit r.free)
 		union all

@@ -1,10 +1,10 @@
 -- Maintains the floors of resource keys that the caller has locked. p_rooms: as read before _save_holders. p_tasks: the claim's tasks.
 -- p_blocked: some of them now wait.
 --
--- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read only the queues and
--- priorities that have a floor, starting there. A floor is lowered to the claim's tasks, and rises to the first waiting task with every eighth write.
--- It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A task that still ends up below it is found by
--- wake_step, which ignores floors.
+-- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read
+-- only the queues and priorities that have a floor, starting there. A floor is lowered to the claim's tasks, and rises to the first waiting
+-- task with every eighth write. It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A
+-- task that still ends up below it is found by wake_step, which ignores floors.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_rooms pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void
@@ -18,7 +18,8 @@ declare
 	v_priorities smallint[];
 	v_dues timestamptz[];
 begin
-	select array_agg(a.key), array_agg(a.queue), array_agg(a.priority::smallint), array_agg(a.due) into v_keys, v_queues, v_priorities, v_dues
+	select array_agg(a.key), array_agg(a.queue), array_agg(a.priority::smallint), array_agg(a.due)
+	into v_keys, v_queues, v_priorities, v_dues
 	from (
 		select k.key, t.queue, t.priority, min(t.run_after) as due
 		from unnest(p_tasks) t
@@ -52,7 +53,8 @@ begin
 			order by f.queue, f.priority desc) as floors
 		from unnest(p_rooms) r
 		cross join lateral (
-			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key order by o.epoch desc limit 1
+			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key
+			order by o.epoch desc limit 1
 		) s
 		where r.floors is not null and (p_blocked or r.writes % 8 = 7)
 	)

@@ -1,6 +1,7 @@
 -- Makes the first tasks that wait for resource keys claimable, in each queue. The next claim decides whether they start. p_places: how many for each element
 -- of p_keys; default 1. Locked rows are left to maintenance. p_exhaustive: ignore floors (see _move_floors). Returns the queues to notify.
-create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null, p_exhaustive boolean default false)
+create or replace function pgqueue._wake(
+	p_namespace text, p_keys text[], p_places integer[] default null, p_exhaustive boolean default false)
 returns setof text
 language plpgsql
 volatile
@@ -22,7 +23,8 @@ begin
 	) s on not p_exhaustive
 	where s.floors is not null or (
 		-- In an order that only task_wait_idx has: any other index is walked from its beginning.
-		select true from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = k.name order by t.queue, t.priority desc, t.run_after, t.id limit 1);
+		select true from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = k.name
+		order by t.queue, t.priority desc, t.run_after, t.id limit 1);
 	if v_reasons is not null or v_floored_keys is not null then
 		-- By itself, because a join can skip one of its sides.
 		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_places, v_floored_keys, v_floored_places);

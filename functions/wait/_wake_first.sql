@@ -1,5 +1,5 @@
--- In each queue, makes the first p_places tasks that wait for each of p_reasons claimable, and likewise for p_floored_keys, which are read from
--- their floors (see _move_floors). Returns the queues that had some.
+-- In each queue, makes the first p_places tasks that wait for each of p_reasons claimable, and likewise for p_floored_keys, which are read
+-- from their floors (see _move_floors). Returns the queues that had some.
 create or replace function pgqueue._wake_first(
 	p_namespace text, p_reasons text[], p_places bigint[], p_floored_keys text[], p_floored_places bigint[])
 returns text[]
@@ -22,7 +22,8 @@ begin
 			select l.reason, l.places, n.queue
 			from line l
 			cross join lateral (
-				select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = l.reason and t.queue > l.queue order by t.queue limit 1
+				select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = l.reason and t.queue > l.queue
+				order by t.queue limit 1
 			) n
 		)
 		select array_agg(f.place), array_agg(distinct l.queue) into v_first, v_queues

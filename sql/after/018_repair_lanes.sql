@@ -1,4 +1,5 @@
--- run_now left the tasks that it postponed in the lanes of their fairness keys. Moves them to the timer lane, reading 10000 tasks at a time.
+-- run_now left the tasks that it postponed in the lanes of their fairness keys. Moves them to the timer lane, reading 10000 tasks at a
+-- time.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text := p_position ->> 0;
