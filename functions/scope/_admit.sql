@@ -30,7 +30,7 @@ begin
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),
-		bool_or(r.floors is not null), bool_or(r.writes % 8 = 7), bool_or(r.writes % 128 = 127)
+		bool_or(r.floors is not null), bool_or(r.writes % 4 = 3), bool_or(r.writes % 128 = 127)
 	into v_rooms, v_crowded, v_rated, v_fence, v_min_writes, v_max_writes, v_floored, v_rising, v_checking
 	from pgqueue._rooms(p_namespace, v_keys.taken, p_now) r;
 	-- Most often there is room for all, and no need to look at one task after the other.

@@ -64,7 +64,7 @@ left join lateral (
 		from pgqueue.task_live o
 		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority
 			and o.run_after >= b.due
-		order by o.run_after, o.id
+		order by o.run_after desc, o.id desc -- the dead entries are at the front
 		limit 1
 	) t
 	limit 1

@@ -3,7 +3,7 @@
 --
 -- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read
 -- only the queues and priorities that have a floor, starting there. A floor is lowered to the claim's tasks, and rises to the first waiting
--- task with every eighth write. It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A
+-- task with every fourth write. It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A
 -- task that still ends up below it is found by wake_step, which ignores floors.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_rooms pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
@@ -28,7 +28,7 @@ begin
 	) a;
 	with moved as materialized (
 		select s.place, array(
-			select case when r.writes % 8 = 7
+			select case when r.writes % 4 = 3
 				then row(f.queue, f.priority, least(f.next_due, w.run_after), coalesce(least(f.asked, w.run_after), v_idle))::pgqueue._wait_floor
 				else row(f.queue, f.priority, f.due, f.next_due)::pgqueue._wait_floor end
 			from (
@@ -45,7 +45,7 @@ begin
 			left join lateral (
 				select t.run_after
 				from pgqueue.task_live t
-				where r.writes % 8 = 7 and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = f.queue
+				where r.writes % 4 = 3 and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = f.queue
 					and t.priority = f.priority and t.run_after >= f.due
 				order by t.run_after, t.id
 				limit 1
@@ -56,7 +56,7 @@ begin
 			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key
 			order by o.epoch desc limit 1
 		) s
-		where r.floors is not null and (p_blocked or r.writes % 8 = 7)
+		where r.floors is not null and (p_blocked or r.writes % 4 = 3)
 	)
 	update pgqueue.resource_state s
 	set floors = m.floors
