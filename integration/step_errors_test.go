@@ -195,7 +195,7 @@ func TestE11_RejectedByTheDatabase(t *testing.T) {
 		for n := 0; ; n++ {
 			if _, err := pgqueue.Step(ctx, task, fmt.Sprint(n), func(context.Context, string) (string, error) {
 				calls.Add(1)
-				return strings.Repeat("<", 1<<20-2), nil
+				return strings.Repeat("<", 1000) + strings.Repeat("x", 1<<20-1002), nil
 			}); err != nil {
 				return errors.New(err.Error())
 			}

@@ -125,6 +125,7 @@ func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 // signalRace is a task whose handler releases its sender just before it waits.
 type signalRace struct {
 	waiting chan struct{}
+	started sync.Once
 	timeout time.Duration
 	resumed atomic.Int32
 	id      pgqueue.TaskID
@@ -144,9 +145,7 @@ func TestE5_SignalRaces(t *testing.T) {
 	w := h.quick()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		race := &races[task.Args.N]
-		if task.LeaseNumber == 1 {
-			close(race.waiting)
-		}
+		race.started.Do(func() { close(race.waiting) }) // not by lease number: a prefetched task can be handed back
 		received, err := pgqueue.AwaitSignal[bool](ctx, task, "go", race.timeout)
 		if err != nil && !errors.Is(err, pgqueue.ErrSignalTimeout) {
 			return err
