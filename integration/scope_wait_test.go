@@ -97,6 +97,8 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 		}
 	}
 	exec(t, e.pool, "vacuum pgqueue.task")
+	// Blocking so many tasks can leave a position. Until it expires, a claim now and then rereads the newest tasks, whatever their state.
+	exec(t, e.pool, "delete from pgqueue.claim_position where namespace = $1", e.ns)
 	exec(t, conn, "begin")
 	const walked = `select sum(pg_stat_get_xact_tuples_returned(i.indexrelid) + pg_stat_get_xact_numscans(i.indexrelid))::bigint + pg_stat_get_xact_tuples_returned(i.indrelid)
 		from pg_catalog.pg_index i where i.indrelid = 'pgqueue.task_live'::regclass group by i.indrelid`
