@@ -211,7 +211,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 	q.wantTurns(t, q.pool, "ab", 2)
 }
 
-// L32: a position is given up for good when more tasks have arrived than a scan from the front would read.
+// L32: a position is replaced when more tasks have arrived than a scan from the front would read, so only one claim reads them.
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
