@@ -155,6 +155,55 @@ func TestLeaseRetiresDuringAClaim(t *testing.T) {
 	newRetiringRig(t, 3).drain(t, 3)
 }
 
+// M7: closing or reclaiming a lease reads all of its unarchived tasks, so a worker spreads its tasks over leases.
+func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		earlier int // attempts
+	}{
+		{"first attempts", 0},
+		{"attempts that may follow a crash", 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			var r *claimRig
+			var starts []time.Time
+			r = newClaimRig(t, 300, pgqueue.Middleware{Claimed: func(ctx context.Context, _ string, _ int, _ time.Duration, _ error) {
+				var start time.Time
+				if err := r.pool.QueryRow(ctx, "select opened_at from pgqueue.list_workers()").Scan(&start); err != nil {
+					t.Error(err)
+				}
+				starts = append(starts, start)
+			}})
+			r.exec(t, "update pgqueue.task set attempt = $1", c.earlier)
+			r.exec(t, `create table claims (lease uuid);
+				create function note_claim() returns trigger language plpgsql as
+				'begin insert into public.claims values (new.lease_id); return null; end';
+				create trigger note_claim after update on pgqueue.task_live
+				for each row when (new.status = 'RUNNING' and old.status = 'READY') execute function note_claim()`)
+			r.PrefetchFirst()
+			r.SetTasksPerLease(1)
+			if err := r.RunUntilEmpty(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if n := r.count(t, "public.claims"); n != 300 || len(r.started) != 300 {
+				t.Errorf("300 tasks were claimed %d times and started %d times", n, len(r.started))
+			}
+			leases := r.count(t, "(select distinct lease from public.claims) l")
+			if replaced := leases >= 3; replaced != (c.earlier == 0) || !replaced && leases != 1 {
+				t.Errorf("the tasks ran under %d leases", leases)
+			}
+			if open := r.count(t, "pgqueue.lease where closed_at is null"); open != 0 {
+				t.Errorf("%d leases are still open", open)
+			}
+			if c.earlier == 0 && !starts[1].Equal(starts[0]) {
+				t.Errorf("the worker's start time changed with its lease: %v", starts)
+			}
+		})
+	}
+}
+
 // The database closes a retired lease whose last outcome is committed, even if the worker has not noticed the commit yet.
 func TestClosedRetiredLeaseIsNotReportedAsLost(t *testing.T) {
 	t.Parallel()

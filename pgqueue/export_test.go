@@ -15,6 +15,9 @@ func (w *Worker) PrefetchFirst(sizes ...int) {
 	}
 }
 
+// SetTasksPerLease makes the worker replace its lease after n tasks.
+func (w *Worker) SetTasksPerLease(n int) { w.tasksPerLease = n }
+
 // ReplaceLease retires a running worker's lease and waits for the next.
 func (w *Worker) ReplaceLease(ctx context.Context) {
 	w.leases.retire(w.leases.forClaims())

@@ -48,7 +48,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 			return nil
 		case errors.Is(err, errNoLease):
 			// leases.keep opens one, and says why when it cannot.
-			sleep(ctx, min(w.config.Lease/10, 100*time.Millisecond))
+			w.look.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
 		case err != nil:
 			failures++
 			w.warn("claim", err)

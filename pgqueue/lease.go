@@ -13,8 +13,15 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// maxHeartbeats is how many heartbeats of a lease can be in flight.
-const maxHeartbeats = 3
+const (
+	// maxHeartbeats is how many heartbeats of a lease can be in flight.
+	maxHeartbeats = 3
+	// tasksPerLease is how many tasks a worker claims before it replaces its lease. Closing or reclaiming a lease reads all of its
+	// tasks that are not archived, and under an old snapshot none are.
+	tasksPerLease = 200_000
+	// maxLeases limits the leases that long tasks keep open, because each needs its own heartbeats.
+	maxLeases = 4
+)
 
 type lease struct {
 	id uuid.UUID
@@ -25,11 +32,14 @@ type lease struct {
 	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
 	renewed time.Time
 	lost    bool
+	claimed int // tasks claimed under it
+	// inSync is set if it retired only because of tasksPerLease. The worker then knows all of its tasks, and has none to hand back.
+	inSync bool
 }
 
 // leases are those of one worker, and what runs under them. Usually there is one. When the answer to a claim or to an outcome was lost,
 // the database may count tasks to the lease that the worker does not run. The lease then retires: no more claims under it, what is
-// known goes on, and the rest is handed back.
+// known goes on, and the rest is handed back. A lease also retires after tasksPerLease tasks.
 type leases struct {
 	w        *Worker
 	instance string          // in the details of each, so that they are listed as one worker
@@ -216,7 +226,10 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 		if !l.retired(one) {
 			continue
 		}
-		keep := l.tasks(one)
+		keep, inSync := l.tasks(one)
+		if inSync && len(keep) > 0 {
+			continue
+		}
 		if _, err := l.close(limited, one, keep); err != nil {
 			if ctx.Err() == nil {
 				l.w.warn("retired lease", err)
@@ -238,6 +251,7 @@ func (l *leases) retire(one *lease) {
 	if l.current == one {
 		l.current = nil
 	}
+	one.inSync = false
 	l.missing.ring()
 }
 
@@ -289,9 +303,23 @@ func (l *leases) endClaim() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inUse != l.current {
-		l.missing.ring() // it retired meanwhile and can be closed now
+		l.missing.ring() // it has retired and can be closed now
 	}
 	l.inUse = nil
+}
+
+// dueForReplacement reports whether the current lease has had its share of tasks and can retire now. The database isolates the tasks
+// of repeated crashes per lease, so the lease stays while it has a task that may be one of them. The caller holds mu.
+func (l *leases) dueForReplacement() bool {
+	if l.current.claimed < l.w.tasksPerLease || len(l.all) >= maxLeases {
+		return false
+	}
+	for r := range l.runs {
+		if r.lease == l.current && r.Attempt > 1 {
+			return false
+		}
+	}
+	return true
 }
 
 // retired reports whether a lease can get no more tasks.
@@ -307,7 +335,7 @@ func (l *leases) list() []*lease {
 	return l.all
 }
 
-func (l *leases) tasks(one *lease) (ids []uuid.UUID) {
+func (l *leases) tasks(one *lease) (ids []uuid.UUID, inSync bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for r := range l.runs {
@@ -315,7 +343,7 @@ func (l *leases) tasks(one *lease) (ids []uuid.UUID) {
 			ids = append(ids, r.ID)
 		}
 	}
-	return ids
+	return ids, one.inSync
 }
 
 // handling reports whether a handler is running or waiting to start under a lease.
@@ -335,9 +363,14 @@ func (l *leases) add(runs ...*run) {
 	defer l.mu.Unlock()
 	for _, r := range runs {
 		l.runs[r] = struct{}{}
+		r.lease.claimed++
 		if r.lease.lost { // the answer to the claim came late
 			r.cancel(ErrLeaseLost)
 		}
+	}
+	if len(runs) > 0 && runs[0].lease == l.current && l.dueForReplacement() {
+		l.current.inSync = true
+		l.current = nil
 	}
 }
 

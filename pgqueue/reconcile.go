@@ -27,6 +27,9 @@ func (l *leases) reconcile(ctx context.Context) {
 		l.claiming.Lock()
 		l.mu.Lock()
 		l.current = nil
+		for _, one := range l.all {
+			one.inSync = false
+		}
 		runs := slices.Collect(maps.Keys(l.runs))
 		l.mu.Unlock()
 		l.claiming.Unlock()

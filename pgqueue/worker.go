@@ -100,7 +100,8 @@ type Worker struct {
 	outcomes *outcomes
 	look     signal // for tasks, at once
 
-	prefetchSize func(a *ahead, more bool) int // replaced in tests, because the default depends on timing
+	prefetchSize  func(a *ahead, more bool) int // replaced in tests, because the default depends on timing
+	tasksPerLease int                           // lowered in tests
 
 	ran, failed atomic.Int64 // tasks, for the log
 	vitals      vitals
@@ -128,7 +129,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.DrainTimeout = cmp.Or(config.DrainTimeout, 30*time.Second)
 	config.Logger = cmp.Or(config.Logger, client.log)
 	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), look: newSignal()}
-	w.prefetchSize = (*ahead).tasks
+	w.prefetchSize, w.tasksPerLease = (*ahead).tasks, tasksPerLease
 	w.abandoned, w.abandon = context.WithCancel(context.Background())
 	return w
 }

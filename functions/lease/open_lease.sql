@@ -18,6 +18,7 @@ declare
 	v_length interval := coalesce(open_lease.length, interval '30 seconds');
 	v_now timestamptz := pgqueue._now();
 	v_id uuid := pgqueue._new_id(v_now);
+	v_opened_at timestamptz;
 	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._name_error('worker', open_lease.worker, 200),
 		pgqueue._names_error('queues', open_lease.queues), pgqueue._names_error('task_names', open_lease.task_names));
 begin
@@ -31,8 +32,15 @@ begin
 		raise exception using errcode = '22023',
 			message = format('length is %s, it must be from 100 milliseconds to 30 days, in whole milliseconds', v_length);
 	end if;
+	if open_lease.details ? 'pgqueue_instance' then -- a worker that replaces its lease keeps its uptime
+		select min(l.opened_at) into v_opened_at
+		from pgqueue.lease l
+		where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.worker = open_lease.worker
+			and l.details -> 'pgqueue_instance' = open_lease.details -> 'pgqueue_instance';
+	end if;
 	insert into pgqueue.lease (namespace, id, worker, length, queues, task_names, details, opened_at, renewed_at, expires_at)
-	values (v_namespace, v_id, open_lease.worker, v_length, open_lease.queues, open_lease.task_names, nullif(open_lease.details, 'null'), v_now, v_now, pgqueue._later(v_now, v_length));
+	values (v_namespace, v_id, open_lease.worker, v_length, open_lease.queues, open_lease.task_names, nullif(open_lease.details, 'null'),
+		coalesce(v_opened_at, v_now), v_now, pgqueue._later(v_now, v_length));
 	return v_id;
 end
 $$;
