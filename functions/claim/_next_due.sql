@@ -25,7 +25,8 @@ begin
 			limit 1000
 		) s
 		where (s.name = any (p_task_names)) is not false
-			and not exists (select from pgqueue.queue o where o.namespace = p_namespace and o.name = q.name and o.paused_at is not null)
+			and (select o.paused_at from pgqueue.queue o where o.namespace = p_namespace and o.name between q.name and q.name
+				order by o.name desc limit 1) is null
 		limit 1
 	) n;
 	return v_due;
