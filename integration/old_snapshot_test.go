@@ -264,3 +264,26 @@ func TestM7_CleanupWaits(t *testing.T) {
 	}
 	checkInvariants(t, e.pool)
 }
+
+// M7: an index scan marks the entry of a deleted row as dead, so that later scans skip it, but not if the row's xmax is a multixact.
+// Each step of pruning would then visit every row that was deleted since the last vacuum.
+func TestM7_CleanupLeavesNoMultixacts(t *testing.T) {
+	notOnCitus(t, "the rows have the transaction IDs of other nodes")
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	conn, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
+	e.add(t, gen.EnqueueParams{})
+	e.complete(t, conn, e.claimMany(t, conn, lease, 1)[0])
+	for _, c := range []struct{ table, step string }{{"task_live", "archive_step"}, {"task_history", "prune_step"}} {
+		observer := e.session(t, repeatableRead) // still sees the row after it is deleted
+		exec(t, observer, "begin")
+		before := value[int64](t, observer, "select pg_current_xact_id()::text::bigint % (2 ^ 32)::bigint")
+		exec(t, conn, "select pgqueue."+c.step+"($1::text)", e.ns)
+		if xmax := value[int64](t, observer, "select xmax::text::bigint from pgqueue."+c.table); xmax <= before {
+			t.Errorf("after %s, the row's xmax is %d, want a transaction ID above %d", c.step, xmax, before)
+		}
+		exec(t, observer, "commit")
+		clock.stop(t, noon.AddDate(0, 0, 8))
+	}
+}

@@ -1,6 +1,6 @@
 -- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more work is ready.
--- Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup).
-create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer)
+-- Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup). p_isolate: see _run_batch.
+create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer, p_isolate boolean default false)
 returns boolean
 language plpgsql
 set enable_seqscan = off
@@ -55,7 +55,7 @@ begin
 	)
 	select array_agg(f.place) filter (where f.earlier < v_max_bytes), count(*) = p_max or coalesce(max(f.earlier) >= v_max_bytes, false) into v_places, v_more
 	from (select o.place, sum(o.bytes) over (rows unbounded preceding) - o.bytes as earlier from finished o) f;
-	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_places::text[], v_now, v_chore.name <> 'archive');
+	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_places::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
 	v_more := pgqueue._continue_pass(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then -- a substitute only logs its counts
@@ -67,5 +67,10 @@ begin
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
 	return v_more;
+exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
+	if p_isolate then
+		raise;
+	end if;
+	return pgqueue._archive_step(p_namespace, p_due_by, p_max, true);
 end
 $$;

@@ -1,7 +1,9 @@
 -- Deletes up to p_max archived tasks that are past their retention, shortest retention first. p_overrides: see _override.
 -- p_exhaustive: tasks that are set aside for a group do not count towards p_max. unfinished: it stopped at the limit.
+-- p_isolate: see _run_batch.
 create or replace function pgqueue._prune_history(
-	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, out tasks bigint, out last_id uuid, out unfinished boolean)
+	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_isolate boolean default false,
+	out tasks bigint, out last_id uuid, out unfinished boolean)
 returns record
 language plpgsql
 set enable_seqscan = off
@@ -38,7 +40,7 @@ begin
 				offset v_skipped
 				limit v_left
 				for update skip locked);
-			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_places::text[], p_now);
+			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_places::text[], p_now, p_isolate => p_isolate);
 			v_ids := coalesce(v_batch.deleted, '{}');
 			v_more := pgqueue._continue_pass(p_namespace, v_pass, v_skipped, cardinality(v_places) = v_left, cardinality(v_batch.failed));
 			exit when v_places = '{}';
@@ -55,5 +57,11 @@ begin
 	end loop;
 	perform pgqueue._count_later(p_namespace, v_tallies);
 	unfinished := unfinished or v_left <= 0;
+exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
+	if p_isolate then
+		raise;
+	end if;
+	select h.tasks, h.last_id, h.unfinished into tasks, last_id, unfinished
+	from pgqueue._prune_history(p_namespace, p_now, p_overrides, p_max, p_exhaustive, true) h;
 end
 $$;

@@ -1,7 +1,12 @@
 -- Runs a job of _run_job on all items together. If their data causes an error, it narrows the batch down and leaves out the items that
 -- fail, with a warning, so that one bad row does not stop maintenance. failed: those items. Other errors reach the caller.
+--
+-- That takes a subtransaction, and a row that is locked outside it and deleted inside gets a multixact. Index scans cannot tell that such
+-- a row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try
+-- p_isolate => false first, in an exception block that includes their locks.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_job text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
+	p_isolate boolean default true,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint, out failed text[])
 returns record
 language plpgsql
@@ -18,6 +23,11 @@ begin
 	more := false;
 	changed := bigint '0';
 	failed := array[]::text[];
+	if v_count > 0 and not p_isolate then
+		select j.woken, j.more is true, j.deleted, j.opens_at, coalesce(j.changed, 0) into woken, more, deleted, opens_at, changed
+		from pgqueue._run_job(p_namespace, p_job, p_items, p_numbers, p_now, p_substitute) j;
+		return;
+	end if;
 	while v_first <= v_count loop
 		v_size := v_last - v_first + 1;
 		begin

@@ -68,6 +68,11 @@ var combined = []Mutation{
 		Tests: "TestL19_NextDue",
 	},
 	{
+		Name:  "cleanup that deletes outside the subtransaction of its locks",
+		Edits: []Edit{{"_run_batch", "v_count > 0 and not p_isolate", "false"}},
+		Tests: "TestM7_CleanupLeavesNoMultixacts",
+	},
+	{
 		Name:  "lease number without the timeline",
 		Edits: []Edit{{"_next_lease_number", " + p_timeline % 8", ""}},
 		Tests: "TestL20_",
