@@ -57,6 +57,8 @@
 {{ template "role/_grant_covers.sql" . }}
 {{ template "role/_grants.sql" . }}
 {{ template "role/_authorized.sql" . }}
+{{ template "role/_may_enqueue.sql" . }}
+{{ template "role/list_namespaces.sql" . }}
 {{ template "role/_revoke_public.sql" . }}
 {{ template "role/_apply_grants.sql" . }}
 {{ template "role/_grant.sql" . }}
@@ -143,6 +145,7 @@
 -- request
 {{ template "request/_new_request.sql" . }}
 {{ template "request/_item.sql" . }}
+{{ template "request/_items.sql" . }}
 {{ template "request/_items_error.sql" . }}
 {{ template "request/_policy.sql" . }}
 {{ template "request/_policy_hash.sql" . }}
@@ -185,6 +188,8 @@
 {{ template "group/_record_members.sql" . }}
 {{ template "group/_remember_members.sql" . }}
 {{ template "group/_revive_dependent.sql" . }}
+{{ template "group/_wake_parent.sql" . }}
+{{ template "group/_unchecked_parents.sql" . }}
 
 -- outcome
 {{ template "outcome/_backoff.sql" . }}
@@ -201,6 +206,7 @@
 {{ template "outcome/list_locked.sql" . }}
 {{ template "outcome/set_progress.sql" . }}
 {{ template "outcome/_deleted.sql" . }}
+{{ template "outcome/_delete_steps.sql" . }}
 {{ template "outcome/_end_tasks.sql" . }}
 {{ template "outcome/_revive.sql" . }}
 
@@ -468,7 +474,9 @@
 {{ template "step/_check_steps_later.sql" . }}
 {{ template "step/_hold_steps.sql" . }}
 {{ template "step/_add_step.sql" . }}
-{{ template "step/_delete_steps.sql" . }}
+{{ template "step/_children.sql" . }}
+{{ template "step/_child_outcomes.sql" . }}
+{{ template "step/_children_ready.sql" . }}
 {{ template "step/_open_waits.sql" . }}
 {{ template "step/_resume.sql" . }}
 {{ template "step/_move_deadline.sql" . }}
@@ -485,6 +493,11 @@
 {{ template "step/await_signal.sql" . }}
 {{ template "step/await_any_signal.sql" . }}
 {{ template "step/send_signal.sql" . }}
+
+-- child
+{{ template "child/spawn_children.sql" . }}
+{{ template "child/await_children.sql" . }}
+{{ template "child/list_children.sql" . }}
 
 -- citus
 {{ template "citus/_spread.sql" . }}

@@ -78,6 +78,9 @@ var bystanderCalls = map[string][]string{
 	"pause_queue": {`'{type}'`}, "resume_queue": {`'{type} paused'`}, "forget_window": {`'{type}', '{old window}'`},
 	"delete_namespace": {`namespace => '{type} gone'`}, "adopt_pending": {`'{type} active'`}, "declare_task": {`'{type} new'`, `'{type} active', active_key_selector => '$.id'`},
 
+	"spawn_children": {`'{run 1}', 1, 'h', '[{"task_name": "{type}"}, {"task_name": "{type}", "active_key": "{lock}"}]'`},
+	"await_children": {`'{run 1}', 1, 'i', 'children', '1 hour'`}, "list_children": {`'{run 1}'`}, "list_namespaces": {``},
+
 	"save_step_error": {`'{run 1}', 1, 'e', jsonb_build_object('message', 'm')`}, "delete_step_errors": {`'{run 1}', 1`},
 	"await_any_signal": {`'{run 1}', 1, 'f', array['g'], '1 hour'`},
 	"save_step":        {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
@@ -137,6 +140,7 @@ func (e *env) party(t *testing.T, ns, name, role string) *party {
 		exec(t, e.pool, p.fill(`select pgqueue.enqueue('{type}', queue => '{type} run', max_attempts => 1, resource_keys => '{{type} `+what+`}', namespace => '{ns}')`))
 		ask(what, `select id::text from pgqueue.claim('{lease}', array['{type} run'], namespace => '{ns}')`)
 	}
+	exec(t, e.pool, p.fill(`select pgqueue.spawn_children('{run 1}', 1, 'children', '[{"task_name": "{type}"}]', namespace => '{ns}')`))
 	exec(t, e.pool, p.fill(`select pgqueue.fail('{failed}', 1, 'boom', namespace => '{ns}')`))
 	exec(t, e.pool, p.fill(`select pgqueue._archive_step('{ns}', 'infinity', 100)`)) // a retry waits while its own task is being archived
 	return p

@@ -19,6 +19,8 @@ import (
 //
 // It returns ErrUnsuccessful with the last error if the task did not succeed, and ErrUnknownTask if it was
 // pruned. Awaited tasks therefore need a retention above 0.
+//
+// Do not call it in a handler, where it holds a slot that the awaited task may need: use [SpawnChildren].
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	settled, err := c.Await(ctx, id)
 	if err != nil {
@@ -38,9 +40,24 @@ func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err erro
 // Await waits for a task to finish, whatever its outcome. Use the [Await] function to decode the result.
 //
 // The client polls for all awaited tasks in one query, about 20 times a second, and holds no connection between
-// polls.
+// polls. In a handler it logs a warning, once per task type: use [SpawnChildren] there.
 func (c *Client) Await(ctx context.Context, id TaskID) (*SettledTask, error) {
+	warnInHandler(ctx)
 	return c.awaiter.await(ctx, id)
+}
+
+// runKey is the key of the *run in a handler's context.
+type runKey struct{}
+
+func warnInHandler(ctx context.Context) {
+	r, _ := ctx.Value(runKey{}).(*run)
+	if r == nil || r.phase.Load() != phaseRunning {
+		return
+	}
+	if _, warned := r.worker.client.awaiter.warned.LoadOrStore(r.Name, true); !warned {
+		r.worker.log.Warn("Await in a handler holds a slot, so the worker stops if all its handlers wait: use SpawnChildren and AwaitAll",
+			"task", r.ID, "name", r.Name)
+	}
 }
 
 // awaitInterval lies between the beginnings of two queries.
@@ -57,6 +74,7 @@ type awaiter struct {
 	mu      sync.Mutex
 	waiting map[TaskID][]chan awaited
 	running bool
+	warned  sync.Map // the task types whose handlers have called Await
 }
 
 func (a *awaiter) await(ctx context.Context, id TaskID) (*SettledTask, error) {

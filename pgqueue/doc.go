@@ -55,6 +55,11 @@
 // Workers open their own connections. If handlers use the client's pool, give it at least Concurrency
 // connections (pool_max_conns in the connection string), or they will wait for each other.
 //
+// # Workflows
+//
+// A handler can save its progress with [Step], and can [Sleep], wait for a signal ([AwaitSignal]) or run other tasks and
+// wait for them ([SpawnChildren]) without holding a slot.
+//
 // # Errors
 //
 // A rejected call writes nothing and returns an [*Error]. Use [errors.Is] to compare it with the Err variables.

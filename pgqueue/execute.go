@@ -58,7 +58,7 @@ func (w *Worker) execute(r *run) {
 	if h == nil {
 		h = w.other
 	}
-	ctx := r.ctx
+	ctx := context.WithValue(r.ctx, runKey{}, r)
 	if r.Timeout != nil {
 		timed, cancel := context.WithTimeoutCause(ctx, *r.Timeout, ErrTimeout)
 		defer cancel()

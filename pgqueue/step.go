@@ -31,7 +31,7 @@ var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 // Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. They may run concurrently; see [Sleep].
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
-	return step[R](ctx, steps, name, func() (_ json.RawMessage, failure, err error) {
+	return step[R](ctx, steps, gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {
 		result, failure := f(ctx, uuid.NewSHA1(steps.earlier.Generation, []byte(name)).String())
 		if failure != nil {
 			return nil, failure, nil
@@ -49,7 +49,7 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 // If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
 func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, tx pgx.Tx) (R, error)) (R, error) {
 	steps := task.steps()
-	return step[R](ctx, steps, name, func() (text json.RawMessage, failure, err error) {
+	return step[R](ctx, steps, gen.StepKindStep, name, func() (text json.RawMessage, failure, err error) {
 		text, err = steps.store.SaveTx(ctx, name, func(tx pgx.Tx) (json.RawMessage, error) {
 			var result R
 			if result, failure = f(ctx, tx); failure != nil {
@@ -67,9 +67,11 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 
 // step decodes even a new result, so that every attempt sees the same value. execute returns the step's own error as failure, and as err the reason
 // why its outcome was not stored.
-func step[R any](ctx context.Context, steps *runSteps, name string, execute func() (_ json.RawMessage, failure, err error)) (result R, err error) {
+func step[R any](
+	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
+) (result R, err error) {
 	defer func() { steps.note(err) }()
-	saved, err := steps.begin(ctx, checkpoint.Wait{Kind: gen.StepKindStep, Name: name})
+	saved, err := steps.begin(ctx, checkpoint.Wait{Kind: kind, Name: name})
 	if err != nil {
 		return result, err
 	}
@@ -143,6 +145,11 @@ func AwaitAnySignal[R, T any](
 func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) (signal string, value R, err error) {
 	result, err := steps.wait(ctx, wait)
 	if err != nil {
+		return "", value, err
+	}
+	if result.State == gen.StepStateTimedOut {
+		err = fmt.Errorf("%w: %q", ErrSignalTimeout, wait.Name)
+		steps.note(err)
 		return "", value, err
 	}
 	if signal = wait.Name; result.Signal != nil {

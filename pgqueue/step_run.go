@@ -42,6 +42,10 @@ type runSteps struct {
 	returned    []error // by steps, sleeps and waits
 	stopped     error   // why no further step may run: the outcome of one is not known or not stored
 	unread      error   // why Progress could not load the stored value
+
+	// failedWaits are the waits for children that have returned an error since the last step or wait began. The handler has not acted
+	// on them, so they can be decided again if it ends with their errors.
+	failedWaits []failedWait
 }
 
 func init() {
@@ -132,6 +136,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.failedWaits = nil
 	if unrestored := s.unrestored.Load(); unrestored != nil {
 		return saved, *unrestored
 	}
@@ -148,7 +153,9 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 		return saved, s.stopped
 	}
 	saved, known := s.earlier.Steps[w.Name]
-	if saved.State == gen.StepStateFailed && w.Kind != gen.StepKindStep { // new code uses the name for a wait, which replaces the error
+	if saved.State == gen.StepStateFailed && hasEffect(w.Kind) { // errors are stored without the kind of their step
+		saved.Kind = w.Kind
+	} else if saved.State == gen.StepStateFailed { // new code uses the name for a wait, which replaces the error
 		saved = checkpoint.Step{Kind: w.Kind, Signals: w.Signals}
 	}
 	switch {
@@ -159,7 +166,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	case known && saved.Signals != nil && w.Signals == nil:
 		return saved, invalidArgument("name %q is already used by a wait for any signal of this task", w.Name)
 	case known && (saved.Kind != w.Kind || saved.Signals == nil && w.Signals != nil):
-		return saved, invalidArgument("name %q is already used by a %s of this task", w.Name, strings.ToLower(string(saved.Kind)))
+		return saved, invalidArgument("name %q is already used by a %s of this task", w.Name, describeKind(saved.Kind))
 	case !known && len(s.earlier.Steps)+s.added >= maxSteps:
 		return saved, invalidArgument("a task can have at most %d steps", maxSteps)
 	case !known:
@@ -187,13 +194,25 @@ func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.Sign
 	} else if len(saved.Signals) > 0 {
 		result.Signal = &saved.Signals[0]
 	}
-	switch result.State {
-	case gen.StepStateWaiting:
+	if result.State == gen.StepStateWaiting {
 		return result, s.suspend(w.Name, value(result.Delay))
-	case gen.StepStateTimedOut:
-		return result, fmt.Errorf("%w: %q", ErrSignalTimeout, w.Name)
+	}
+	return result, nil
+}
+
+// hasEffect reports whether a kind of step does something, and does not just wait.
+func hasEffect(kind gen.StepKind) bool {
+	return kind == gen.StepKindStep || kind == gen.StepKindChildren
+}
+
+func describeKind(kind gen.StepKind) string {
+	switch kind {
+	case gen.StepKindChildren:
+		return "step with children"
+	case gen.StepKindChildWait:
+		return "wait for children"
 	default:
-		return result, nil
+		return strings.ToLower(string(kind))
 	}
 }
 

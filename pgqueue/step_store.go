@@ -97,6 +97,10 @@ func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait,
 			return gen.AwaitAnySignal(ctx, db, gen.AwaitAnySignalParams{
 				TaskID: id, LeaseNumber: number, Name: w.Name, Signals: w.Signals, Timeout: w.Length, Namespace: namespace,
 			})
+		case w.Kind == gen.StepKindChildWait:
+			r, err = gen.AwaitChildren(ctx, db, gen.AwaitChildrenParams{
+				TaskID: id, LeaseNumber: number, Name: w.Name, Children: w.Children, Timeout: w.Length, Until: &w.Until, Namespace: namespace,
+			})
 		case w.Kind == gen.StepKindSleep:
 			r, err = gen.Sleep(ctx, db, gen.SleepParams{TaskID: id, LeaseNumber: number, Name: w.Name, Duration: w.Length, Namespace: namespace})
 		default:
@@ -104,6 +108,24 @@ func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait,
 		}
 		return gen.SignalWait{State: r.State, Value: r.Value, Delay: r.Delay}, err
 	})
+}
+
+// Spawn waits for busy keys between calls, because a call may be using one of the worker's connections.
+func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
+	p := gen.SpawnChildrenParams{
+		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
+	}
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		receipts, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.Receipt, error) { return gen.SpawnChildren(ctx, db, p) })
+		if !errors.Is(err, ErrRace) || !sleep(ctx, rand.N(pause)) {
+			return receipts, advise(err, s.client.db.Role, "grant_producer")
+		}
+	}
+}
+
+func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, error) {
+	p := gen.ListChildrenParams{TaskID: s.run.ID, AsOf: &wait, Namespace: &s.client.namespace}
+	return persistently(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
 }
 
 // persistently repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,

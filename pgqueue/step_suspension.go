@@ -6,7 +6,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
 )
 
@@ -54,7 +53,7 @@ func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
 			return suspended.err
 		}
 	}
-	if _, saved := s.earlier.Steps[w.Name]; saved || w.Kind != gen.StepKindStep {
+	if _, saved := s.earlier.Steps[w.Name]; saved || !hasEffect(w.Kind) {
 		return nil
 	}
 	for _, suspended := range s.suspensions {

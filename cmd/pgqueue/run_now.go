@@ -27,7 +27,7 @@ recovering service is not flooded. This can delay a task that was due sooner.`,
 					if r.Err != nil {
 						return report(operated{ID: r.TaskID, Error: new(explain(r.Err))})
 					}
-					if waits.Parse(r.WaitsFor).Kind == waits.Signal {
+					if waits.Parse(r.WaitsFor).HasTimeout() {
 						return report(operated{ID: r.TaskID, Done: "UNCHANGED", Status: pgqueue.Ready, RunAfter: &r.RunAfter, WaitsFor: r.WaitsFor})
 					}
 					return report(operated{

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/children"
 	"github.com/pgqueue/pgqueue/internal/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
@@ -20,9 +21,9 @@ func newTaskCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "task ID",
 		Short: "Show a task's payload, keys, worker and failed attempts",
-		Long: `Shows a task's payload, keys, worker, steps, failed attempts and what blocks it.
-ID is the full ID or a suffix, such as the eight digits that pgqueue tasks shows
-in a terminal.`,
+		Long: `Shows a task's payload, keys, worker, steps, children, failed attempts and what
+blocks it. ID is the full ID or a suffix, such as the eight digits that
+pgqueue tasks shows in a terminal.`,
 		Example: `  pgqueue task 1b2c3d4e
   pgqueue task --json 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e | jq .attempts`,
 		Args: oneID,
@@ -110,7 +111,10 @@ type taskOut struct {
 	Steps        []stepOut       `json:"steps"`
 	FairnessKey  *string         `json:"fairness_key"`
 	// StepErrors are the steps that failed and that the handler continued without.
-	StepErrors []stepOut `json:"step_errors"`
+	StepErrors []stepOut  `json:"step_errors"`
+	Children   []childOut `json:"children"`
+
+	childrenByStep []children.Step
 }
 
 type attemptOut struct {
@@ -164,6 +168,9 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
 	}
 	if out.Steps, out.StepErrors, err = listSteps(ctx, c, id); err != nil {
+		return err
+	}
+	if out.Children, out.childrenByStep, err = listChildren(ctx, c, id); err != nil {
 		return err
 	}
 	explained, err := c.ExplainTask(ctx, id)

@@ -91,6 +91,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	document("result", t.Result)
 	a.printSteps("steps", t.Steps)
 	a.printSteps("failed steps", t.StepErrors)
+	a.printChildren(t.childrenByStep)
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
 	}

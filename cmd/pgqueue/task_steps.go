@@ -40,8 +40,8 @@ func (a *app) printSteps(label string, steps []stepOut) {
 		label = ""
 		if message, failed := waits.StepError(pgqueue.StepInfo(s)); failed {
 			a.fact(label, "  %s", indent(message, 2))
-		} else if s.Result != nil && string(s.Result) != "null" {
-			a.fact(label, "  %s", indent(pretty(s.Result), 2))
+		} else if value := waits.StepValue(pgqueue.StepInfo(s)); value != nil {
+			a.fact(label, "  %s", indent(pretty(value), 2))
 		}
 	}
 }

@@ -35,15 +35,7 @@ begin
 	if v_after then
 		items := pgqueue._with_groups(enqueue_many.items);
 	end if;
-	begin
-		v_requests := array(
-			select jsonb_populate_record(null::pgqueue._request, i.item || v_more || jsonb_build_object('ordinal', i.ordinal))
-			from jsonb_array_elements(enqueue_many.items) with ordinality i (item, ordinal));
-	exception when data_exception then
-		-- Some time or interval can't be read. Read the items one by one, so that only the bad ones are refused.
-		v_requests := array(
-			select pgqueue._item(i.item || v_more, i.ordinal::integer) from jsonb_array_elements(enqueue_many.items) with ordinality i (item, ordinal));
-	end;
+	v_requests := pgqueue._items(enqueue_many.items, v_more);
 	v_receipts := pgqueue._batch(v_namespace, v_requests, coalesce(enqueue_many.wait, true), coalesce(enqueue_many.continue_on_conflict, false));
 	if enqueue_many.group_id is not null then
 		perform pgqueue._add_members(v_namespace, enqueue_many.group_id, v_receipts);

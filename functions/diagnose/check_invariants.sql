@@ -70,9 +70,11 @@ begin
 		union all
 		select v_namespace, 'the task that waits for a group''s members is there', m.group_id, format('a member is %s', m.task_id)
 		from pgqueue.group_member m
-		left join lateral (select t.id from pgqueue.task t where t.namespace = v_namespace and t.id = m.group_id limit 1) w on true
+		left join lateral (
+			select t.id from pgqueue.task t where t.namespace = v_namespace and t.id = coalesce(m.parent_id, m.group_id) limit 1) w on true
 		where m.namespace = v_namespace and w.id is null
 			and not exists (select from pgqueue.group_check c where c.namespace = v_namespace and c.task_id = m.group_id)
+			and not exists (select from pgqueue.step_check c where c.namespace = v_namespace and c.task_id = m.parent_id)
 		union all
 		select v_namespace, 'a RUNNING task is among the holders of its resource keys', t.id, format('not of %s', k)
 		from pgqueue.task t

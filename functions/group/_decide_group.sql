@@ -29,9 +29,7 @@ begin
 		where t.namespace = p_namespace and t.id = v_id;
 		v_member := pgqueue._find_wait(v_task.waits, 'member');
 		if not found then
-			if p_caller = 'MAINTENANCE' then
-				perform pgqueue._delete_groups(p_namespace, array[v_id]);
-			end if;
+			select w.verdict, w.woken into verdict, woken from pgqueue._wake_parent(p_namespace, p_near, p_caller, p_patience) w;
 			return;
 		elsif v_task.status = 'DISCARDED' then
 			changed := pgqueue._revive_dependent(p_namespace, v_id, v_task.waits, p_caller = 'RETRY');

@@ -18,6 +18,7 @@ declare
 	v_moved pgqueue._membership[];
 	v_followers uuid[];
 	v_left uuid[];
+	v_now timestamptz := pgqueue._now();
 begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers, count(t.superseded_by) as superseded,
 		-- Null for a task that is locked, running or superseded.
@@ -65,7 +66,7 @@ begin
 		limit p_limit
 	), changed as (
 		update pgqueue.group_member m
-		set state = s.state
+		set state = s.state, changed_at = v_now
 		from stale s
 		where m.namespace = p_namespace and m.ctid = s.place
 		returning m.group_id, m.joined_at, m.task_id

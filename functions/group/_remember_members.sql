@@ -6,13 +6,14 @@ volatile
 as $$
 declare
 	v_groups uuid[];
+	v_now timestamptz := pgqueue._now();
 begin
 	with outcome as materialized (
 		select m.place, m.state as old_state, pgqueue._member_state(d.status) as state, k.name, k.status, k.result, k.error
 		from unnest(p_tasks) d
 		cross join lateral (
 			-- The task's lock is ours, so a locked row belongs to a group that is being deleted.
-			select o.ctid as place, o.group_id, o.state from pgqueue.group_member o
+			select o.ctid as place, coalesce(o.parent_id, o.group_id) as waiting_id, o.state from pgqueue.group_member o
 			where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
 			order by o.task_id for no key update skip locked
 		) m
@@ -23,12 +24,13 @@ begin
 					order by a.lease_number desc
 					limit 1)) as error
 			from pgqueue.task g
-			where g.namespace = p_namespace and g.id = m.group_id and g.status <> 'SUCCESSFUL'
+			where g.namespace = p_namespace and g.id = m.waiting_id and g.status <> 'SUCCESSFUL'
 			limit 1
 		) k on true
 	), written as (
 		update pgqueue.group_member m
-		set state = o.state, name = o.name, status = o.status, result = o.result, error = o.error
+		set state = o.state, name = o.name, status = o.status, result = o.result, error = o.error,
+			changed_at = coalesce(case when o.state = o.old_state then m.changed_at end, v_now)
 		from outcome o
 		where m.namespace = p_namespace and m.ctid = o.place
 		returning m.group_id, o.state <> o.old_state as changed

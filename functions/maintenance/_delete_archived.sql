@@ -12,19 +12,21 @@ declare
 begin
 	if v_groups then
 		with needed as materialized (
-			select t.ctid as place, g.group_id
+			select t.ctid as place, g.id
 			from pgqueue.task_history t
 			cross join lateral (
-				select m.group_id
+				select w.id
 				from pgqueue.group_member m
-				cross join lateral (select from pgqueue.task_live w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
+				cross join lateral (
+					select o.id from pgqueue.task_live o
+					where o.namespace = p_namespace and o.id = coalesce(m.parent_id, m.group_id) and o.status in ('READY', 'RUNNING') limit 1) w
 				where m.namespace = p_namespace and m.task_id between t.id and t.id
 				order by m.task_id
 				limit 1
 			) g
 			where t.namespace = p_namespace and t.ctid = any (p_places)
 		)
-		update pgqueue.task_history t set kept_for = n.group_id from needed n where t.namespace = p_namespace and t.ctid = n.place;
+		update pgqueue.task_history t set kept_for = n.id from needed n where t.namespace = p_namespace and t.ctid = n.place;
 	end if;
 	-- Updated rows have left their places. Results can be large, so only those that a group needs are collected.
 	with gone as (
@@ -37,7 +39,8 @@ begin
 	left join lateral (
 		select g.result
 		from pgqueue.group_member m
-		cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = m.group_id limit 1) w
+		cross join lateral (
+			select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = coalesce(m.parent_id, m.group_id) limit 1) w
 		where m.namespace = p_namespace and m.task_id between g.id and g.id and w.status <> 'SUCCESSFUL' and g.result is not null
 		order by m.task_id
 		limit 1

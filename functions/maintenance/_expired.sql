@@ -35,7 +35,9 @@ begin
 		and (
 			select true
 			from pgqueue.group_member m
-			cross join lateral (select from pgqueue.task_live w where w.namespace = p_namespace and w.id = m.group_id and w.status in ('READY', 'RUNNING') limit 1) w
+			cross join lateral (
+				select from pgqueue.task_live w
+				where w.namespace = p_namespace and w.id = coalesce(m.parent_id, m.group_id) and w.status in ('READY', 'RUNNING') limit 1) w
 			where m.namespace = p_namespace and m.task_id between t.id and t.id
 			order by m.task_id
 			limit 1) is null

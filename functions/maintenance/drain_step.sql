@@ -20,6 +20,7 @@ declare
 	v_paused text[];
 	v_task_names text[];
 	v_wake record;
+	v_parent_ids uuid[];
 begin
 	select coalesce(l.queues, array['default']), l.task_names into v_queues, v_task_names
 	from pgqueue.lease l
@@ -45,11 +46,12 @@ begin
 		order by t.waits_for
 		limit 1;
 		if not found then
-			perform from pgqueue.step_check c
+			v_parent_ids := pgqueue._unchecked_parents(v_namespace);
+			perform from (select o.task_id from pgqueue.step_check o where o.namespace = v_namespace union all select unnest(v_parent_ids)) c
 			cross join lateral (
 				select o.queue, o.name, o.status from pgqueue.task_live o where o.namespace = v_namespace and o.id = c.task_id limit 1
 			) t
-			where c.namespace = v_namespace and t.status = 'READY'
+			where t.status = 'READY'
 				and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false
 			limit 1;
 		end if;

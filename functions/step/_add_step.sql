@@ -1,7 +1,8 @@
--- Adds a step to a running task that the caller has locked. Returns false if it exists. A stored error does not count: it is replaced.
+-- Adds a step to a running task that the caller locks before it commits. Returns false if it exists. A stored error does not count: it is replaced.
 create or replace function pgqueue._add_step(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_state pgqueue.step_state,
-	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null)
+	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null, p_group_id uuid default null,
+	p_until pgqueue.child_condition default null)
 returns boolean
 language plpgsql
 volatile
@@ -22,17 +23,22 @@ begin
 		from pgqueue.step s
 		where s.namespace = p_namespace and s.task_id = p_task_id;
 		insert into pgqueue.step (
-			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result, signals)
-		values (p_namespace, p_task_id, p_name, v_number, p_kind, p_state, p_lease_number, v_bytes, p_now, v_saved_at, p_deadline, p_result, p_signals)
+			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result, signals, group_id, until)
+		values (p_namespace, p_task_id, p_name, v_number, p_kind, p_state, p_lease_number, v_bytes, p_now, v_saved_at, p_deadline, p_result,
+			p_signals, p_group_id, p_until)
 		on conflict do nothing;
 		exit when found;
-		select s.kind, s.state, s.signals into v_old
+		select s.kind, s.state, s.signals, s.group_id, s.until into v_old
 		from pgqueue.step s
 		where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
 		if v_old.state <> 'FAILED' then
 			if v_old.kind <> p_kind or (v_old.signals is null) <> (p_signals is null) then
 				raise exception using errcode = '22023', message = format('name %s is already used by a %s of this task', to_jsonb(p_name),
-					case when v_old.signals is null then lower(v_old.kind::text) else 'wait for any signal' end);
+					case when v_old.signals is not null then 'wait for any signal' when v_old.until is not null then 'wait for children'
+						when v_old.group_id is not null then 'step with children' else lower(v_old.kind::text) end);
+			elsif p_until is not null and (v_old.group_id, v_old.until) <> (p_group_id, p_until) then
+				raise exception using errcode = '22023',
+					message = format('name %s is already used by a wait for other children or another condition', to_jsonb(p_name));
 			end if;
 			return false;
 		end if;

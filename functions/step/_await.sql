@@ -1,8 +1,8 @@
--- Begins a sleep or a wait for a signal, and decides it if possible. The task keeps running: its worker's snooze suspends it.
+-- Begins a sleep or a wait for a signal or children, and decides it if possible. The task keeps running: its worker's snooze suspends it.
 -- Without p_signals, the signal has the name of the wait, and a timeout closes it to senders. With them, a timeout ends only this wait.
 create or replace function pgqueue._await(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval,
-	p_signals text[] default null)
+	p_signals text[] default null, p_group_id uuid default null, p_until pgqueue.child_condition default null)
 returns pgqueue.signal_wait
 language plpgsql
 volatile
@@ -18,6 +18,7 @@ declare
 	v_signals text[];
 	v_value jsonb;
 	v_decided boolean;
+	v_met boolean;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -31,7 +32,8 @@ begin
 	end if;
 	v_now := pgqueue._now();
 	perform pgqueue._add_step(
-		p_namespace, p_task_id, p_lease_number, p_name, p_kind, 'WAITING', v_now, null, pgqueue._later(v_now, p_length), p_signals);
+		p_namespace, p_task_id, p_lease_number, p_name, p_kind, 'WAITING', v_now, null, pgqueue._later(v_now, p_length), p_signals,
+		p_group_id, p_until);
 	select s.state, s.result, s.deadline, s.signals into v_state, v_value, v_deadline, v_signals
 	from pgqueue.step s
 	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
@@ -58,9 +60,12 @@ begin
 		end if;
 		select g.value into v_value from pgqueue.signal g where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = v_generation and g.name = p_name;
 		v_decided := found;
+	elsif p_until is not null then
+		select o.met, o.outcomes into v_met, v_value from pgqueue._child_outcomes(p_namespace, p_group_id, p_until) o;
+		v_decided := v_decided or v_met;
 	end if;
 	if v_decided then
-		v_state := case when p_kind = 'SIGNAL' and v_value is null then 'TIMED_OUT' else 'DONE' end::pgqueue.step_state;
+		v_state := case when p_kind = 'SIGNAL' and v_value is null or not v_met then 'TIMED_OUT' else 'DONE' end::pgqueue.step_state;
 		v_signals := case when v_signal is null then p_signals else array[v_signal] end;
 		update pgqueue.step s
 		set state = v_state, result = v_value, signals = v_signals, saved_at = v_now, lease_number = p_lease_number

@@ -1,4 +1,5 @@
--- Makes a suspended task, which the caller has locked, due now if its signal has arrived, and otherwise by its deadline. Returns the queues to notify.
+-- Makes a suspended task, which the caller has locked, due now if its signal or children are there, and otherwise by its deadline.
+-- Returns the queues to notify.
 create or replace function pgqueue._resume(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns setof text
 language plpgsql

@@ -17,16 +17,23 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('delete_step_errors', delete_step_errors.namespace);
 	v_deleted integer;
+	v_reopened integer;
 begin
 	perform pgqueue._hold_steps(v_namespace, delete_step_errors.task_id, delete_step_errors.lease_number);
 	delete from pgqueue.step s
 	where s.namespace = v_namespace and s.task_id = delete_step_errors.task_id and s.state = 'FAILED'
 		and (delete_step_errors.names is null or s.name = any (delete_step_errors.names));
 	get diagnostics v_deleted = row_count;
-	return v_deleted;
+	update pgqueue.step s
+	set state = 'WAITING', result = null, saved_at = null, lease_number = 0
+	where s.namespace = v_namespace and s.task_id = delete_step_errors.task_id and s.name = any (delete_step_errors.names)
+		and s.kind = 'CHILD_WAIT' and s.state <> 'WAITING';
+	get diagnostics v_reopened = row_count;
+	return v_deleted + v_reopened;
 end
 $$;
 comment on function pgqueue.delete_step_errors is
-'Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt because of such an error. It never deletes a result.
+'Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt because of such an error. It never deletes a step''s result.
+A wait for children that is listed in names is reopened and counted, so that await_children decides it again. It keeps its deadline.
 task_id, lease_number: from claim. names: the steps; default all. namespace: default ''default''.
 Errors: PQ011 the task is no longer running under this lease number.';

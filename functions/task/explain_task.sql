@@ -22,4 +22,4 @@ begin
 end
 $$;
 comment on function pgqueue.explain_task is
-'Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default ''default''.';
+'Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason sleep NAME, signal NAME or children NAME, which task_view does not show. Returns no row for an unknown task. namespace: default ''default''.';

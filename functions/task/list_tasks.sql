@@ -33,4 +33,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_tasks is
-'Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be sleep NAME or signal NAME. For full details, use get_task and list_attempts. namespace: default ''default''.';
+'Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default ''default''.';

@@ -43,5 +43,5 @@ begin
 end
 $$;
 comment on function pgqueue.reschedule is
-'Changes a READY task''s due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the current value. If the task sleeps or waits for a signal, the new time becomes the end of the sleep or the deadline. Repeating the original request with its window key still returns this task.
+'Changes a READY task''s due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or the deadline. Repeating the original request with its window key still returns this task.
 Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.';

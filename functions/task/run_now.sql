@@ -47,7 +47,7 @@ begin
 		for no key update skip locked;
 		v_signal := case when v_suspended then (
 			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w
-			having bool_and(w.kind = 'SIGNAL' and not w.decided)) end;
+			having bool_and(w.kind <> 'SLEEP' and not w.decided)) end;
 		if not found then
 			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
 		elsif v_signal is not null then
@@ -81,6 +81,6 @@ begin
 end
 $$;
 comment on function pgqueue.run_now is
-'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal keeps its deadline. It skips tasks in other states and tasks that another transaction has locked.
+'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other states and tasks that another transaction has locked.
 task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
 Errors: 22023 bad argument.';

@@ -43,6 +43,7 @@ declare
 	failed uuid;
 	asleep uuid;
 	signalled uuid;
+	spawner uuid;
 	open_group uuid;
 begin
 	perform set_config('scenario.ahead', '-10 minutes', true);
@@ -60,6 +61,9 @@ begin
 	running2 := scenario.start(ns, lease, '{}');
 	perform scenario.start(ns, healthy, jsonb_build_object('active_key', 'theirs', 'resource_keys', '["theirs"]'::jsonb, 'group_id', parent));
 	perform pgqueue.seal_group(parent, namespace => ns);
+	spawner := scenario.start(ns, healthy, '{}');
+	perform pgqueue.spawn_children(spawner, 1, 'children',
+		'[{"task_name": "t", "active_key": "mine"}, {"task_name": "t", "active_key": "theirs"}]', namespace => ns);
 	perform scenario.add(ns, jsonb_build_object('active_key', k, 'on_duplicate', 'LATEST')),
 		scenario.add(ns, jsonb_build_object('resource_keys', jsonb_build_array(k), 'queue', 'blocked'))
 	from unnest('{mine,theirs}'::text[]) k;
@@ -71,6 +75,10 @@ begin
 	open_group := (pgqueue.open_group('{"task_name": "t", "queue": "shared"}', ns)).task_id;
 	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
 	perform scenario.add(ns, jsonb_build_object('active_key', k, 'group_id', open_group)) from unnest('{reused,held}'::text[]) k;
+
+	-- A suspended parent of both workers' running tasks, and a running parent.
+	perform pgqueue.await_children(spawner, 1, 'first', 'children', '1 day', 'FIRST', ns), pgqueue.snooze(spawner, 1, '1 day', ns);
+	perform pgqueue.spawn_children(running, 1, 'children', '[{"task_name": "t", "queue": "shared"}]', namespace => ns);
 
 	failed := scenario.start(ns, healthy, '{"max_attempts": 1, "active_key": "failed"}');
 	perform pgqueue.fail(failed, 1, 'boom', namespace => ns);

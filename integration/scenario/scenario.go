@@ -75,6 +75,11 @@ var arguments = map[string][]string{
 	"delete_step_errors": {`'{running}', 1`},
 	"await_any_signal":   {`'{running}', 1, 'round', array['go', 'stop'], '1 hour'`},
 
+	"spawn_children":  {`'{running}', 1, 'more', '[{"task_name": "t"}, {"task_name": "t", "active_key": "reused"}]'`},
+	"await_children":  {`'{running}', 1, 'all', 'children', '1 hour'`, `'{running}', 1, 'first', 'children', '0', 'FIRST'`},
+	"list_children":   {`'{running}'`},
+	"list_namespaces": {``},
+
 	"reap_lost":     {``},
 	"release_stale": {``},
 	"archive_step":  {``},

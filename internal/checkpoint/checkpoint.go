@@ -21,13 +21,16 @@ type Step struct {
 	Signals []string `json:"signals"`
 }
 
-// Wait is a sleep or a wait for signals.
+// Wait is a sleep or a wait for signals or children.
 type Wait struct {
 	Kind   gen.StepKind
 	Name   string
 	Length time.Duration
 	// Signals is set for await_any_signal.
 	Signals []string
+	// Children and Until are set for await_children.
+	Children string
+	Until    gen.ChildCondition
 }
 
 // State is what earlier attempts have stored.
@@ -43,9 +46,12 @@ type Store interface {
 	Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error)
 	SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error)
 	SaveError(ctx context.Context, name string, failure json.RawMessage) error
-	// DeleteErrors deletes all errors if names is nil.
+	// DeleteErrors deletes all errors if names is nil. It reopens the waits for children among names.
 	DeleteErrors(ctx context.Context, names []string) error
 	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
+	Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error)
+	// Children returns the children of a wait as they were when it ended.
+	Children(ctx context.Context, wait string) ([]gen.ChildTask, error)
 }
 
 // Run calls the handler of a *pgqueue.Task that has no worker, with its steps in store. Package pgqueue sets it.

@@ -38,13 +38,16 @@ type Memory struct {
 	sizes      map[string]int
 	signals    map[string]json.RawMessage
 	sent       []string // the signals' names, in order
+	children   map[string][]*Child
+	outcomes   map[string][]gen.ChildTask // by wait
+	ended      int                        // children
 }
 
 // NewMemory returns an empty store.
 func NewMemory(generation uuid.UUID) *Memory {
 	return &Memory{
 		generation: generation, steps: map[string]Step{}, deadlines: map[string]time.Duration{}, sizes: map[string]int{},
-		signals: map[string]json.RawMessage{},
+		signals: map[string]json.RawMessage{}, children: map[string][]*Child{}, outcomes: map[string][]gen.ChildTask{},
 	}
 }
 
@@ -102,6 +105,11 @@ func (m *Memory) DeleteErrors(_ context.Context, names []string) error {
 	maps.DeleteFunc(m.steps, func(name string, step Step) bool {
 		return step.State == gen.StepStateFailed && (names == nil || slices.Contains(names, name))
 	})
+	for _, name := range names {
+		if m.steps[name].Kind == gen.StepKindChildWait {
+			m.steps[name] = Step{Kind: gen.StepKindChildWait, State: gen.StepStateWaiting}
+		}
+	}
 	return nil
 }
 
@@ -142,9 +150,10 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		if wait.Signals != nil {
 			result.Signal, step.Signals = new(m.sent[first]), []string{m.sent[first]}
 		}
+	case wait.Kind == gen.StepKindChildWait && m.checkChildren(wait):
 	case left > 0:
 		result.State, result.Delay = gen.StepStateWaiting, &left
-	case wait.Kind == gen.StepKindSignal:
+	case wait.Kind != gen.StepKindSleep:
 		result.State = gen.StepStateTimedOut
 	}
 	step.State, step.Result = result.State, result.Value

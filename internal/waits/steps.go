@@ -19,12 +19,26 @@ func StepError(s gen.TaskStep) (message string, failed bool) {
 	return stored.Message, true
 }
 
+// StepValue returns the result of a step or the value of a signal, or nil if there is none to show.
+func StepValue(s gen.TaskStep) json.RawMessage {
+	if s.Kind == gen.StepKindChildren || s.Kind == gen.StepKindChildWait || string(s.Result) == "null" {
+		return nil
+	}
+	return s.Result
+}
+
+var childWaitStates = map[gen.StepState]string{gen.StepStateWaiting: "began", gen.StepStateDone: "ended", gen.StepStateTimedOut: "timed out"}
+
 // DescribeStep returns the text and time of a row of list_steps in a task's timeline.
 func DescribeStep(s gen.TaskStep) (text string, at time.Time) {
 	format := "Step %q saved"
 	switch sleep := s.Kind == gen.StepKindSleep; {
 	case s.State == gen.StepStateFailed:
 		format = "Step %q failed"
+	case s.Kind == gen.StepKindChildren:
+		format = "Children %q spawned"
+	case s.Kind == gen.StepKindChildWait:
+		format = "Wait for children %q " + childWaitStates[s.State]
 	case s.State == gen.StepStateWaiting && sleep:
 		format = "Sleep %q began"
 	case sleep:

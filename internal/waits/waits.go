@@ -24,6 +24,7 @@ const (
 	GroupEnd                 // group ID end
 	Sleep                    // sleep NAME
 	Signal                   // signal NAME
+	Children                 // children NAME
 )
 
 // Reason is one thing that a task waits for.
@@ -55,6 +56,8 @@ func Parse(waitsFor *string) Reason {
 		return Reason{Kind: Sleep, text: "the end of sleep " + rest}
 	case "signal":
 		return Reason{Kind: Signal, text: *waitsFor}
+	case "children":
+		return Reason{Kind: Children, text: "its children (" + rest + ")"}
 	}
 	subject, state, _ := strings.Cut(rest, " ")
 	kind := kinds[[2]string{word, state}]
@@ -80,6 +83,9 @@ func ParseAll(waitsFor []string) []Reason {
 func (r Reason) OfGroup() bool {
 	return r.Kind == Member || r.Kind == GroupOpen || r.Kind == GroupSuccess || r.Kind == GroupEnd
 }
+
+// HasTimeout reports whether the task's due time is the deadline of a wait, which run_now does not change.
+func (r Reason) HasTimeout() bool { return r.Kind == Signal || r.Kind == Children }
 
 // NamesOtherTask reports whether ID is a task other than the waiting one.
 func (r Reason) NamesOtherTask() bool { return r.Kind == Task || r.Kind == Member }

@@ -55,6 +55,13 @@ func (s *crashingStore) DeleteErrors(ctx context.Context, names []string) error 
 	return s.Store.DeleteErrors(ctx, names)
 }
 
+func (s *crashingStore) Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
+	if s.lost(name) {
+		return nil, pgqueue.ErrLeaseLost
+	}
+	return s.Store.Spawn(ctx, name, items)
+}
+
 func (s *crashingStore) Wait(ctx context.Context, wait checkpoint.Wait) (gen.SignalWait, error) {
 	if s.lost(wait.Name) {
 		return gen.SignalWait{}, pgqueue.ErrLeaseLost

@@ -25,6 +25,8 @@ type DrainOptions struct {
 	AllowPanics bool
 	// TimeOutSignals makes waits for signals time out, and implies Delayed. Otherwise those tasks keep waiting.
 	TimeOutSignals bool
+	// TimeOutChildren makes waits for children time out once nothing else is left to run, and implies Delayed.
+	TimeOutChildren bool
 }
 
 // Outcomes has one entry per attempt, in the order in which they were stored.
@@ -58,13 +60,13 @@ func DrainWith(t testing.TB, worker *pgqueue.Worker, options DrainOptions) Outco
 				t.Fatalf("pgqueuetest: task %s (%s): %v\n%s", o.Name, o.TaskID, o.Err, o.Stack)
 			}
 		}
-		if !options.Delayed && !options.TimeOutSignals || round > 0 && len(ran) == 0 {
+		if !options.Delayed && !options.TimeOutSignals && !options.TimeOutChildren || round > 0 && len(ran) == 0 {
 			return r.outcomes
 		}
 		if limit := cmp.Or(options.MaxRounds, 100); round > limit {
 			t.Fatalf("pgqueuetest: task %s still runs after %d rounds of delayed tasks", ran[0].Name, limit)
 		}
-		if err := makeDue(t.Context(), r.worker, options.TimeOutSignals); err != nil {
+		if err := makeDue(t.Context(), r.worker, options); err != nil {
 			t.Fatalf("pgqueuetest: %v", err)
 		}
 	}
@@ -88,7 +90,7 @@ func (r *recorder) Ended(a observe.Attempt) {
 }
 
 // makeDue reschedules the worker's tasks that wait only for their start time.
-func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
+func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error {
 	var tasks []gen.TaskSummary
 	find := gen.FindTasksParams{Statuses: []string{string(pgqueue.Ready)}, Namespace: &w.Namespace}
 	for more := true; more; more = find.Before != nil {
@@ -104,16 +106,9 @@ func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 	}
 	slices.Reverse(tasks) // oldest first
 	slices.SortStableFunc(tasks, func(a, b gen.TaskSummary) int { return a.RunAfter.Compare(b.RunAfter) })
-	for _, task := range tasks {
-		served := slices.Contains(w.Queues, task.Queue) || slices.Contains(w.Queues, "*")
-		handled := w.TaskNames == nil || slices.Contains(w.TaskNames, task.Name)
-		kind := waits.Parse(task.WaitsFor).Kind
-		timed := kind == waits.None || kind == waits.Sleep || kind == waits.Signal && timeOutSignals
-		if !served || !handled || !timed {
-			continue
-		}
+	for _, task := range toMakeDue(tasks, w, options) {
 		var err error
-		if kind == waits.Sleep { // the task may also wait for a signal, which rescheduling would time out
+		if waits.Parse(task.WaitsFor).Kind == waits.Sleep { // the task may also wait for a signal, which rescheduling would time out
 			_, err = gen.RunNow(ctx, w.DB, gen.RunNowParams{TaskIDs: []pgqueue.TaskID{task.ID}, Namespace: &w.Namespace})
 		} else {
 			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})
@@ -123,4 +118,23 @@ func makeDue(ctx context.Context, w observe.Worker, timeOutSignals bool) error {
 		}
 	}
 	return nil
+}
+
+func toMakeDue(tasks []gen.TaskSummary, w observe.Worker, options DrainOptions) (timed []gen.TaskSummary) {
+	var parents []gen.TaskSummary
+	for _, task := range tasks {
+		served := slices.Contains(w.Queues, task.Queue) || slices.Contains(w.Queues, "*")
+		handled := w.TaskNames == nil || slices.Contains(w.TaskNames, task.Name)
+		switch kind := waits.Parse(task.WaitsFor).Kind; {
+		case !served || !handled:
+		case kind == waits.None || kind == waits.Sleep || kind == waits.Signal && options.TimeOutSignals:
+			timed = append(timed, task)
+		case kind == waits.Children && options.TimeOutChildren:
+			parents = append(parents, task)
+		}
+	}
+	if timed == nil {
+		return parents
+	}
+	return timed
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Task runs a handler repeatedly without a worker or database, and keeps its steps, signals and progress in memory.
+// Task runs a handler repeatedly without a worker or database, and keeps its steps, signals, children and progress in memory.
 type Task[T any] struct {
 	t       testing.TB
 	handler func(context.Context, *pgqueue.Task[T]) error
@@ -42,14 +42,16 @@ func NewTask[T any](
 	return &Task[T]{t: t, handler: handler, next: first, timeout: r.Timeout, memory: checkpoint.NewMemory(first.ID)}
 }
 
-// Run runs the handler once more. If it sleeps or waits for a signal, the outcome is Snoozed, with the remaining time as Delay.
+// Run runs the handler once more. If it sleeps or waits, the outcome is Snoozed, with the remaining time as Delay.
+// A run after the last attempt stands for an operator's retry, which adds one attempt.
 func (k *Task[T]) Run() Outcome {
 	k.t.Helper()
 	return k.run(k.memory)
 }
 
 // Crash is like Run, but the worker dies at the named step, sleep or wait. A [pgqueue.Step] has had its effect, and its result is lost; a
-// [pgqueue.StepTx] is rolled back. That call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err.
+// [pgqueue.StepTx] or [pgqueue.SpawnChildren] is rolled back.
+// That call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err.
 // Its Status is READY, or LOST after the last attempt. The test fails if the handler does not try to store anything under that name.
 func (k *Task[T]) Crash(name string) Outcome {
 	k.t.Helper()
@@ -68,6 +70,7 @@ func (k *Task[T]) Crash(name string) Outcome {
 
 func (k *Task[T]) run(store checkpoint.Store) Outcome {
 	k.t.Helper()
+	k.next.MaxAttempts = max(k.next.MaxAttempts, k.next.Attempt)
 	task := new(k.next)
 	if err := json.Unmarshal(task.Payload, &task.Args); err != nil {
 		k.t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
@@ -96,8 +99,12 @@ func (k *Task[T]) Signal(name string, value any) pgqueue.SignalDisposition {
 	return k.memory.Signal(name, k.encode(value))
 }
 
-// Advance moves the clock of the task's sleeps and deadlines, which otherwise stands still.
-func (k *Task[T]) Advance(d time.Duration) { k.memory.Advance(d) }
+// Advance moves the clock of the task's sleeps and deadlines, which otherwise stands still. It moves CreatedAt back
+// by as much, so that time.Since(task.CreatedAt) grows too.
+func (k *Task[T]) Advance(d time.Duration) {
+	k.memory.Advance(d)
+	k.next.CreatedAt = k.next.CreatedAt.Add(-d)
+}
 
 // SaveStep stores a step's result, so that the handler skips the step.
 func (k *Task[T]) SaveStep(name string, result any) {

@@ -55,7 +55,7 @@ func Drain(t testing.TB, worker *pgqueue.Worker) {
 }
 
 // RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state, with args
-// if given. It returns the newest match. db is a pool or the enqueuing transaction.
+// if given. It returns the newest match. db is a pool or the enqueuing transaction; for another namespace, see [InNamespace].
 func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) pgqueue.TaskInfo {
 	t.Helper()
 	found, others := find(t, db, taskType, args)
@@ -65,12 +65,44 @@ func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskT
 	return *found
 }
 
-// RequireNotEnqueued is the opposite of RequireEnqueued.
+// RequireNotEnqueued is the opposite of RequireEnqueued. If the "default" namespace has no tasks at all, the application
+// probably uses another one, so it checks all others too, unless db comes from [InNamespace].
 func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) {
 	t.Helper()
 	if found, _ := find(t, db, taskType, args); found != nil {
 		t.Fatalf("pgqueuetest: task %s%s is enqueued: %s, %s", taskType.Name(), with(args), found.ID, found.Status)
 	}
+	for _, namespace := range namespacesInsteadOfDefault(t, db) {
+		if found, _ := find(t, InNamespace(db, namespace), taskType, args); found != nil {
+			t.Fatalf("pgqueuetest: task %s%s is enqueued in namespace %q: %s, %s; to check only one namespace, use InNamespace",
+				taskType.Name(), with(args), namespace, found.ID, found.Status)
+		}
+	}
+}
+
+// InNamespace makes [RequireEnqueued] and [RequireNotEnqueued] check this namespace, such as client.Namespace().
+func InNamespace(db pgqueue.DB, namespace string) pgqueue.DB { return namespaced{db, namespace} }
+
+type namespaced struct {
+	pgqueue.DB
+
+	namespace string
+}
+
+func namespacesInsteadOfDefault(t testing.TB, db pgqueue.DB) []string {
+	t.Helper()
+	if _, chosen := db.(namespaced); chosen {
+		return nil
+	}
+	page, err := gen.FindTasks(t.Context(), db, gen.FindTasksParams{MaxTasks: new(1)})
+	var namespaces []string
+	if err == nil && len(page.TaskIDs) == 0 {
+		namespaces, err = gen.ListNamespaces(t.Context(), db)
+	}
+	if err != nil {
+		t.Fatalf("pgqueuetest: %v", err)
+	}
+	return namespaces
 }
 
 func with[T any](args []T) string {
@@ -88,15 +120,19 @@ func with[T any](args []T) string {
 func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args []T) (found *pgqueue.TaskInfo, others string) {
 	t.Helper()
 	name := taskType.Name()
+	var namespace *string
+	if chosen, ok := db.(namespaced); ok {
+		namespace = &chosen.namespace
+	}
 	var before *uuid.UUID
 	var payloads []string
 	for {
-		page, err := gen.FindTasks(t.Context(), db, gen.FindTasksParams{TaskName: &name, Before: before})
+		page, err := gen.FindTasks(t.Context(), db, gen.FindTasksParams{TaskName: &name, Before: before, Namespace: namespace})
 		if err != nil {
 			t.Fatalf("pgqueuetest: %v", err)
 		}
 		for _, id := range page.TaskIDs {
-			tasks, err := gen.GetTask(t.Context(), db, gen.GetTaskParams{TaskID: id})
+			tasks, err := gen.GetTask(t.Context(), db, gen.GetTaskParams{TaskID: id, Namespace: namespace})
 			if err != nil {
 				t.Fatalf("pgqueuetest: %v", err)
 			}

@@ -70,10 +70,10 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	e.Title, e.At = waits.DescribeStep(s)
 	if message, failed := waits.StepError(s); failed {
 		e.Error = message
-	} else if len(s.Result) > shown {
-		e.Value = strings.ToValidUTF8(string(s.Result[:shown]), "") + "…"
-	} else if string(s.Result) != "null" {
-		e.Value = string(s.Result)
+	} else if value := waits.StepValue(s); len(value) > shown {
+		e.Value = strings.ToValidUTF8(string(value[:shown]), "") + "…"
+	} else {
+		e.Value = string(value)
 	}
 	return e
 }
@@ -86,7 +86,7 @@ func outcome(t *pgqueue.TaskInfo) event {
 		if reason := waits.Parse(t.WaitsFor); reason.OfGroup() {
 			e.Title = fmt.Sprintf("Waits for its group, attempt %d of %d", t.Attempt+1, t.MaxAttempts)
 			e.Note = reason.Describe(t.Status)
-		} else if reason.Kind == waits.Signal || reason.Kind == waits.Sleep {
+		} else if reason.HasTimeout() || reason.Kind == waits.Sleep {
 			e.Title = fmt.Sprintf("Waits for %s until", reason)
 		} else if reason.Kind != waits.None {
 			e.Title = fmt.Sprintf("Waits for %s, attempt %d of %d", reason, t.Attempt+1, t.MaxAttempts)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/children"
 	"github.com/pgqueue/pgqueue/internal/limits"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
@@ -31,6 +32,7 @@ type taskData struct {
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
 	Group     group.Group
+	Children  []children.Step
 	Graph     graph
 	Documents []document
 	Actions   []action
@@ -90,7 +92,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		info.WaitsFor = &explained.WaitsFor[0]
 	}
 	data.Events, data.KeptBack = story(info, attempts, steps), blocking
-	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).Kind == waits.Signal {
+	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).HasTimeout() {
 		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
 	}
 	connected, err := s.client.Dependencies(r.Context(), id)
@@ -99,6 +101,9 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	}
 	data.Graph = layOut(connected)
 	if data.Group, err = group.Read(r.Context(), s.client, id); err != nil {
+		return view{}, err
+	}
+	if data.Children, err = children.Read(r.Context(), s.client, id); err != nil {
 		return view{}, err
 	}
 	if info.ActiveKey != nil {

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/internal/children"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+type childOut struct {
+	Step    string             `json:"step"`
+	Ordinal int                `json:"ordinal"`
+	ID      pgqueue.TaskID     `json:"id"`
+	Name    *string            `json:"name"`
+	Status  pgqueue.TaskStatus `json:"status"`
+	Error   *string            `json:"error"`
+}
+
+// listChildren returns a task's children for JSON, and grouped by step for the terminal.
+func listChildren(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) ([]childOut, []children.Step, error) {
+	steps, err := children.Read(ctx, c, id)
+	all := []childOut{}
+	for _, step := range steps {
+		for i, m := range step.Members {
+			all = append(all, childOut{step.Name, i + 1, m.TaskID, m.Name, m.Status, m.Error})
+		}
+	}
+	return all, steps, err
+}
+
+func (a *app) printChildren(steps []children.Step) {
+	label := "children"
+	for _, step := range steps {
+		var counts []string
+		for _, count := range step.Counts() {
+			counts = append(counts, fmt.Sprint(count.Number, " ", count.Status))
+		}
+		a.fact(label, "%q: %s", step.Name, strings.Join(counts, ", "))
+		label = ""
+		for _, m := range step.Shown() {
+			name := ""
+			if m.Name != nil {
+				name = " " + printable(*m.Name)
+			}
+			a.fact("", "  %s %s%s", m.TaskID, m.Status, name)
+			if m.Error != nil {
+				a.fact("", "    %s", indent(printable(*m.Error), 4))
+			}
+		}
+		if hidden := step.Hidden(); hidden > 0 {
+			a.fact("", "  and %d more; --json lists all", hidden)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+-- Deletes the steps and signals of tasks that were deleted or start over, and the groups of their children.
+create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
+returns void
+language plpgsql
+volatile
+strict
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_groups uuid[];
+begin
+	with gone as (
+		delete from pgqueue.step s
+		where s.namespace = p_namespace and s.ctid = any (array(
+			select k.place
+			from unnest(p_task_ids) i (id)
+			cross join lateral (select o.ctid as place from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id offset 0) k))
+		returning s.group_id, s.kind
+	)
+	select array_agg(g.group_id) into v_groups from gone g where g.kind = 'CHILDREN';
+	if v_groups is not null then
+		perform pgqueue._delete_groups(p_namespace, v_groups);
+	end if;
+	delete from pgqueue.signal s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.place
+		from unnest(p_task_ids) i (id)
+		cross join lateral (select o.ctid as place from pgqueue.signal o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+end
+$$;

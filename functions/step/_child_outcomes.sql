@@ -1,0 +1,25 @@
+-- Whether the condition of a wait for children is met, and what the wait stores if it ends now, from a single snapshot.
+-- outcomes has "first", the ordinal of the child that met the condition, and "others", the children that have not succeeded by ordinal.
+-- Only those can still change.
+create or replace function pgqueue._child_outcomes(
+	p_namespace text, p_group_id uuid, p_until pgqueue.child_condition, out met boolean, out outcomes jsonb)
+returns record
+language plpgsql
+stable
+as $$
+begin
+	select k.pending = 0 or k.first is not null, jsonb_build_object('first', k.first, 'others', coalesce(k.others, '{}'))
+	into met, outcomes
+	from (
+		select count(*) filter (where c.ended_at is null) as pending,
+			(array_agg(c.ordinal order by c.ended_at, c.ordinal) filter (
+				where p_until = 'FIRST' and c.ended_at is not null or p_until = 'FIRST_SUCCESS' and c.status = 'SUCCESSFUL'))[1] as first,
+			jsonb_object_agg(c.ordinal, jsonb_build_object('task_id', c.task_id, 'status', c.status, 'error', left(c.error, c.error_length)))
+				filter (where c.status is distinct from 'SUCCESSFUL') as others
+		from (
+			select o.*, (1000000 / greatest(count(o.error) over (), 1))::integer as error_length
+			from pgqueue._children(p_namespace, p_group_id, false) o
+		) c
+	) k;
+end
+$$;

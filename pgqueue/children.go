@@ -1,0 +1,294 @@
+package pgqueue
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"sync/atomic"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+)
+
+const (
+	maxChildren = 10_000
+	// maxChildrenNameBytes leaves room for what the names of the waits add.
+	maxChildrenNameBytes = 175
+)
+
+// ErrChildTimeout is returned by the waits of [Children] if the deadline came first. The children keep running.
+var ErrChildTimeout = errors.New("pgqueue: timed out waiting for children")
+
+// Children are the tasks of one [SpawnChildren] call. R is the type of their results.
+//
+// A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later runs get
+// the same outcome, even if a child has finished or was retried since. The exception is a wait whose error the handler returns without
+// starting another step or wait: the next attempt checks the children again, so retrying a failed child repairs its parent.
+//
+// A handler can wait several times, as after a timeout. The calls of each method are told apart by their order, so do not call one
+// method concurrently.
+type Children[R any] struct {
+	// IDs has the task of each request. Requests with the same key have the same task.
+	IDs []TaskID
+
+	steps                    *runSteps
+	name                     string
+	all, first, firstSuccess atomic.Int32
+}
+
+// Child is the outcome of a child when a wait ended.
+type Child[R any] struct {
+	// Index is the position of its request.
+	Index  int
+	ID     TaskID
+	Status TaskStatus
+	// Result is the value that it passed to SetResult, if Err is nil.
+	Result R
+	// Err wraps ErrUnsuccessful and has the child's last error, or wraps ErrChildTimeout if the child had not finished.
+	Err error
+}
+
+// SpawnChildren enqueues up to 10,000 tasks exactly once, as a named step. R is the type of their results; use struct{} to ignore them.
+//
+//	children, err := pgqueue.SpawnChildren[string](ctx, task, "resize", resize.Requests(sizes)...)
+//	if err != nil {
+//		return err
+//	}
+//	images, err := children.AwaitAll(ctx, time.Hour)
+//
+// Later runs ignore requests and get the first run's children. To match results to inputs by position, build the requests from
+// task.Args or a step's result, and not by ranging over a map.
+//
+// Keys apply as usual, so an existing task can become a child, and several parents can share one. Children are not cancelled with their
+// parent. If a request is rejected, none is enqueued, and the error is handled like that of a [Step]. name has at most 175 bytes.
+// The worker's role needs grant_producer too.
+func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, requests ...Request) (*Children[R], error) {
+	if len(name) > maxChildrenNameBytes {
+		return nil, invalidArgument("name is %q, it must have at most %d bytes", clip([]byte(name)), maxChildrenNameBytes)
+	}
+	steps := task.steps()
+	ids, err := step[[]TaskID](ctx, steps, gen.StepKindChildren, name, func() (json.RawMessage, error, error) {
+		return steps.spawn(ctx, task.client, name, requests)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Children[R]{IDs: ids, steps: steps, name: name}, nil
+}
+
+// spawn returns the children's IDs. It returns a failure only if nothing was enqueued, because the handler may then take another branch.
+func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
+	if len(requests) > maxChildren {
+		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
+	}
+	ids, maybeStored := []TaskID{}, false
+	send := func(ctx context.Context, requests []Request) ([]Outcome, error) {
+		items, err := childItems(requests)
+		if err != nil {
+			return nil, err
+		}
+		receipts, err := s.store.Spawn(ctx, name, items)
+		maybeStored = maybeStored || !rejectedRequest(err)
+		ids = ids[:0]
+		for _, r := range receipts {
+			ids = append(ids, value(r.TaskID))
+		}
+		return outcomesFrom(receipts, wrap(err))
+	}
+	if client == nil || len(requests) == 0 {
+		_, err = send(ctx, requests)
+	} else {
+		_, err = client.through(ctx, requests, client.hooks.wrapBatch(send))
+	}
+	switch {
+	case err != nil && maybeStored:
+		return nil, nil, err
+	case err != nil:
+		return nil, err, nil
+	case !maybeStored:
+		return nil, errors.New("pgqueue: a middleware did not enqueue the children"), nil
+	}
+	text, err := marshal("result", ids)
+	return text, nil, err
+}
+
+// rejectedRequest reports whether an enqueue failed because of what it asked for.
+func rejectedRequest(err error) bool {
+	var rejected *Error
+	return unstorable(err) || errors.As(wrap(err), &rejected) && rejected.Code >= "PQ001" && rejected.Code <= "PQ007"
+}
+
+func childItems(requests []Request) (json.RawMessage, error) {
+	items := make([]map[string]any, len(requests))
+	for i, r := range requests {
+		if r.GroupID != (TaskID{}) || r.NoWait {
+			return nil, invalidArgument("item %d: a child cannot have GroupID (WithGroup) or NoWait", i+1)
+		}
+		var err error
+		if items[i], err = r.item(); err != nil {
+			return nil, fmt.Errorf("item %d: %w", i+1, err)
+		}
+	}
+	return marshal("children", items)
+}
+
+// AwaitAll waits until every child has finished, and returns them in the order of their requests. It returns ErrUnsuccessful if one did not
+// succeed, or ErrChildTimeout. With these two errors it also returns the children, so that the handler can use partial results.
+func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Child[R], error) {
+	name := c.waitName("all", &c.all)
+	rows, timedOut, err := c.await(ctx, name, gen.ChildConditionAll, timeout)
+	if err != nil {
+		return nil, err
+	}
+	children := make([]Child[R], len(rows))
+	for i, row := range rows {
+		if children[i], err = decodeChild[R](row); err != nil {
+			return nil, c.steps.childWaitFailed(name, err)
+		}
+	}
+	return children, c.steps.childWaitFailed(name, c.summary(rows, timedOut))
+}
+
+// AwaitFirst waits until one child has finished and returns it, with its Err as the error. The others keep running. It returns
+// ErrChildTimeout if none finishes in time, and ErrUnsuccessful if there are no children.
+func (c *Children[R]) AwaitFirst(ctx context.Context, timeout time.Duration) (Child[R], error) {
+	return c.awaitOne(ctx, c.waitName("first", &c.first), gen.ChildConditionFirst, timeout)
+}
+
+// AwaitFirstSuccess is like AwaitFirst, but skips children that fail. It returns ErrUnsuccessful once none is left.
+func (c *Children[R]) AwaitFirstSuccess(ctx context.Context, timeout time.Duration) (Child[R], error) {
+	return c.awaitOne(ctx, c.waitName("first success", &c.firstSuccess), gen.ChildConditionFirstSuccess, timeout)
+}
+
+func (c *Children[R]) awaitOne(ctx context.Context, name string, until gen.ChildCondition, timeout time.Duration) (child Child[R], err error) {
+	rows, timedOut, err := c.await(ctx, name, until, timeout)
+	if err != nil {
+		return child, err
+	}
+	for _, row := range rows {
+		if row.First {
+			if child, err = decodeChild[R](row); err == nil {
+				err = child.Err
+			}
+			return child, c.steps.childWaitFailed(name, err)
+		}
+	}
+	if err = c.summary(rows, timedOut); err == nil {
+		err = fmt.Errorf("pgqueue: %w: step %q has no children", ErrUnsuccessful, c.name)
+	}
+	return child, c.steps.childWaitFailed(name, err)
+}
+
+func (c *Children[R]) waitName(condition string, calls *atomic.Int32) string {
+	if n := calls.Add(1); n > 1 {
+		return fmt.Sprintf("%s of %s (%d)", condition, c.name, n)
+	}
+	return condition + " of " + c.name
+}
+
+// await returns the children as they were when the wait ended.
+func (c *Children[R]) await(
+	ctx context.Context, name string, until gen.ChildCondition, timeout time.Duration,
+) (rows []ChildInfo, timedOut bool, err error) {
+	result, err := c.steps.wait(ctx, checkpoint.Wait{Kind: gen.StepKindChildWait, Name: name, Length: timeout, Children: c.name, Until: until})
+	if err != nil {
+		return nil, false, err
+	}
+	rows, err = c.steps.store.Children(ctx, name)
+	if err == nil && len(rows) != len(c.IDs) {
+		err = fmt.Errorf("found %d of %d", len(rows), len(c.IDs))
+	}
+	if err != nil {
+		err = c.steps.stop(fmt.Errorf("pgqueue: read the children of step %q: %w", c.name, err))
+		c.steps.note(err)
+		return nil, false, err
+	}
+	return rows, result.State == gen.StepStateTimedOut, nil
+}
+
+// summary returns the error for children that have not all succeeded. After a timeout it does not wrap their failures, so that a handler
+// can tell the two cases apart.
+func (c *Children[R]) summary(rows []ChildInfo, timedOut bool) error {
+	var pending, failed int
+	var first error
+	for _, row := range rows {
+		switch row.Status {
+		case Successful:
+		case Ready, Running:
+			pending++
+		default:
+			if failed++; first == nil {
+				first = childError(row)
+			}
+		}
+	}
+	switch {
+	case timedOut:
+		return fmt.Errorf("%w: %d of %d in step %q had not finished", ErrChildTimeout, pending, len(rows), c.name)
+	case failed > 0:
+		return fmt.Errorf("%d of %d children in step %q failed: %w", failed, len(rows), c.name, first)
+	}
+	return nil
+}
+
+func childError(row ChildInfo) error {
+	state := string(row.Status)
+	switch row.Status {
+	case Successful:
+		return nil
+	case Ready, Running:
+		return fmt.Errorf("%w: %s was %s", ErrChildTimeout, row.TaskID, state)
+	case "":
+		state = "deleted"
+	}
+	if row.Error != nil {
+		state += ": " + *row.Error
+	}
+	return fmt.Errorf("pgqueue: %w: child %s is %s", ErrUnsuccessful, row.TaskID, state)
+}
+
+func decodeChild[R any](row ChildInfo) (Child[R], error) {
+	child := Child[R]{Index: row.Ordinal - 1, ID: row.TaskID, Status: row.Status, Err: childError(row)}
+	switch {
+	case child.Err != nil || reflect.TypeFor[R]().Size() == 0:
+	case row.ResultLost:
+		return child, fmt.Errorf("pgqueue: %w: child %s succeeded, but was deleted before it became a child; to read its result, "+
+			"keep its retention at least as long as its window", ErrUnknownTask, row.TaskID)
+	case row.Result != nil:
+		if err := json.Unmarshal(row.Result, &child.Result); err != nil {
+			return child, fmt.Errorf("pgqueue: decode the result of child %s: %w", row.TaskID, err)
+		}
+	}
+	return child, nil
+}
+
+// failedWait is a wait for children that returned an error.
+type failedWait struct {
+	name string
+	err  error
+}
+
+// childWaitFailed records the error of a wait, if there is one, and returns it. See runSteps.failedWaits.
+func (s *runSteps) childWaitFailed(name string, err error) error {
+	if err != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.returned, s.failedWaits = append(s.returned, err), append(s.failedWaits, failedWait{name, err})
+	}
+	return err
+}
+
+// ChildInfo describes a child.
+// Fields of [gen.ChildTask]: Step, Ordinal, TaskID, Name, Status, First, Result, ResultLost, Error.
+type ChildInfo = gen.ChildTask
+
+// Children lists the children of a task as they are now, without their results; see pgqueue.list_children. A handler uses the waits of
+// [SpawnChildren] instead.
+func (c *Client) Children(ctx context.Context, id TaskID) ([]ChildInfo, error) {
+	return call(ctx, c, func(db gen.DB) ([]ChildInfo, error) {
+		return gen.ListChildren(ctx, db, gen.ListChildrenParams{TaskID: id, Results: new(false), Namespace: &c.namespace})
+	})
+}

@@ -1,0 +1,46 @@
+-- A handler spawns child tasks in a step, and waits for them.
+
+alter type pgqueue.step_kind add value 'CHILDREN';
+alter type pgqueue.step_kind add value 'CHILD_WAIT';
+comment on type pgqueue.step_kind is
+'The function that made a step: save_step (STEP), sleep (SLEEP), await_signal or await_any_signal (SIGNAL), spawn_children (CHILDREN) or await_children (CHILD_WAIT).';
+
+create type pgqueue.child_condition as enum ('ALL', 'FIRST', 'FIRST_SUCCESS');
+comment on type pgqueue.child_condition is
+'What await_children waits for. ALL: every child has finished. FIRST: one has finished. FIRST_SUCCESS: one has succeeded, or all have finished.';
+
+alter table pgqueue.step
+	add column group_id uuid,
+	add column until pgqueue.child_condition;
+comment on column pgqueue.step.group_id is 'The group of the children that this step spawned or waits for. No task has this ID.';
+comment on column pgqueue.step.until is 'Set for a wait for children.';
+
+alter table pgqueue.group_member
+	add column parent_id uuid,
+	add column ordinals integer[],
+	add column changed_at timestamptz;
+comment on column pgqueue.group_member.parent_id is 'For a child, the task that spawned it. Null if group_id is the waiting task.';
+comment on column pgqueue.group_member.ordinals is 'For a child, the items of spawn_children that it stands for.';
+comment on column pgqueue.group_member.changed_at is 'When the state was last recorded. It orders children that have been deleted.';
+
+create type pgqueue.child_task as (
+	step text,
+	ordinal integer,
+	task_id uuid,
+	name text,
+	status pgqueue.task_status,
+	first boolean,
+	result jsonb,
+	result_lost boolean,
+	error text
+);
+comment on type pgqueue.child_task is 'A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
+Never null: step, ordinal, task_id, first, result_lost.';
+comment on column pgqueue.child_task.step is 'The name that was passed to spawn_children.';
+comment on column pgqueue.child_task.ordinal is 'The 1-based position of its item. Items with the same key have the same task.';
+comment on column pgqueue.child_task.first is 'With as_of, true for the child that ended a wait for FIRST or FIRST_SUCCESS.';
+comment on column pgqueue.child_task.result_lost is
+'It succeeded, but its result is unknown, as when a window key returned a task that had been deleted.';
+comment on column pgqueue.child_task.error is 'The last error of a child that has not succeeded.';
+
+{{ .functions }}
