@@ -70,7 +70,8 @@ func TestStepsInCLIAndUI(t *testing.T) {
 // exampleOrder runs an order that is paid and one that times out.
 func exampleOrder(t *testing.T, s shop, command string) {
 	exec(t, s.pool, "delete from public.shop_reservation")
-	const place = "select task_id::text from pgqueue.enqueue('fulfill_order', jsonb_build_object('order_id', $1::integer), queue => 'orders')"
+	const place = `select task_id::text from pgqueue.enqueue('fulfill_order', jsonb_build_object('order_id', $1::integer, 'items', array['a', 'b']),
+		queue => 'orders')`
 	paid, unpaid := value[string](t, s.pool, place, 1), value[string](t, s.pool, place, 2)
 	s.succeeds(t, command)
 	exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', $1), pgqueue.reschedule($2, delay => '0')", paid, unpaid)

@@ -26,7 +26,7 @@ var ErrChildTimeout = errors.New("pgqueue: timed out waiting for children")
 //
 // A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later runs get
 // the same outcome, even if a child has finished or was retried since. The exception is a wait whose error the handler returns without
-// starting another step or wait: the next attempt checks the children again, so retrying a failed child repairs its parent.
+// starting another step: the next attempt checks the children again, so retrying a failed child repairs its parent.
 //
 // A handler can wait several times, as after a timeout. The calls of each method are told apart by their order, so do not call one
 // method concurrently.

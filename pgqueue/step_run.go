@@ -43,7 +43,7 @@ type runSteps struct {
 	stopped     error   // why no further step may run: the outcome of one is not known or not stored
 	unread      error   // why Progress could not load the stored value
 
-	// failedWaits are the waits for children that have returned an error since the last step or wait began. The handler has not acted
+	// failedWaits are the waits for children that have returned an error since the last step began. The handler has not acted
 	// on them, so they can be decided again if it ends with their errors.
 	failedWaits []failedWait
 }
@@ -136,7 +136,9 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failedWaits = nil
+	if hasEffect(w.Kind) {
+		s.failedWaits = nil
+	}
 	if unrestored := s.unrestored.Load(); unrestored != nil {
 		return saved, *unrestored
 	}

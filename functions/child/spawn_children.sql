@@ -62,15 +62,17 @@ begin
 	if v_count > 0 then
 		v_receipts := pgqueue._batch(
 			v_namespace, pgqueue._items(spawn_children.items, '{"grouped": true}'), coalesce(spawn_children.wait, true), false);
-		select jsonb_agg(r.task_id order by r.ordinal), min(r.ordinal) filter (where r.task_id = spawn_children.task_id) into v_ids, v_own
-		from unnest(v_receipts) r;
-		if v_own is not null then
-			raise exception using errcode = '22023', message = format('item %s has a key of its parent, which cannot be its own child', v_own);
-		end if;
 		perform pgqueue._insert_members(v_namespace,
 			array_agg(row(v_group_id, v_now + r.ordinal * interval '1 microsecond', r.task_id)::pgqueue._membership),
 			array_agg(r.disposition = 'REUSED'), array_agg(spawn_children.task_id), array_agg(r.ordinal))
 		from unnest(v_receipts) r;
+		select m.ordinals[1] into v_own
+		from pgqueue.group_member m
+		where m.namespace = v_namespace and m.group_id = v_group_id and m.task_id = spawn_children.task_id;
+		if found then
+			raise exception using errcode = '22023', message = format('item %s has a key of its parent, which cannot be its own child', v_own);
+		end if;
+		select jsonb_agg(r.task_id order by r.ordinal) into v_ids from unnest(v_receipts) r;
 		update pgqueue.step s
 		set result = v_ids
 		where s.namespace = v_namespace and s.task_id = spawn_children.task_id and s.name = spawn_children.name;

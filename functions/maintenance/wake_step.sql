@@ -38,7 +38,7 @@ begin
 		end if;
 	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
-		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state = 'UNTRACKED') then
+		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED')) then
 		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop

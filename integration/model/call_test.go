@@ -56,7 +56,8 @@ type call struct {
 func newCall(function string, a args) *call { return &call{function: function, args: a} }
 
 func (c *call) enqueues() bool {
-	return strings.Contains(c.function, "enqueue") || c.function == "open_group" || c.function == "run_schedule_now"
+	return strings.Contains(c.function, "enqueue") || c.function == "open_group" || c.function == "run_schedule_now" ||
+		c.function == "spawn_children"
 }
 
 func (c *call) prunes() bool {
@@ -78,7 +79,7 @@ func (c *call) sql() string {
 	switch {
 	case c.function == deleteByHand:
 		return "delete from pgqueue.task where namespace = " + literal(namespace) + " and id = " + literal(all["task_id"])
-	case c.function == "enqueue_many":
+	case c.function == "enqueue_many" || c.function == "spawn_children":
 		all["items"] = toJSON(c.items)
 	case c.function == "open_group":
 		all["task"] = toJSON(c.items[0])

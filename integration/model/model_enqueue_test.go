@@ -53,7 +53,10 @@ func (m *model) enqueueRejections(c *call) (codes []string) {
 	}
 	rejected := map[int]bool{}
 	for i, item := range c.items {
-		_, want := trial.admit(m.resolve(item), text(i))
+		t, want := trial.admit(m.resolve(item), text(i))
+		if t != nil && t.successor().id == c.args["task_id"] { // a child that is its parent
+			codes = append(codes, "22023")
+		}
 		if rejected[i+1] = want.ErrorCode != ""; rejected[i+1] && !reportsErrors(c) {
 			return append(codes, want.ErrorCode)
 		}
@@ -64,13 +67,13 @@ func (m *model) enqueueRejections(c *call) (codes []string) {
 	return codes
 }
 
-// enqueue applies the items one after another (B1).
-func (m *model) enqueue(c *call, receipts []receipt) {
+// enqueue applies the items one after another (B1), and returns their tasks.
+func (m *model) enqueue(c *call, receipts []receipt) []member {
 	same("B1 number of receipts", c.function, len(receipts), len(c.items))
 	joins := m.byID[arg[string](c.args, "group_id")]
 	if joins != nil && !joins.joinable() {
 		same("G3 join after the seal", joins.id, receipts[0].ErrorCode, "PQ009")
-		return
+		return nil
 	}
 	members := make([]member, len(c.items))
 	for i, item := range c.items {
@@ -96,6 +99,7 @@ func (m *model) enqueue(c *call, receipts []receipt) {
 			joins.join(members[i])
 		}
 	}
+	return members
 }
 
 // admit decides one request by the table of both keys (C1 to C4). newID is the id for a new task.

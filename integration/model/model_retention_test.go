@@ -24,7 +24,7 @@ func (m *model) expired(c *call) []*task {
 	}
 	return m.where(func(t *task) bool {
 		return !t.deleted && !t.pending() && m.now.Sub(t.finished) >= m.retentionOf(t, c.args) &&
-			!slices.ContainsFunc(m.tasks, func(g *task) bool { return g.pending() && g.hasMember(t) })
+			!slices.ContainsFunc(m.tasks, func(g *task) bool { return g.pending() && (g.hasMember(t) || g.hasChild(t)) })
 	})
 }
 

@@ -1,8 +1,10 @@
 package model_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -10,20 +12,28 @@ const (
 	stepDone     = "DONE"
 	stepWaiting  = "WAITING"
 	stepTimedOut = "TIMED_OUT"
+	stepFailed   = "FAILED"
 )
 
-// checkpoint is what a task's current payload has saved and received (E1 to E7).
+// checkpoint is what a task's current payload has saved and received (E1 to E9).
 type checkpoint struct {
 	steps     []*savedStep
 	signals   map[string]int
+	sent      []string // the signals, in order
+	waited    int      // the number of the last execution that had to wait
 	suspended bool
 }
 
 type savedStep struct {
 	Name, State string
 	Result      int
+	failure     string
 	deadline    time.Time
-	number      int // of the last execution that reached it
+	number      int       // of the last execution that reached it
+	signals     []string  // that end the wait
+	received    string    // by await_any_signal
+	receipts    []receipt // of a repeated spawn_children
+	family
 }
 
 func (t *task) savedStep(name string) *savedStep {
@@ -37,6 +47,17 @@ func (t *task) openWaits() []*savedStep {
 	return slices.DeleteFunc(slices.Clone(t.steps), func(s *savedStep) bool { return s.State != stepWaiting || s.number != t.number })
 }
 
+// firstSignal returns the earliest signal that a wait can receive, or "".
+func (t *task) firstSignal(signals []string) string {
+	if i := slices.IndexFunc(t.sent, func(name string) bool { return slices.Contains(signals, name) }); i >= 0 {
+		return t.sent[i]
+	}
+	return ""
+}
+
+// canContinue reports whether a wait would end before its deadline.
+func (t *task) canContinue(s *savedStep) bool { return t.firstSignal(s.signals) != "" || s.met() }
+
 func (t *task) dueBy(at time.Time) {
 	if at.Before(t.due) {
 		t.due = at
@@ -47,10 +68,14 @@ func (t *task) dueBy(at time.Time) {
 func (s *sequential) useSteps(level string) {
 	g := s.generator
 	name, value, length := oneOf(g, "p", "p", "q"), 1+g.random.IntN(999), oneOf(g, 0, time.Second, time.Minute, day)
-	function := oneOf(g, "save_step", "sleep", "await_signal", "await_signal", "await_signal", "send_signal", "send_signal", "retry")
+	function := oneOf(g, "save_step", "sleep", "await_signal", "await_signal", "await_signal", "send_signal", "send_signal", "send_signal", "retry",
+		"await_any_signal", "await_any_signal", "save_step_error", "delete_step_errors")
 	a := map[string]args{
 		"save_step": {"name": "step " + name, "result": value}, "sleep": {"name": "sleep " + name, "duration": length},
 		"await_signal": {"name": name, "timeout": length}, "send_signal": {"name": name, "value": value}, "retry": {"start_over": true},
+		"await_any_signal":   {"name": "any " + name, "timeout": length, "signals": oneOf(g, []string{"p"}, []string{"q", "p"})},
+		"save_step_error":    {"name": "step " + name, "error": stepError(value)},
+		"delete_step_errors": oneOf(g, args{}, args{"names": []string{"step " + name, oneOf(g, childConditions...) + " children p"}}),
 	}[function]
 	anyTask := g.chance(30)
 	c := g.onTask(function, "task_id", func(r *row) bool {
@@ -72,36 +97,100 @@ func (s *sequential) useSteps(level string) {
 		}
 	}
 	s.doAt(level, c)
-	if t.is(running) && len(t.openWaits()) > 0 && g.chance(70) {
+	s.snoozeIfWaiting(level, t)
+}
+
+func (s *sequential) snoozeIfWaiting(level string, t *task) {
+	if t.is(running) && len(t.openWaits()) > 0 && s.chance(70) {
 		s.doAt(level, &call{function: "snooze", items: []args{{"task_id": t.id, "lease_number": t.number, "delay": day}}})
 	}
 }
 
-// reachStep applies save_step, sleep and await_signal.
+func stepError(value int) string { return fmt.Sprintf(`{"message": "%d"}`, value) }
+
+func (m *model) stepRejections(c *call) []string {
+	t := m.byID[arg[string](c.args, "task_id")]
+	s, signals := t.savedStep(arg[string](c.args, "name")), arg[[]string](c.args, "signals")
+	closed := slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.State == stepTimedOut && slices.Contains(signals, s.Name) })
+	switch {
+	case !t.is(running) || t.number != c.args["lease_number"]:
+		return []string{"PQ011"}
+	case c.function == "spawn_children" && s == nil:
+		return m.enqueueRejections(c)
+	case c.function == "await_children" && t.savedStep(arg[string](c.args, "children")) == nil,
+		closed && t.firstSignal(signals) == "" && (s == nil || s.State == stepWaiting):
+		return []string{"22023"}
+	}
+	return nil
+}
+
+// dropErrors deletes stored errors, or all for nil, and returns their number.
+func (t *task) dropErrors(names []string) int {
+	before := len(t.steps)
+	t.steps = slices.DeleteFunc(t.steps, func(s *savedStep) bool {
+		return s.State == stepFailed && (names == nil || slices.Contains(names, s.Name))
+	})
+	return before - len(t.steps)
+}
+
+// saveStepError implements E8.
+func (m *model) saveStepError(c *call, a answer) {
+	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
+	t.dropErrors([]string{name})
+	stored := t.savedStep(name) == nil
+	if stored {
+		t.steps, t.usedSteps = append(t.steps, &savedStep{Name: name, State: stepFailed, failure: arg[string](c.args, "error")}), true
+	}
+	m.reached.add(fmt.Sprint("save_step_error: ", stored))
+	same("E8 error stored", t.id, decode[bool](a)[0], stored)
+}
+
+func (m *model) deleteStepErrors(c *call, a answer) {
+	t, names := m.byID[arg[string](c.args, "task_id")], arg[[]string](c.args, "names")
+	want := t.dropErrors(names)
+	m.reached.when(want > 0, "step error deleted")
+	for _, s := range t.steps {
+		if s.of != nil && s.State != stepWaiting && slices.Contains(names, s.Name) {
+			s.State, s.number, s.outcome = stepWaiting, 0, nil
+			want++
+			m.reached.add("wait for children reopened")
+		}
+	}
+	same("E8 E14 errors deleted", t.id, decode[int](a)[0], want)
+}
+
+// reachStep applies save_step, sleep and the waits.
 func (m *model) reachStep(c *call, a answer) {
 	t, name := m.byID[arg[string](c.args, "task_id")], arg[string](c.args, "name")
 	got := decode[struct {
 		Created       bool
-		State         string
+		State, Signal string
 		Result, Value int
 	}](a)[0]
+	m.reached.when(t.dropErrors([]string{name}) > 0, "result replaces an error")
 	s := t.savedStep(name)
 	created := s == nil
 	if created {
 		length := arg[time.Duration](c.args, "duration") + arg[time.Duration](c.args, "timeout")
 		s = &savedStep{Name: name, State: stepWaiting, Result: arg[int](c.args, "result"), deadline: m.now.Add(length)}
+		s.of, s.until = t.savedStep(arg[string](c.args, "children")), arg[string](c.args, "until")
 		t.steps, t.usedSteps = append(t.steps, s), true
 	}
-	switch s.number = t.number; {
+	s.number, s.signals = t.number, argOr(c.args, "signals", []string{name})
+	switch signal := t.firstSignal(s.signals); {
 	case s.State != stepWaiting:
-	case t.signals[name] != 0:
-		s.State, s.Result = stepDone, t.signals[name]
+	case t.canContinue(s):
+		if s.State, s.Result = stepDone, t.signals[signal]; c.function == "await_any_signal" {
+			s.received = signal
+		}
 	case s.deadline.After(m.now):
-	case c.function == "await_signal":
+		t.waited = t.number
+	case strings.HasPrefix(c.function, "await_"):
 		s.State = stepTimedOut
 	default:
 		s.State = stepDone
 	}
+	same("E9 signal received", t.id, got.Signal, s.received)
 	m.reached.add(c.function + ": " + s.State)
 	same("E1 E5 first value wins", t.id, got.Result+got.Value, s.Result)
 	if c.function == "save_step" {
@@ -125,7 +214,8 @@ func (m *model) sendSignal(c *call, a answer) {
 			t.signals = map[string]int{}
 		}
 		t.signals[name], t.usedSteps = arg[int](c.args, "value"), true
-		if t.suspended && slices.Contains(t.openWaits(), s) {
+		t.sent = append(t.sent, name)
+		if t.suspended && slices.ContainsFunc(t.openWaits(), func(s *savedStep) bool { return slices.Contains(s.signals, name) }) {
 			t.dueBy(m.now)
 			m.reached.add("signal resumes a task")
 		}
@@ -136,9 +226,10 @@ func (m *model) sendSignal(c *call, a answer) {
 
 // suspend follows a snooze.
 func (m *model) suspend(t *task) {
+	t.suspended = t.waited == t.number
 	for _, s := range t.openWaits() {
-		switch t.suspended = true; {
-		case t.signals[s.Name] != 0:
+		switch {
+		case t.canContinue(s):
 			t.dueBy(m.now)
 		case s.deadline.After(m.now):
 			t.dueBy(s.deadline)
@@ -155,7 +246,7 @@ func (m *model) moveDeadlines(t *task) {
 	}
 	m.reached.add("suspended task rescheduled")
 	for _, s := range t.openWaits() {
-		s.deadline, t.suspended = t.due, t.suspended && t.signals[s.Name] == 0
+		s.deadline, t.suspended = t.due, t.suspended && !t.canContinue(s)
 	}
 }
 
@@ -173,17 +264,38 @@ func (s *sequential) checkSteps(t *task) {
 	if !t.usedSteps || t.deleted {
 		return
 	}
-	got, want := map[string]string{}, map[string]string{}
-	for _, r := range decode[savedStep](s.db.query(newCall("list_steps", args{"task_id": t.id}).sql())) {
-		got[r.Name] = fmt.Sprint(r.State, r.Result)
-	}
+	want := map[string]string{}
 	for name, value := range t.signals {
-		want[name] = fmt.Sprint("UNREAD", value)
+		if !slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.received == name }) || t.savedStep(name) != nil {
+			want[name] = fmt.Sprint("UNREAD", value)
+		}
 	}
 	for _, r := range t.steps {
-		if r.State != stepWaiting || want[r.Name] == "" {
+		if r.State != stepFailed && (r.State != stepWaiting || want[r.Name] == "") {
 			want[r.Name] = fmt.Sprint(r.State, r.Result)
 		}
 	}
-	same("E1 E3 list_steps", t.id, fmt.Sprint(got), fmt.Sprint(want))
+	same("E1 E3 list_steps", t.id, fmt.Sprint(s.listSteps(t, false)), fmt.Sprint(want))
+	for _, r := range t.steps {
+		if r.State == stepFailed {
+			want[r.Name] = r.State + r.failure
+		}
+	}
+	same("E8 list_steps with errors", t.id, fmt.Sprint(s.listSteps(t, true)), fmt.Sprint(want))
+}
+
+// listSteps returns each step's state and value, with 0 for no value and for children.
+func (s *sequential) listSteps(t *task, errors bool) map[string]string {
+	type step struct {
+		Name, State, Kind string
+		Result            json.RawMessage
+	}
+	steps := map[string]string{}
+	for _, r := range decode[step](s.db.query(newCall("list_steps", args{"task_id": t.id, "errors": errors}).sql())) {
+		if string(r.Result) == "null" || strings.HasPrefix(r.Kind, "CHILD") {
+			r.Result = json.RawMessage("0")
+		}
+		steps[r.Name] = r.State + string(r.Result)
+	}
+	return steps
 }

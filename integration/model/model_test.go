@@ -97,6 +97,7 @@ func (m *model) apply(c *call, level string, now time.Time, a answer, seen view)
 		expired := m.expired(c)
 		m.perform(c, a)
 		m.propagate()
+		m.wakeParents(c)
 		m.prune(c, expired)
 		if m.maintained {
 			clear(m.unannounced)
@@ -115,10 +116,8 @@ func (m *model) rejections(c *call) []string {
 			return []string{"PQ008"}
 		}
 		valid = t.is(operatorStatuses[c.function]...)
-	case "save_step", "sleep", "await_signal":
-		if t := m.byID[arg[string](c.args, "task_id")]; !t.is(running) || t.number != c.args["lease_number"] {
-			return []string{"PQ011"}
-		}
+	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
+		return m.stepRejections(c)
 	case "seal_group":
 		valid = m.byID[arg[string](c.args, "group_id")].joinable()
 	case "claim":
@@ -149,8 +148,14 @@ func (m *model) perform(c *call, a answer) {
 		m.claim(c.args, decode[row](a))
 	case "seal_group":
 		m.seal(m.byID[arg[string](c.args, "group_id")], arg[bool](c.args, "needs_success"))
-	case "save_step", "sleep", "await_signal":
+	case "save_step", "sleep", "await_signal", "await_any_signal", "await_children":
 		m.reachStep(c, a)
+	case "save_step_error":
+		m.saveStepError(c, a)
+	case "delete_step_errors":
+		m.deleteStepErrors(c, a)
+	case "spawn_children":
+		m.spawn(c, decode[receipt](a))
 	case "send_signal":
 		m.sendSignal(c, a)
 	case "reap_lost":

@@ -123,6 +123,7 @@ func (m *model) advanceFollower(t *task) bool {
 func (m *model) supersede(t, follower *task) {
 	m.end(t, discarded)
 	t.supersededBy = follower
+	m.supersedeChild(t, follower)
 	m.reached.add("superseded")
 	m.reached.when(len(t.resources) > 0, "superseded with a resource key")
 	for _, g := range m.where(func(g *task) bool { return g.hasMember(t) }) {

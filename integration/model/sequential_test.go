@@ -43,6 +43,9 @@ func (s *sequential) step() {
 	if s.with("steps", 25) && *schemaFile == "" {
 		s.useSteps(level)
 	}
+	if s.with("steps", 15) && *schemaFile == "" {
+		s.useChildren(level)
+	}
 	if audit {
 		s.audit()
 	}
@@ -51,7 +54,8 @@ func (s *sequential) step() {
 // supported excludes the calls whose result the guarantees leave open.
 func (s *sequential) supported(c *call) bool {
 	// A join by window key to a superseded task whose follower is deleted.
-	joins := c.args.has("group_id") || slices.ContainsFunc(c.items, func(item args) bool { return item.has("after") })
+	joins := c.args.has("group_id") || c.function == "spawn_children" ||
+		slices.ContainsFunc(c.items, func(item args) bool { return item.has("after") })
 	for _, item := range c.items {
 		w := s.model.windows[scoped{arg[string](item, "task_name"), arg[string](item, "window_key")}]
 		if joins && w.task != nil && w.task.successor() != w.task && w.task.successor().deleted {
@@ -84,6 +88,10 @@ func (s *sequential) doAt(level string, c *call) answer {
 			s.checkResults(s.model.byID[r.ID])
 		}
 	}
+	if c.function == "await_children" && a.code == "" {
+		t := s.model.byID[arg[string](c.args, "task_id")]
+		s.checkOutcome(t, t.savedStep(arg[string](c.args, "name")))
+	}
 	return a
 }
 
@@ -101,6 +109,7 @@ func (s *sequential) audit() {
 	for _, t := range s.model.tasks {
 		s.checkResults(t)
 		s.checkSteps(t)
+		s.checkChildren(t)
 	}
 }
 

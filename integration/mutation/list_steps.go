@@ -32,4 +32,19 @@ var steps = []Mutation{
 		Edits: []Edit{{"_sweep_steps", " and o.status <> 'RUNNING'", ""}},
 		Tests: "TestE5_E6_SignalAtEveryPoint",
 	},
+	{
+		Name:  "child's end missed by a parent that is being suspended",
+		Edits: []Edit{{"_wake_parent", "perform pgqueue._check_steps_later(p_namespace, v_parent_id);", ""}},
+		Tests: "TestE13_ChildEndsAtEveryPoint",
+	},
+	{
+		Name:  "wait for children that forgets their states",
+		Edits: []Edit{{"list_children", "s.result -> 'others'", "null::jsonb"}},
+		Tests: "TestE12_E16_",
+	},
+	{
+		Name:  "children spawned by a worker that may not enqueue",
+		Edits: []Edit{{"spawn_children", "perform pgqueue._may_enqueue(v_namespace);", ""}},
+		Tests: "TestE12_E16_",
+	},
 }

@@ -26,7 +26,7 @@ var generated = pgqueue.Define("generated", pgqueue.TaskOptions[int]{MaxAttempts
 
 func newWorld(program statement, f fault, slow bool) *world {
 	return &world{
-		program: program, fault: f, slow: slow,
+		program: program, fault: f, slow: slow, finish: func(string, []int) {},
 		points: map[string]bool{}, effects: map[string]string{}, calls: map[string]int{}, healed: map[string]bool{},
 	}
 }
@@ -39,6 +39,12 @@ func (w *world) runInMemory(t *testing.T) (last pgqueuetest.Outcome, elapsed tim
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		signalled = task.Signal(signal, signal) == pgqueue.SignalSent || signalled
+	}
+	w.finish = func(step string, args []int) {
+		finished := w.finishInMemory(task, step, args)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		signalled = signalled || finished
 	}
 	run := func() (o pgqueuetest.Outcome) {
 		defer func() {
@@ -97,7 +103,7 @@ func (w *world) check(t *testing.T, last pgqueuetest.Outcome, want string) {
 	}
 }
 
-// E8, E9, E10: a suspension or crash at any point changes neither a handler's effects nor its result, and concurrent waits overlap.
+// E8, E9, E10, E12, E14: a suspension or crash at any point changes neither a handler's effects nor its result, and concurrent waits overlap.
 func TestGeneratedHandlers(t *testing.T) {
 	t.Parallel()
 	for seed := range *programs {
@@ -126,7 +132,8 @@ func TestGeneratedHandlersWithWorker(t *testing.T) {
 	var wants []string
 	for seed := range *databasePrograms {
 		random := rand.New(rand.NewPCG(uint64(seed), 1))
-		want, more := variants(t, sequence(fallback(outages[seed%len(outages)], generate(random, 0)), parallel(generate(random, 0), generate(random, 1))))
+		want, more := variants(t, sequence(fallback(outages[seed%len(outages)], generate(random, 0)), parallel(generate(random, 0), generate(random, 1)),
+			families[(3*seed+1)%len(families)]))
 		worlds, wants = append(worlds, more...), append(wants, slices.Repeat([]string{want}, len(more))...)
 	}
 	ids := make([]pgqueue.TaskID, len(worlds))
@@ -144,6 +151,7 @@ func TestGeneratedHandlersWithWorker(t *testing.T) {
 	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
 	pgqueue.Handle(worker, generated, func(ctx context.Context, task *pgqueue.Task[int]) error { return worlds[task.Args].handle(ctx, task) })
+	pgqueue.Handle(worker, generatedChild, runChild)
 	last := map[pgqueue.TaskID]pgqueuetest.Outcome{}
 	for _, o := range pgqueuetest.DrainWith(t, worker, pgqueuetest.DrainOptions{TimeOutSignals: true, AllowPanics: true}) {
 		last[o.TaskID] = o

@@ -37,6 +37,7 @@ type world struct {
 	fault   fault
 	slow    bool // waits take time; otherwise they end without a suspension
 	send    func(signal string)
+	finish  func(step string, args []int) // ends children, unless a worker does
 
 	mu      sync.Mutex
 	points  map[string]bool
@@ -308,9 +309,9 @@ func parallel(branches ...statement) (s statement) {
 func generate(random *rand.Rand, depth int) statement {
 	parts := make([]statement, 1+random.IntN(3))
 	for i := range parts {
-		kinds, d := 7, time.Duration(1+random.IntN(9))*time.Hour
+		kinds, d := 8, time.Duration(1+random.IntN(9))*time.Hour
 		if depth > 0 {
-			kinds = 12
+			kinds = 13
 		}
 		switch random.IntN(kinds) {
 		case 0, 1:
@@ -325,9 +326,11 @@ func generate(random *rand.Rand, depth int) statement {
 			parts[i] = retried([]string{"%w", "%v"}[random.IntN(2)])
 		case 6:
 			parts[i] = reminders(random.IntN(3), d)
-		case 7, 8:
+		case 7:
+			parts[i] = families[random.IntN(len(families))]
+		case 8, 9:
 			parts[i] = fallback(outages[random.IntN(len(outages))], generate(random, depth-1))
-		case 9:
+		case 10:
 			body := generate(random, depth-1)
 			parts[i] = sequence(body, body) // a loop
 		default:

@@ -114,6 +114,32 @@ func TestEnqueuedAndDrained(t *testing.T) {
 	}
 }
 
+func TestRequireInNamespaces(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	pool := New(t)
+	enqueue := func(namespace string, taskType *pgqueue.TaskType[order]) {
+		client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Namespace: namespace})
+		if err == nil {
+			_, err = taskType.Enqueue(t.Context(), client, order{1})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	enqueue("shop", invoice)
+	RequireEnqueued(t, InNamespace(pool, "shop"), invoice, order{1})
+	RequireNotEnqueued(t, InNamespace(pool, "default"), invoice)
+	RequireNotEnqueued(t, pool, reminder)
+	for want, db := range map[string]pgqueue.DB{`is enqueued in namespace "shop"`: pool, "is enqueued: ": InNamespace(pool, "shop")} {
+		if got := failure(t, func(t testing.TB) { RequireNotEnqueued(t, db, invoice) }); !strings.Contains(got, want) {
+			t.Errorf("the test fails with %q, want %q", got, want)
+		}
+	}
+	enqueue("default", reminder)
+	RequireNotEnqueued(t, pool, invoice)
+}
+
 type failing struct {
 	testing.TB
 

@@ -1,4 +1,5 @@
-// Command order fulfills orders in steps: reserve, charge, wait for the payment webhook, ship. It exits when no task is due.
+// Command order fulfills orders in steps: reserve, charge, wait for the payment webhook, pack each item in a child task, ship.
+// It exits when no task is due.
 package main
 
 import (
@@ -15,10 +16,14 @@ import (
 )
 
 type order struct {
-	ID int64 `json:"order_id"`
+	ID    int64    `json:"order_id"`
+	Items []string `json:"items"`
 }
 
-var fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders"})
+var (
+	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders"})
+	packItem     = pgqueue.Define("pack_item", pgqueue.TaskOptions[string]{Queue: "orders"})
+)
 
 func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	write := func(step, statement string) error {
@@ -41,7 +46,27 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	if !paid {
 		return write("release", "update shop_reservation set state = 'released' where order_id = $1")
 	}
+	packing, err := pgqueue.SpawnChildren[string](ctx, task, "pack", packItem.Requests(task.Args.Items)...)
+	if err != nil {
+		return err
+	}
+	parcels, err := packing.AwaitAll(ctx, 24*time.Hour)
+	if errors.Is(err, pgqueue.ErrUnsuccessful) || errors.Is(err, pgqueue.ErrChildTimeout) {
+		return pgqueue.Discard(err)
+	} else if err != nil {
+		return err
+	}
+	for _, parcel := range parcels {
+		log.Printf("shipping %s", parcel.Result)
+	}
 	return write("ship", "update shop_reservation set state = 'shipped' where order_id = $1")
+}
+
+func pack(_ context.Context, task *pgqueue.Task[string]) error {
+	if task.Args == "unicorn" {
+		return pgqueue.Discard(errors.New("not in stock"))
+	}
+	return task.SetResult("a parcel with one " + task.Args)
 }
 
 // charge stands in for a payment provider, which would deduplicate requests by their Idempotency-Key header.
@@ -62,6 +87,7 @@ func main() {
 	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ExitWhenEmpty: true})
 	pgqueue.Handle(worker, fulfillOrder, fulfill)
+	pgqueue.Handle(worker, packItem, pack)
 	if err := worker.Run(ctx); err != nil {
 		log.Fatal(err)
 	}

@@ -1,0 +1,105 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// parentTask is a running task whose children each have a queue of their own.
+type parentTask struct {
+	*stepTask
+
+	children []uuid.UUID
+}
+
+func (e *env) newParent(t *testing.T) *parentTask {
+	t.Helper()
+	return &parentTask{stepTask: e.newStepTask(t)}
+}
+
+// sibling starts another parent in the same namespace.
+func (p *parentTask) sibling() *parentTask {
+	p.t.Helper()
+	s := &stepTask{env: p.env, t: p.t, leaseID: p.leaseID}
+	s.claimed.ID = p.create(p.t, p.active("sibling"))
+	s.resume()
+	return &parentTask{stepTask: s}
+}
+
+// childItems returns an item for each argument, which holds further members of its JSON object.
+func childItems(members ...string) string {
+	items := make([]string, len(members))
+	for i, more := range members {
+		items[i] = `{"task_name": "child", "max_attempts": 1, "queue": "` + string(rune('a'+i)) + `"` + strings.TrimSuffix(", "+more, ", ") + "}"
+	}
+	return "[" + strings.Join(items, ", ") + "]"
+}
+
+func (p *parentTask) trySpawn(db gen.DB, members ...string) ([]gen.Receipt, error) {
+	return gen.SpawnChildren(p.t.Context(), db, gen.SpawnChildrenParams{
+		TaskID: p.claimed.ID, LeaseNumber: p.claimed.LeaseNumber, Name: "kids", Items: json.RawMessage(childItems(members...)), Namespace: &p.ns,
+	})
+}
+
+// spawn returns the dispositions.
+func (p *parentTask) spawn(db gen.DB, members ...string) string {
+	p.t.Helper()
+	receipts, err := p.trySpawn(db, members...)
+	if err != nil {
+		p.t.Fatalf("spawn_children: %v", err)
+	}
+	var dispositions []string
+	p.children = nil
+	for _, r := range receipts {
+		p.children, dispositions = append(p.children, *r.TaskID), append(dispositions, string(r.Disposition))
+	}
+	return strings.Join(dispositions, " ")
+}
+
+// await calls await_children, for a wait that is named after its condition.
+func (p *parentTask) await(db gen.DB, until gen.ChildCondition, want gen.StepState) {
+	p.t.Helper()
+	got, err := gen.AwaitChildren(p.t.Context(), db, gen.AwaitChildrenParams{
+		TaskID: p.claimed.ID, LeaseNumber: p.claimed.LeaseNumber, Name: string(until), Children: "kids", Timeout: time.Hour, Until: &until,
+		Namespace: &p.ns,
+	})
+	if err != nil || got.State != want {
+		p.t.Fatalf("await_children until %s: %s, %v; want %s", until, show(got), err, want)
+	}
+}
+
+func (p *parentTask) startChild(i int) gen.ClaimedTask {
+	p.t.Helper()
+	return p.claim(p.t, p.pool, p.leaseID, p.children[i], p.task(p.t, p.children[i]).Queue)
+}
+
+// succeed completes a child with 10 times its ordinal.
+func (p *parentTask) succeed(db gen.DB, i int) {
+	p.t.Helper()
+	child := p.startChild(i)
+	exec(p.t, db, "select pgqueue.complete($2, $3, to_jsonb($4::integer), $1)", p.ns, child.ID.String(), child.LeaseNumber, 10*(i+1))
+}
+
+func (p *parentTask) failChild(i int) {
+	p.t.Helper()
+	p.fail(p.t, p.pool, p.startChild(i), gen.TaskStatusFailed)
+}
+
+// wantChildren compares list_children as of a wait, or as of now for "".
+func (p *parentTask) wantChildren(asOf, want string) {
+	p.t.Helper()
+	p.want(`select coalesce(string_agg(concat_ws(' ', coalesce(status::text, 'deleted'), result, error,
+			case when first then 'first' end, case when result_lost then 'lost' end), ', '), '')
+		from pgqueue.list_children(#, nullif('`+asOf+`', ''), namespace => $1)`, want)
+}
+
+func (p *parentTask) wantNoChildRows() {
+	p.t.Helper()
+	p.want("select count(*)::text from pgqueue.group_member where namespace = $1::text", "0")
+}

@@ -1,0 +1,196 @@
+package pgqueuetest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
+)
+
+var quote = pgqueue.Define("quote", pgqueue.TaskOptions[int]{})
+
+// withChildren runs a handler that spawns n children and passes them to then.
+func withChildren(t *testing.T, n int, then func(s *script, children *pgqueue.Children[int]) error) *script {
+	return newScript(t, nil, func(s *script) error {
+		children, err := pgqueue.SpawnChildren[int](s.ctx, s.task, "quotes", quote.Requests([]int{1, 2, 3}[:n])...)
+		if err != nil {
+			return err
+		}
+		return then(s, children)
+	}, pgqueue.WithMaxAttempts(2))
+}
+
+func describe(child pgqueue.Child[int]) string {
+	return fmt.Sprint(child.Index, " ", child.Status, " ", child.Result, " ", kindOf(child.Err))
+}
+
+func kindOf(err error) string {
+	for name, kind := range map[string]error{"timeout": pgqueue.ErrChildTimeout, "unsuccessful": pgqueue.ErrUnsuccessful} {
+		if errors.Is(err, kind) {
+			return name
+		}
+	}
+	return fmt.Sprint(err)
+}
+
+// E14: each wait returns the same after every child has succeeded.
+func TestWaitsForChildrenKeepTheirOutcomes(t *testing.T) {
+	var seen []string
+	s := withChildren(t, 3, func(s *script, children *pgqueue.Children[int]) error {
+		seen = nil
+		for _, await := range []func(context.Context, time.Duration) (pgqueue.Child[int], error){children.AwaitFirst, children.AwaitFirstSuccess} {
+			child, err := await(s.ctx, time.Hour)
+			if pgqueue.IsSnooze(err) {
+				return err
+			}
+			seen = append(seen, describe(child)+" "+kindOf(err))
+		}
+		for range 2 {
+			all, err := children.AwaitAll(s.ctx, time.Hour)
+			if pgqueue.IsSnooze(err) {
+				return err
+			}
+			seen = append(seen, describe(all[0])+", "+describe(all[2])+" "+kindOf(err))
+		}
+		return s.sleep("pause")
+	})
+	if o := s.Run(); !o.Snoozed || o.Delay != time.Hour {
+		t.Fatalf("%+v", o)
+	}
+	children := s.Children("quotes")
+	if children[2].Name != "quote" || string(children[2].Payload) != "3" {
+		t.Errorf("%+v", children[2])
+	}
+	for _, event := range []func(){
+		func() { children[2].Fail("no stock") }, func() { children[1].Complete(20) }, func() { s.Advance(time.Hour) },
+		func() { children[0].Complete(10) }, func() { children[2].Complete(30) },
+	} {
+		event()
+		s.Run()
+	}
+	s.finish("SUCCESSFUL in 1: ")
+	if want := []string{
+		"2 FAILED 0 unsuccessful unsuccessful", "1 SUCCESSFUL 20 <nil> <nil>", "0 READY 0 timeout, 2 FAILED 0 unsuccessful timeout",
+		"0 SUCCESSFUL 10 <nil>, 2 FAILED 0 unsuccessful unsuccessful",
+	}; !slices.Equal(seen, want) {
+		t.Errorf("got %q\nwant %q", seen, want)
+	}
+}
+
+// E14: a failed wait is decided again only if no step has depended on it.
+func TestRetriedChild(t *testing.T) {
+	for want, refunds := range map[string]bool{"SUCCESSFUL in 2: ship": false, "FAILED in 2: refund": true} {
+		s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
+			_, err := children.AwaitAll(s.ctx, time.Hour)
+			switch {
+			case err == nil:
+				return s.step("ship")
+			case refunds: // a suspension gets here too, and must start no step
+				return errors.Join(err, s.step("refund"))
+			}
+			return err
+		})
+		s.Run()
+		s.Children("quotes")[0].Fail("no stock")
+		if o := s.Run(); o.Snoozed || !strings.Contains(o.Err.Error(), "1 of 1 children") || !strings.Contains(o.Err.Error(), "no stock") {
+			t.Errorf("%+v", o)
+		}
+		s.Children("quotes")[0].Complete(1)
+		s.finish(want)
+	}
+}
+
+func TestNoChildren(t *testing.T) {
+	withChildren(t, 0, func(s *script, children *pgqueue.Children[int]) error {
+		if _, err := children.AwaitFirst(s.ctx, time.Hour); !errors.Is(err, pgqueue.ErrUnsuccessful) {
+			t.Errorf("AwaitFirst: %v", err)
+		}
+		_, err := children.AwaitAll(s.ctx, time.Hour)
+		return err
+	}).finish("SUCCESSFUL in 1: ")
+}
+
+func TestChildResultOfAnotherType(t *testing.T) {
+	s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
+		_, err := children.AwaitAll(s.ctx, time.Hour)
+		return err
+	})
+	s.Run()
+	s.Children("quotes")[0].Complete("text")
+	if o := s.finish("FAILED in 2: "); !strings.Contains(o.Err.Error(), "decode the result of child") {
+		t.Error(o.Err)
+	}
+}
+
+// E12: a rejected spawn is a failed step, and neither a crash nor a suspension before it leaves children.
+func TestSpawnIsAStep(t *testing.T) {
+	request := quote.Request(1, pgqueue.WithNoWait())
+	newScript(t, nil, func(s *script) error {
+		_, err := pgqueue.SpawnChildren[int](s.ctx, s.task, "quotes", request)
+		if request.NoWait = false; !errors.Is(err, pgqueue.ErrInvalidArgument) {
+			return err
+		}
+		if err := s.sleep("pause"); err != nil {
+			_, err = pgqueue.SpawnChildren[int](s.ctx, s.task, "too early", request)
+			if slices.Contains(s.Steps(), "too early") {
+				t.Error("children were spawned after a suspension")
+			}
+			return err
+		}
+		return s.step("fallback")
+	}).finish("SUCCESSFUL in 1: fallback")
+
+	s := withChildren(t, 1, func(*script, *pgqueue.Children[int]) error { return nil })
+	if o := s.Crash("quotes"); o.Status != pgqueue.Ready || s.Steps() != nil {
+		t.Errorf("%+v, steps %q", o, s.Steps())
+	}
+	s.finish("SUCCESSFUL in 2: ")
+}
+
+func TestRunAfterTheLastAttemptAndAge(t *testing.T) {
+	s := newScript(t, nil, func(*script) error { return errDeclined }, pgqueue.WithMaxAttempts(2))
+	s.finish("FAILED in 2: ")
+	created := s.task.CreatedAt
+	s.Advance(time.Hour)
+	s.finish("FAILED in 3: ")
+	if s.task.MaxAttempts != 3 || created.Sub(s.task.CreatedAt) != time.Hour {
+		t.Errorf("attempt 3 of %d, older by %s", s.task.MaxAttempts, created.Sub(s.task.CreatedAt))
+	}
+}
+
+func TestDrainTimesOutChildrenLast(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	client, err := pgqueue.NewClient(t.Context(), pgqueuetest.New(t), pgqueue.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
+	pgqueue.Handle(worker, quote, func(_ context.Context, task *pgqueue.Task[int]) error { return task.SetResult(task.Args) })
+	pgqueue.Handle(worker, approval, func(ctx context.Context, task *pgqueue.Task[int]) error {
+		children, err := pgqueue.SpawnChildren[int](ctx, task, "quotes",
+			quote.Request(1, pgqueue.WithDelay(time.Hour)), quote.Request(2, pgqueue.WithQueue("unserved")))
+		if err != nil {
+			return err
+		}
+		all, err := children.AwaitAll(ctx, time.Minute)
+		if !errors.Is(err, pgqueue.ErrChildTimeout) {
+			return err
+		}
+		return task.SetResult(describe(all[0]) + ", " + describe(all[1]))
+	})
+	if _, err := approval.Enqueue(t.Context(), client, 0); err != nil {
+		t.Fatal(err)
+	}
+	o := pgqueuetest.DrainWith(t, worker, pgqueuetest.DrainOptions{TimeOutChildren: true})
+	if len(o) != 3 || string(o[2].Result) != `"0 SUCCESSFUL 1 \u003cnil\u003e, 1 READY 0 timeout"` {
+		t.Errorf("%+v", o)
+	}
+}
