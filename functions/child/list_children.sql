@@ -28,19 +28,22 @@ begin
 			and s.state <> 'WAITING';
 		if not found then
 			raise exception using errcode = '22023',
-				message = format('as_of is %s, but the task has no wait for children with that name that has ended', to_jsonb(list_children.as_of));
+				message = format('as_of is %s, but the task has no wait for children with that name that has ended',
+					to_jsonb(list_children.as_of));
 		end if;
 	end if;
 	for v_step in
 		select s.name::text, s.group_id
 		from pgqueue.step s
-		where s.namespace = v_namespace and s.task_id = list_children.task_id and s.kind = 'CHILDREN' and (s.group_id = v_group_id) is not false
+		where s.namespace = v_namespace and s.task_id = list_children.task_id and s.kind = 'CHILDREN'
+			and (s.group_id = v_group_id) is not false
 		order by s.number, s.name
 	loop
 		-- A child that had not succeeded when the wait ended appears as it was then.
 		return query
 		select v_step.name, c.ordinal, coalesce((o.was ->> 'task_id')::uuid, c.task_id), c.name,
-			case when o.was is null then c.status else (o.was ->> 'status')::pgqueue.task_status end, (to_jsonb(c.ordinal) = v_first) is true,
+			case when o.was is null then c.status else (o.was ->> 'status')::pgqueue.task_status end,
+			(to_jsonb(c.ordinal) = v_first) is true,
 			case when o.was is null then c.result end, o.was is null and c.result_lost,
 			case when o.was is null then c.error else o.was ->> 'error' end
 		from pgqueue._children(v_namespace, v_step.group_id, list_children.results is not false) c

@@ -70,7 +70,8 @@ begin
 		from pgqueue.group_member m
 		where m.namespace = v_namespace and m.group_id = v_group_id and m.task_id = spawn_children.task_id;
 		if found then
-			raise exception using errcode = '22023', message = format('item %s has a key of its parent, which cannot be its own child', v_own);
+			raise exception using errcode = '22023',
+				message = format('item %s has a key of its parent, which cannot be its own child', v_own);
 		end if;
 		select jsonb_agg(r.task_id order by r.ordinal) into v_ids from unnest(v_receipts) r;
 		update pgqueue.step s

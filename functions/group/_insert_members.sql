@@ -2,7 +2,8 @@
 -- outcomes, so they start as UNTRACKED. For a task that is already deleted, its window key has the status.
 -- p_parent_ids, p_ordinals: for those members that are children, their parent and their item.
 create or replace function pgqueue._insert_members(
-	p_namespace text, p_members pgqueue._membership[], p_reused boolean[], p_parent_ids uuid[] default null, p_ordinals integer[] default null)
+	p_namespace text, p_members pgqueue._membership[], p_reused boolean[],
+	p_parent_ids uuid[] default null, p_ordinals integer[] default null)
 returns void
 language plpgsql
 volatile
@@ -44,8 +45,8 @@ begin
 	end if;
 	if p_parent_ids is not null then
 		insert into pgqueue.group_member as m (namespace, group_id, task_id, joined_at, state, name, status, parent_id, ordinals)
-		select p_namespace, i.group_id, i.task_id, min(i.joined_at), min(coalesce(i.state, 'PENDING')), min(i.name), min(i.status), i.parent_id,
-			array_agg(i.ordinal order by i.ordinal)
+		select p_namespace, i.group_id, i.task_id, min(i.joined_at), min(coalesce(i.state, 'PENDING')),
+			min(i.name), min(i.status), i.parent_id, array_agg(i.ordinal order by i.ordinal)
 		from rows from (unnest(v_states), unnest(v_names), unnest(v_statuses), unnest(p_parent_ids), unnest(p_ordinals), unnest(p_members))
 			i (state, name, status, parent_id, ordinal)
 		where i.parent_id is not null

@@ -17,6 +17,7 @@ begin
 		) m
 		where c.namespace = p_namespace and m.parent_id is not null
 		union
-		select m.parent_id from pgqueue.group_member m where m.namespace = p_namespace and m.state = 'UNTRACKED' and m.parent_id is not null);
+		select m.parent_id from pgqueue.group_member m
+		where m.namespace = p_namespace and m.state = 'UNTRACKED' and m.parent_id is not null);
 end
 $$;

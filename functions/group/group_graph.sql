@@ -75,13 +75,16 @@ begin
 			select i.id from unnest(v_ids) i (id)
 			cross join lateral (
 				select from unnest(n.id || c.groups) g (id)
-				cross join lateral (select from pgqueue.group_member m where m.namespace = v_namespace and m.group_id = g.id and m.task_id = i.id limit 1) m
+				cross join lateral (
+					select from pgqueue.group_member m where m.namespace = v_namespace and m.group_id = g.id and m.task_id = i.id limit 1
+				) m
 				limit 1
 			) e),
 		n.truncated
 	from unnest(v_ids, v_truncated) with ordinality n (id, truncated, ordinal)
 	cross join lateral (
-		select array_agg(s.group_id) as groups from pgqueue.step s where s.namespace = v_namespace and s.task_id = n.id and s.kind = 'CHILDREN'
+		select array_agg(s.group_id) as groups from pgqueue.step s
+		where s.namespace = v_namespace and s.task_id = n.id and s.kind = 'CHILDREN'
 	) c
 	left join lateral (select o.name, o.status from pgqueue.task o where o.namespace = v_namespace and o.id = n.id limit 1) t on true
 	left join lateral (

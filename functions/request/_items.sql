@@ -10,6 +10,7 @@ begin
 		from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
 exception when data_exception then
 	-- Some time or interval can't be read. Read the items one by one, so that only the bad ones are refused.
-	return array(select pgqueue._item(i.item || p_more, i.ordinal::integer) from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
+	return array(
+		select pgqueue._item(i.item || p_more, i.ordinal::integer) from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
 end
 $$;

@@ -1,4 +1,5 @@
--- Adds a step to a running task that the caller locks before it commits. Returns false if it exists. A stored error does not count: it is replaced.
+-- Adds a step to a running task that the caller locks before it commits. Returns false if it exists.
+-- A stored error does not count: it is replaced.
 create or replace function pgqueue._add_step(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_state pgqueue.step_state,
 	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null, p_group_id uuid default null,
@@ -23,7 +24,8 @@ begin
 		from pgqueue.step s
 		where s.namespace = p_namespace and s.task_id = p_task_id;
 		insert into pgqueue.step (
-			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result, signals, group_id, until)
+			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result,
+			signals, group_id, until)
 		values (p_namespace, p_task_id, p_name, v_number, p_kind, p_state, p_lease_number, v_bytes, p_now, v_saved_at, p_deadline, p_result,
 			p_signals, p_group_id, p_until)
 		on conflict do nothing;

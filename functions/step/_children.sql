@@ -2,7 +2,8 @@
 -- A superseded child is READY until its follower has taken its place. ended_at is null for a pending child.
 create or replace function pgqueue._children(p_namespace text, p_group_id uuid, p_results boolean)
 returns table (
-	ordinal integer, task_id uuid, name text, status pgqueue.task_status, ended_at timestamptz, result jsonb, result_lost boolean, error text)
+	ordinal integer, task_id uuid, name text, status pgqueue.task_status, ended_at timestamptz,
+	result jsonb, result_lost boolean, error text)
 language plpgsql
 stable
 as $$

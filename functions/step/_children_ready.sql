@@ -26,7 +26,9 @@ begin
 		order by o.group_id
 		offset 0
 	) m
-	left join lateral (select o.status, o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true
+	left join lateral (
+		select o.status, o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1
+	) t on true
 	where m.state = 'SUCCEEDED' or t.status = 'SUCCESSFUL'
 		or p_until = 'FIRST' and (t.status in ('READY', 'RUNNING')) is not true and t.superseded_by is null
 	limit 1;

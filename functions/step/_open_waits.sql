@@ -16,7 +16,8 @@ begin
 				and g.name = any (coalesce(s.signals, array[s.name]))
 			limit 1) is not null, s.name::text, s.group_id, s.until
 		from pgqueue.task_live t
-		join pgqueue.step s on s.namespace = p_namespace and s.task_id = p_task_id and s.lease_number = t.lease_number and s.state = 'WAITING'
+		join pgqueue.step s on s.namespace = p_namespace and s.task_id = p_task_id and s.lease_number = t.lease_number
+			and s.state = 'WAITING'
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY' and t.suspended_in = t.lease_number
 		order by s.number
 	loop
