@@ -23,6 +23,19 @@ const (
 	AttemptOutcomeDiscarded AttemptOutcome = "DISCARDED"
 )
 
+// ChildCondition is the enum pgqueue.child_condition.
+//
+// What await_children waits for. ALL: every child has finished. FIRST: one has finished. FIRST_SUCCESS: one has succeeded, or
+// all have finished.
+type ChildCondition string
+
+// Values of ChildCondition.
+const (
+	ChildConditionAll          ChildCondition = "ALL"
+	ChildConditionFirst        ChildCondition = "FIRST"
+	ChildConditionFirstSuccess ChildCondition = "FIRST_SUCCESS"
+)
+
 // Disposition is the enum pgqueue.disposition.
 //
 // What an enqueue did. CREATED: it inserted a new task. REUSED: it returned an existing task. REPLACED: it gave the new payload
@@ -92,14 +105,17 @@ const (
 
 // StepKind is the enum pgqueue.step_kind.
 //
-// The function that made a step: save_step, sleep or await_signal.
+// The function that made a step: save_step (STEP), sleep (SLEEP), await_signal or await_any_signal (SIGNAL), spawn_children
+// (CHILDREN) or await_children (CHILD_WAIT).
 type StepKind string
 
 // Values of StepKind.
 const (
-	StepKindStep   StepKind = "STEP"
-	StepKindSleep  StepKind = "SLEEP"
-	StepKindSignal StepKind = "SIGNAL"
+	StepKindStep      StepKind = "STEP"
+	StepKindSleep     StepKind = "SLEEP"
+	StepKindSignal    StepKind = "SIGNAL"
+	StepKindChildren  StepKind = "CHILDREN"
+	StepKindChildWait StepKind = "CHILD_WAIT"
 )
 
 // StepState is the enum pgqueue.step_state.
@@ -244,6 +260,35 @@ func attemptTargets(r *Attempt) []any {
 	return []any{
 		&r.Namespace, (*[16]byte)(&r.TaskID), &r.LeaseNumber, &r.Attempt, &r.Outcome, &r.Worker, &r.StartedAt,
 		&r.FinishedAt, &r.Error, &r.ErrorType, &r.ErrorTrace,
+	}
+}
+
+// ChildTask is a row of pgqueue.child_task.
+//
+// A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
+type ChildTask struct {
+	// The name that was passed to spawn_children.
+	Step string
+	// The 1-based position of its item. Items with the same key have the same task.
+	Ordinal int
+	TaskID  uuid.UUID
+	Name    *string
+	Status  TaskStatus
+	// With as_of, true for the child that ended a wait for FIRST or FIRST_SUCCESS.
+	First  bool
+	Result json.RawMessage
+	// It succeeded, but its result is unknown, as when a window key returned a task that had been deleted.
+	ResultLost bool
+	// The last error of a child that has not succeeded.
+	Error *string
+}
+
+const childTaskColumns = "r.step, r.ordinal, r.task_id, r.name, r.status, r.first, r.result, r.result_lost, r.error"
+
+func childTaskTargets(r *ChildTask) []any {
+	return []any{
+		&r.Step, &r.Ordinal, (*[16]byte)(&r.TaskID), &r.Name, (*label)(&r.Status), &r.First, (*[]byte)(&r.Result),
+		&r.ResultLost, &r.Error,
 	}
 }
 
@@ -1491,6 +1536,43 @@ func AwaitAnySignal(ctx context.Context, db DB, p AwaitAnySignalParams) (SignalW
 	return one(ctx, db, signalWaitColumns, "pgqueue.await_any_signal", &a, signalWaitTargets)
 }
 
+// AwaitChildrenParams are the arguments of pgqueue.await_children. What is nil is left out and takes the function's default.
+type AwaitChildrenParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Children    string
+	Timeout     time.Duration
+
+	Until     *ChildCondition
+	Namespace *string
+}
+
+// AwaitChildren calls pgqueue.await_children.
+//
+// Begins or checks a named wait for the children of one spawn_children step. The first call fixes its deadline. If it returns
+// WAITING, end the handler and call snooze with the returned delay: the task runs again when the condition is met or the
+// deadline passes.
+//
+// DONE and TIMED_OUT are stored together with each child's status, which list_children returns with as_of. DONE does not mean
+// that the children succeeded. A timeout does not stop them, and another wait can follow. Without children, the wait is DONE.
+//
+// task_id, lease_number: from claim. name: as for save_step. children: the name that was passed to spawn_children. timeout: 0
+// to 3650 days. until: ALL (default), FIRST or FIRST_SUCCESS. namespace: default 'default'.
+//
+// Errors: PQ011 the task is no longer running under this lease number, 22023 bad argument or too many steps.
+func AwaitChildren(ctx context.Context, db DB, p AwaitChildrenParams) (WaitResult, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("children", "text", p.Children)
+	a.add("timeout", "interval", p.Timeout)
+	optional(&a, "until", "pgqueue.child_condition", p.Until)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, waitResultColumns, "pgqueue.await_children", &a, waitResultTargets)
+}
+
 // AwaitSignalParams are the arguments of pgqueue.await_signal. What is nil is left out and takes the function's default.
 type AwaitSignalParams struct {
 	TaskID      uuid.UUID
@@ -1979,7 +2061,10 @@ type DeleteStepErrorsParams struct {
 // DeleteStepErrors calls pgqueue.delete_step_errors.
 //
 // Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing
-// the attempt because of such an error. It never deletes a result.
+// the attempt because of such an error. It never deletes a step's result.
+//
+// A wait for children that is listed in names is reopened and counted, so that await_children decides it again. It keeps its
+// deadline.
 //
 // task_id, lease_number: from claim. names: the steps; default all. namespace: default 'default'.
 //
@@ -2461,8 +2546,8 @@ type ExplainTaskParams struct {
 // ExplainTask calls pgqueue.explain_task.
 //
 // Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has
-// the reason sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default
-// 'default'.
+// the reason sleep NAME, signal NAME or children NAME, which task_view does not show. Returns no row for an unknown task.
+// namespace: default 'default'.
 func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplanation, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2861,8 +2946,8 @@ type GroupGraphParams struct {
 
 // GroupGraph calls pgqueue.group_graph.
 //
-// Returns a task and the tasks connected to it by dependencies in either direction, nearest first. An unknown task returns no
-// rows.
+// Returns a task and the tasks connected to it by dependencies in either direction, nearest first. Children count as members of
+// their parent. An unknown task returns no rows.
 //
 // max_tasks: 1 to 200, default 50. max_neighbors: how many members and how many dependents to follow from each task, preferring
 // failed and pending members; 1 to 200, default 12. namespace: default 'default'. Errors: 22023 bad argument.
@@ -3018,6 +3103,35 @@ func ListCauses(ctx context.Context, db DB, p ListCausesParams) ([]ErrorCause, e
 	return many(ctx, db, errorCauseColumns, "pgqueue.list_causes", &a, errorCauseTargets)
 }
 
+// ListChildrenParams are the arguments of pgqueue.list_children. What is nil is left out and takes the function's default.
+type ListChildrenParams struct {
+	TaskID uuid.UUID
+
+	AsOf      *string
+	Results   *bool
+	Namespace *string
+}
+
+// ListChildren calls pgqueue.list_children.
+//
+// Lists a task's children, by step and then in the order of their items. Outcomes are kept as long as the task can run or be
+// retried, regardless of the children's retention. A child that LATEST has superseded is replaced by its follower. Returns no
+// rows for an unknown task.
+//
+// as_of: the name of a wait that await_children has ended. Only its children are listed, as they were at that moment, so a
+// handler that passes it reads the same in every run. Errors are then shortened to about 1 MB in total. Default: all children
+// as they are now. results: false omits the results; default true. namespace: default 'default'.
+//
+// Errors: 22023 as_of names no such wait.
+func ListChildren(ctx context.Context, db DB, p ListChildrenParams) ([]ChildTask, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "as_of", "text", p.AsOf)
+	optional(&a, "results", "boolean", p.Results)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, childTaskColumns, "pgqueue.list_children", &a, childTaskTargets)
+}
+
 // ListErrorsParams are the arguments of pgqueue.list_errors. What is nil is left out and takes the function's default.
 type ListErrorsParams struct {
 	Since     *time.Time
@@ -3104,6 +3218,14 @@ func ListLocked(ctx context.Context, db DB, p ListLockedParams) ([]uuid.UUID, er
 	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, "r", "pgqueue.list_locked", &a, value[uuid.UUID])
+}
+
+// ListNamespaces calls pgqueue.list_namespaces.
+//
+// Lists the namespaces that have tasks, keys, schedules or workers, in byte order. It omits those that the caller may not read.
+func ListNamespaces(ctx context.Context, db DB) ([]string, error) {
+	var a args
+	return many(ctx, db, "r", "pgqueue.list_namespaces", &a, value[string])
 }
 
 // ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.
@@ -3226,7 +3348,8 @@ type ListTasksParams struct {
 // ListTasks calls pgqueue.list_tasks.
 //
 // Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can
-// also be sleep NAME or signal NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
+// also be sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default
+// 'default'.
 func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
@@ -3771,8 +3894,8 @@ type RescheduleParams struct {
 // Reschedule calls pgqueue.reschedule.
 //
 // Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null
-// keeps the current value. If the task sleeps or waits for a signal, the new time becomes the end of the sleep or the deadline.
-// Repeating the original request with its window key still returns this task.
+// keeps the current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or
+// the deadline. Repeating the original request with its window key still returns this task.
 //
 // Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.
 func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, error) {
@@ -3885,8 +4008,8 @@ type RunNowParams struct {
 // RunNow calls pgqueue.run_now.
 //
 // Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes:
-// attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal keeps its deadline. It skips
-// tasks in other states and tasks that another transaction has locked.
+// attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline.
+// It skips tasks in other states and tasks that another transaction has locked.
 //
 // task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service;
 // default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With
@@ -4214,9 +4337,9 @@ type SnoozeParams struct {
 // Snooze calls pgqueue.snooze.
 //
 // Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active
-// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. If sleep or await_signal returned WAITING,
-// the deadline or signal ends the delay early. Returns OK, or LEASE_LOST without changing anything if the caller no longer
-// holds the task. Errors: 22023 bad delay.
+// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. If a sleep or wait returned WAITING, its end
+// cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors:
+// 22023 bad delay.
 func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -4250,6 +4373,42 @@ func SnoozeMany(ctx context.Context, db DB, p SnoozeManyParams) ([]uuid.UUID, er
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "wait", "boolean", p.Wait)
 	return many(ctx, db, "r", "pgqueue.snooze_many", &a, value[uuid.UUID])
+}
+
+// SpawnChildrenParams are the arguments of pgqueue.spawn_children. What is nil is left out and takes the function's default.
+type SpawnChildrenParams struct {
+	TaskID      uuid.UUID
+	LeaseNumber int
+	Name        string
+	Items       json.RawMessage
+
+	Wait      *bool
+	Namespace *string
+}
+
+// SpawnChildren calls pgqueue.spawn_children.
+//
+// Enqueues the children of a running task exactly once, as a named step; see await_children and list_children. Returns one
+// receipt per item. If the step exists, it enqueues nothing and returns the first call's task IDs as REUSED, without further
+// details.
+//
+// Keys apply as in enqueue_many, so an existing task can become a child, and several parents can share one. If an item is
+// rejected, nothing is stored. The caller needs both grant_worker and grant_producer. It fences its transaction as guard does.
+//
+// task_id, lease_number: from claim. name: as for save_step. items: 0 to 10000 items of enqueue_many, without after. wait: see
+// enqueue. namespace: default 'default'.
+//
+// Errors: those of enqueue_many; PQ011 the task is no longer running under this lease number, 22023 bad argument, a limit is
+// exceeded or a key returns the task itself, 42501 the caller may not enqueue.
+func SpawnChildren(ctx context.Context, db DB, p SpawnChildrenParams) ([]Receipt, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("lease_number", "integer", p.LeaseNumber)
+	a.add("name", "text", p.Name)
+	a.add("items", "jsonb", p.Items)
+	optional(&a, "wait", "boolean", p.Wait)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, receiptColumns, "pgqueue.spawn_children", &a, receiptTargets)
 }
 
 // TryEnqueueParams are the arguments of pgqueue.try_enqueue. What is nil is left out and takes the function's default.

@@ -17,6 +17,10 @@ create schema pgqueue;
 -- cancellation ended the task permanently.
 create type pgqueue.attempt_outcome as enum ('FAILED', 'LOST', 'DISCARDED');
 
+-- What await_children waits for. ALL: every child has finished. FIRST: one has finished. FIRST_SUCCESS: one has succeeded, or all have
+-- finished.
+create type pgqueue.child_condition as enum ('ALL', 'FIRST', 'FIRST_SUCCESS');
+
 -- What an enqueue did. CREATED: it inserted a new task. REUSED: it returned an existing task. REPLACED: it gave the new payload to an
 -- existing task that had not started (see on_duplicate).
 create type pgqueue.disposition as enum ('CREATED', 'REUSED', 'REPLACED');
@@ -36,8 +40,9 @@ create type pgqueue.severity as enum ('OK', 'UNKNOWN', 'WARNING', 'CRITICAL');
 -- NOT_FOUND: no task has the ID or holds the key.
 create type pgqueue.signal_disposition as enum ('SENT', 'DUPLICATE', 'TOO_LATE', 'NOT_FOUND');
 
--- The function that made a step: save_step, sleep or await_signal.
-create type pgqueue.step_kind as enum ('STEP', 'SLEEP', 'SIGNAL');
+-- The function that made a step: save_step (STEP), sleep (SLEEP), await_signal or await_any_signal (SIGNAL), spawn_children (CHILDREN) or
+-- await_children (CHILD_WAIT).
+create type pgqueue.step_kind as enum ('STEP', 'SLEEP', 'SIGNAL', 'CHILDREN', 'CHILD_WAIT');
 
 -- DONE: the result is saved, the sleep is over or the signal was received. WAITING: not decided yet. TIMED_OUT: the deadline came before
 -- the signal. UNREAD: a signal was sent, and the handler has yet to receive it. FAILED: the result is an error from save_step_error;
@@ -94,6 +99,24 @@ create table pgqueue.adoption ( -- type
 	-- The other pending task that holds the key.
 	holder_id uuid,
 	-- Why the payload yields no key.
+	error text
+);
+
+-- A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
+create table pgqueue.child_task ( -- type
+	-- The name that was passed to spawn_children.
+	step text not null,
+	-- The 1-based position of its item. Items with the same key have the same task.
+	ordinal integer not null,
+	task_id uuid not null,
+	name text,
+	status pgqueue.task_status,
+	-- With as_of, true for the child that ended a wait for FIRST or FIRST_SUCCESS.
+	first boolean not null,
+	result jsonb,
+	-- It succeeded, but its result is unknown, as when a window key returned a task that had been deleted.
+	result_lost boolean not null,
+	-- The last error of a child that has not succeeded.
 	error text
 );
 
@@ -911,6 +934,18 @@ create function pgqueue.await_any_signal(
 	namespace text default null
 ) returns pgqueue.signal_wait;
 
+-- Begins or checks a named wait for the children of one spawn_children step. The first call fixes its deadline. If it returns WAITING, end
+-- the handler and call snooze with the returned delay: the task runs again when the condition is met or the deadline passes.
+create function pgqueue.await_children(
+	task_id uuid,
+	lease_number integer,
+	name text,
+	children text,
+	timeout interval,
+	until pgqueue.child_condition default null,
+	namespace text default null
+) returns pgqueue.wait_result;
+
 -- Begins or checks a wait for a named signal; see send_signal. The first call fixes the deadline. Returns DONE with the signal's value, or
 -- TIMED_OUT, and the same on every later attempt. If it returns WAITING, end the handler and call snooze with the returned delay: the task
 -- runs again when the signal arrives or the deadline passes. After a timeout the signal is TOO_LATE; to wait for it again, use
@@ -1042,7 +1077,7 @@ create function pgqueue.declare_task(
 create function pgqueue.delete_namespace(force boolean default null, namespace text default null) returns bigint;
 
 -- Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt
--- because of such an error. It never deletes a result.
+-- because of such an error. It never deletes a step's result.
 create function pgqueue.delete_step_errors(
 	task_id uuid,
 	lease_number integer,
@@ -1190,7 +1225,8 @@ create function pgqueue.explain_key(
 create function pgqueue.explain_scope(key text, namespace text default null) returns pgqueue.scope_state;
 
 -- Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason
--- sleep NAME or signal NAME, which task_view does not show. Returns no row for an unknown task. namespace: default 'default'.
+-- sleep NAME, signal NAME or children NAME, which task_view does not show. Returns no row for an unknown task. namespace: default
+-- 'default'.
 create function pgqueue.explain_task(task_id uuid, namespace text default null) returns setof pgqueue.task_explanation;
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
@@ -1303,7 +1339,8 @@ create function pgqueue.grant_reader(role_name text, namespace text default null
 -- group_results) and run maintenance (reap_lost, wake_step, run_schedules, pruning, release_stale, maintain).
 create function pgqueue.grant_worker(role_name text, namespace text default null) returns void;
 
--- Returns a task and the tasks connected to it by dependencies in either direction, nearest first. An unknown task returns no rows.
+-- Returns a task and the tasks connected to it by dependencies in either direction, nearest first. Children count as members of their
+-- parent. An unknown task returns no rows.
 create function pgqueue.group_graph(
 	task_id uuid,
 	max_tasks integer default null,
@@ -1349,6 +1386,16 @@ create function pgqueue.list_causes(
 	namespace text default null
 ) returns setof pgqueue.error_cause;
 
+-- Lists a task's children, by step and then in the order of their items. Outcomes are kept as long as the task can run or be retried,
+-- regardless of the children's retention. A child that LATEST has superseded is replaced by its follower. Returns no rows for an unknown
+-- task.
+create function pgqueue.list_children(
+	task_id uuid,
+	as_of text default null,
+	results boolean default null,
+	namespace text default null
+) returns setof pgqueue.child_task;
+
 -- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers up to 10,000 tasks,
 -- preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
 create function pgqueue.list_errors(
@@ -1373,6 +1420,9 @@ create function pgqueue.list_fairness_weights(namespace text default null) retur
 -- Returns those of a worker's tasks whose outcome would have to wait for another transaction. It does not wait, and keeps no lock. After a
 -- batch of outcomes has failed with 55P03, write the other outcomes and try these later.
 create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], namespace text default null) returns setof uuid;
+
+-- Lists the namespaces that have tasks, keys, schedules or workers, in byte order. It omits those that the caller may not read.
+create function pgqueue.list_namespaces() returns setof text;
 
 -- Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace: default
 -- 'default'.
@@ -1399,7 +1449,7 @@ create function pgqueue.list_steps(task_id uuid, namespace text default null, er
 create function pgqueue.list_stuck_handlers(thorough boolean default null, namespace text default null) returns setof pgqueue.stuck_handler;
 
 -- Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be
--- sleep NAME or signal NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
+-- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
 create function pgqueue.list_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.task_summary;
 
 -- Lists task types that have been due for 5 seconds in a lease's queues but that its worker cannot run. They need another worker, or their
@@ -1553,8 +1603,8 @@ create function pgqueue.renew_lease(lease_id uuid, namespace text default null) 
 create function pgqueue.report_stuck(lease_id uuid, task_ids uuid[], lease_numbers integer[], namespace text default null) returns uuid[];
 
 -- Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the
--- current value. If the task sleeps or waits for a signal, the new time becomes the end of the sleep or the deadline. Repeating the
--- original request with its window key still returns this task.
+-- current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or the deadline. Repeating
+-- the original request with its window key still returns this task.
 create function pgqueue.reschedule(
 	task_id uuid,
 	run_after timestamptz default null,
@@ -1585,8 +1635,8 @@ create function pgqueue.retry(
 create function pgqueue.revoke_grants(role_name text, namespace text default null) returns integer;
 
 -- Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts,
--- dependencies, resource key limits and pauses still apply, and a wait for a signal keeps its deadline. It skips tasks in other states and
--- tasks that another transaction has locked.
+-- dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other
+-- states and tasks that another transaction has locked.
 create function pgqueue.run_now(
 	task_ids uuid[],
 	spread interval default null,
@@ -1683,8 +1733,8 @@ create function pgqueue.sleep(
 ) returns pgqueue.wait_result;
 
 -- Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active key. It becomes
--- DISCARDED instead if it was cancelled or has a LATEST follower. If sleep or await_signal returned WAITING, the deadline or signal ends
--- the delay early. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.
+-- DISCARDED instead if it was cancelled or has a LATEST follower. If a sleep or wait returned WAITING, its end cuts the delay short.
+-- Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.
 create function pgqueue.snooze(
 	task_id uuid,
 	lease_number integer,
@@ -1701,6 +1751,17 @@ create function pgqueue.snooze_many(
 	namespace text default null,
 	wait boolean default null
 ) returns setof uuid;
+
+-- Enqueues the children of a running task exactly once, as a named step; see await_children and list_children. Returns one receipt per
+-- item. If the step exists, it enqueues nothing and returns the first call's task IDs as REUSED, without further details.
+create function pgqueue.spawn_children(
+	task_id uuid,
+	lease_number integer,
+	name text,
+	items jsonb,
+	wait boolean default null,
+	namespace text default null
+) returns setof pgqueue.receipt;
 
 -- Like pgqueue.enqueue, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue. error_code
 -- is null if the task was accepted. Otherwise see error_message, error_detail, conflicting_task_id and conflicting_holder_id.
@@ -1920,7 +1981,13 @@ create table pgqueue.group_member ( -- table
 	-- Copied from the task when that is deleted, as are name, result and error.
 	status pgqueue.task_status,
 	result jsonb,
-	error text
+	error text,
+	-- For a child, the task that spawned it. Null if group_id is the waiting task.
+	parent_id uuid,
+	-- For a child, the items of spawn_children that it stands for.
+	ordinals integer[],
+	-- When the state was last recorded. It orders children that have been deleted.
+	changed_at timestamptz
 );
 
 -- One row per worker session. It has no index on expires_at, so that a heartbeat is a HOT update. A closed session is kept until its tasks
@@ -2142,7 +2209,11 @@ create table pgqueue.step ( -- table
 	result jsonb,
 	-- The signals of await_any_signal, and once it is DONE only the one that it received. Null for await_signal, whose signal has the name of
 	-- the step.
-	signals text[]
+	signals text[],
+	-- The group of the children that this step spawned or waits for. No task has this ID.
+	group_id uuid,
+	-- Set for a wait for children.
+	until pgqueue.child_condition
 );
 
 -- Tasks with a signal or step that a concurrent snooze or deletion may have missed. Maintenance checks each once it is not running.
