@@ -19,7 +19,13 @@ declare
 begin
 	return query
 	select m.task_id, coalesce(t.name::text, m.name), coalesce(t.status, m.status), coalesce(t.result, m.result), coalesce(t.reason, a.error, m.error)
-	from pgqueue.group_member m
+	from (
+		select o.task_id, o.joined_at, o.name, o.status, o.result, o.error
+		from pgqueue.group_member o
+		where o.namespace = v_namespace and o.group_id between group_results.group_id and group_results.group_id
+		order by o.group_id
+		offset 0
+	) m
 	left join lateral (
 		select o.name, o.status, o.result, pgqueue._discard_reason(o.status, o.waits_for, o.superseded_by) as reason
 		from pgqueue.task o
@@ -29,7 +35,6 @@ begin
 	left join lateral (
 		select n.error from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = m.task_id and t.status <> 'SUCCESSFUL' order by n.lease_number desc limit 1
 	) a on true
-	where m.namespace = v_namespace and m.group_id = group_results.group_id
 	order by m.joined_at, m.task_id;
 end
 $$;

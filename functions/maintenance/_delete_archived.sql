@@ -18,8 +18,8 @@ begin
 				select w.id
 				from pgqueue.group_member m
 				cross join lateral (
-					select o.id from pgqueue.task_live o
-					where o.namespace = p_namespace and o.id = coalesce(m.parent_id, m.group_id) and o.status in ('READY', 'RUNNING')
+					select w.id from pgqueue.task_live w
+					where w.namespace = p_namespace and w.id = coalesce(m.parent_id, m.group_id) and w.status in ('READY', 'RUNNING')
 					limit 1
 				) w
 				where m.namespace = p_namespace and m.task_id between t.id and t.id
