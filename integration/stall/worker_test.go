@@ -110,6 +110,9 @@ func (c *openCase) besideWorker(t *testing.T) {
 		return nil
 	})
 	c.Names["running"], c.Names["running2"] = ids[0], ids[1]
+	if c.Function == "await_children" { // the step that the fixture's task has
+		exec(t, c.other, c.Fill(`select pgqueue.spawn_children('{running}', 1, 'children', '[{"task_name": "t"}]', namespace => '{ns}')`))
+	}
 	exec(t, c.stalled, c.Fill(c.Call))
 	close(proceed)
 	w.wantOnce(t, c.other, namespace, append(ids[2:], enqueue()...))
