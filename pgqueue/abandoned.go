@@ -14,31 +14,32 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// A handler's transaction can stay open for as long as its worker has a lease, so no timeout can protect others from a frozen worker's locks.
-// Instead the transaction names its lease in an advisory lock, and is terminated when that lease is lost; see pgqueue.list_abandoned_sessions.
+// A handler's transaction can stay open for as long as its worker has a lease, so no timeout can protect other sessions from a frozen
+// worker's locks. Instead the transaction takes an advisory lock that identifies its lease, and is terminated when that lease is lost; see
+// pgqueue.list_abandoned_sessions.
 
-// lockKey identifies the lease's transactions.
+// lockKey returns the advisory lock key that marks the lease's transactions: the last 8 bytes of the lease ID.
 func (l *lease) lockKey() int64 { return int64(binary.BigEndian.Uint64(l.id[8:])) }
 
-// beginQuery starts a transaction that belongs to the lease.
+// beginQuery returns a BEGIN statement that also takes the lease's advisory lock.
 func (l *lease) beginQuery() string {
 	return fmt.Sprintf("begin; select pg_catalog.pg_try_advisory_xact_lock_shared('%d'::bigint)", l.lockKey()) //sql:connection
 }
 
-// bind makes a call also assign its transaction to the lease.
+// bind wraps tx so that each call also takes the lease's advisory lock, which marks the transaction as belonging to the lease.
 func (l *lease) bind(tx gen.DB) gen.DB {
 	return filtered{tx, "pg_catalog.pg_try_advisory_xact_lock_shared($%d::bigint) is not null", l.lockKey()}
 }
 
-// beforeCommit is for the last call of a transaction. The server ends the session if the COMMIT does not follow within a lease's length, which frees
-// the task also if only that connection is cut off.
+// beforeCommit wraps tx for the last call of a transaction. It sets an idle timeout, so the server ends the session if the COMMIT does not
+// follow within one lease length. That unlocks the task even if only this connection is cut off and the worker keeps its lease.
 func (w *Worker) beforeCommit(tx gen.DB) gen.DB {
 	limit := fmt.Sprint(min(w.config.Lease.Milliseconds(), math.MaxInt32))
 	return filtered{tx, "pg_catalog.set_config('idle_in_transaction_session_timeout', $%d::text, true) is not null", limit}
 }
 
-// endAbandoned terminates the transactions of lost leases with the worker's own role, in case reap_lost lacked the privilege. It reports whether it
-// ended any. A failure is logged.
+// endAbandoned terminates the transactions of lost leases with the worker's own role, in case reap_lost lacked the privilege. It reports
+// whether it ended any. A failure is logged.
 func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 	const waitMilliseconds = 500
 	for _, server := range []*conn.DB{w.db, w.db.Unrouted()} { // on Citus, handlers' transactions are on the coordinator
@@ -53,14 +54,15 @@ func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 		case len(pids) > 0:
 			w.log.Warn("terminated the open transactions of a worker that has lost its lease", "pids", pids)
 			ended = true
-		case err != nil && !conn.Unavailable(err): // other calls report an outage
+		case err != nil && !conn.Unavailable(err): // the worker's other calls already log an outage
 			w.warn("terminate the open transactions of a lost worker", err)
 		}
 	}
 	return ended
 }
 
-// filtered adds a condition with a side effect to a call of package gen, which saves a round trip. The call's result is r, and %d is the number of arg.
+// filtered appends a WHERE condition with a side effect to the SQL that package gen sends, which saves a round trip. In condition, r is the
+// called function's result and %d is the parameter number of arg.
 type filtered struct {
 	db        gen.DB
 	condition string

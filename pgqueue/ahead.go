@@ -3,19 +3,21 @@ package pgqueue
 import "time"
 
 const (
-	// aheadTime is how long the tasks of one claim may take, from its return to the end of the last, before the next claim is smaller again. It bounds
-	// how long a task waits in one worker while another is idle.
+	// aheadTime is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the prefetch
+	// size is halved. It bounds how long a task waits in one worker while another worker is idle.
 	aheadTime = 20 * time.Millisecond
 	// mostAhead is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
 	mostAhead = 1600
-	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next tasks' sizes.
+	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
+	// tasks' sizes.
 	maxPrefetchBytes = 4 << 20
-	// stuckTime is how long tasks that were claimed ahead wait for a slot before they are handed back: those before them take longer than the last ones.
+	// stuckTime is how long prefetched tasks wait for a slot before they are returned to the queue. That happens when the running tasks are
+	// slower than the earlier ones that the prefetch size was based on.
 	stuckTime = 100 * time.Millisecond
 )
 
-// ahead says how many tasks to claim beyond the free slots. A claim costs less for each task when it has many, and tasks that do next to nothing are over before
-// the next claim is back.
+// ahead adapts the prefetch size: how many tasks to claim in addition to the free slots. Larger claims cost less per task, and without
+// prefetching, very short tasks would leave the slots idle during each claim.
 type ahead struct {
 	last      int
 	begun     time.Time // when the last claim began
@@ -23,7 +25,7 @@ type ahead struct {
 	taskBytes int       // the average size of its tasks
 }
 
-// tasks is for the next claim, which begins now. more: the last one got all that it asked for.
+// tasks returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked for.
 func (a *ahead) tasks(more bool) int {
 	// A slow claim gains most from a larger batch, so it has a wider limit than the handlers.
 	claiming, took := a.returned.Sub(a.begun), time.Since(a.returned)
@@ -34,6 +36,7 @@ func (a *ahead) tasks(more bool) int {
 	case took > aheadTime || claiming > stuckTime:
 		a.last /= 2
 	case took < aheadTime/2 && claiming < stuckTime/2:
+		// Start at 50 tasks, then double.
 		a.last = min(max(2*a.last, 50), mostAhead)
 	}
 	// Stay well below the limit: the database has to claim and return the tasks that exceed it.
@@ -41,5 +44,6 @@ func (a *ahead) tasks(more bool) int {
 	return a.last
 }
 
-// startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is wasted work.
+// startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is
+// wasted work.
 func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }

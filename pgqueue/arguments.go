@@ -114,7 +114,7 @@ func bindStrings(a *arguments, name string, single *[]string, array *json.RawMes
 	}
 }
 
-// column has a value for each request, or is nil when there is none at all.
+// column returns one value per request, or nil if no request sets the field, so that the argument can be omitted.
 func column[T any](requests []Request, value func(*Request) *T) []*T {
 	var values []*T
 	for i := range requests {
@@ -128,7 +128,7 @@ func column[T any](requests []Request, value func(*Request) *T) []*T {
 	return values
 }
 
-// jsonArray is a column of JSON values as one JSON array.
+// jsonArray is like column for JSON values, and returns one JSON array with null for the requests that have no value.
 func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.RawMessage {
 	size, some := 2, false
 	for i := range requests {
@@ -154,7 +154,7 @@ func jsonArray(requests []Request, value func(*Request) json.RawMessage) json.Ra
 	return append(text, ']')
 }
 
-// stringArrays is a column of lists as one JSON array, or nil when no request has a list.
+// stringArrays is like column for string lists, and returns one JSON array of arrays.
 func stringArrays(requests []Request, value func(*Request) []string) json.RawMessage {
 	var all [][]string
 	for i := range requests {
@@ -188,13 +188,13 @@ func intervalText(d time.Duration) string {
 	return interval(d)
 }
 
-// interval is a length as the server reads it. PostgreSQL 14 takes no number above 2^31.
+// interval formats a duration as a PostgreSQL interval. The minutes are separate because PostgreSQL 14 rejects a field above 2^31.
 func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// start cuts an instant to microseconds, which is what the database keeps. In the text of a batch the server would round it, and a
-// window key would stand for another request than in a call of its own.
+// start truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a time
+// that it receives as text in a batch, so the same request would have different window key fingerprints in a batch and in a single call.
 func start(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -206,5 +206,5 @@ func optional[T comparable](v T) *T {
 	if v == *new(T) {
 		return nil
 	}
-	return new(v) // with &v, each call would allocate
+	return new(v) // returning &v would allocate even for the zero value
 }

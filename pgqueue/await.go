@@ -60,7 +60,7 @@ func warnInHandler(ctx context.Context) {
 	}
 }
 
-// awaitInterval lies between the beginnings of two queries.
+// awaitInterval is the time between the starts of two polls.
 const awaitInterval = 55 * time.Millisecond
 
 type awaited struct {
@@ -68,7 +68,7 @@ type awaited struct {
 	err     error
 }
 
-// awaiter asks for all tasks that the callers of a client await. It runs only while there are some.
+// awaiter polls all tasks that a client's callers await, in one query. Its goroutine runs only while a caller is waiting.
 type awaiter struct {
 	client  *Client
 	mu      sync.Mutex
@@ -112,7 +112,7 @@ func (a *awaiter) run(ctx context.Context) {
 	}
 }
 
-// ids are those to ask for; nil ends the awaiter.
+// ids returns the tasks to poll. If there are none, it returns nil and marks the awaiter as stopped, so the next caller restarts it.
 func (a *awaiter) ids() []TaskID {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -132,7 +132,7 @@ func (a *awaiter) ask(ctx context.Context, ids []TaskID) {
 		for i := range all {
 			a.answer(a.client.found(&all[i]))
 		}
-	case !conn.Unavailable(err): // else the database may be back soon, and the callers say how long they wait
+	case !conn.Unavailable(err): // during an outage, keep polling until the callers' contexts end
 		for _, id := range ids {
 			a.answer(id, awaited{err: err})
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// chore is what every worker does now and then for its whole namespace. Several workers may do the same one at once.
+// chore is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job concurrently.
 type chore struct {
 	name  string
 	every time.Duration
-	// do returns how long to wait before the next time.
+	// do runs the job once and returns the delay until its next run.
 	do func(ctx context.Context) (next time.Duration, err error)
 }
 
@@ -36,10 +36,12 @@ const (
 	wakeInterval    = time.Second
 )
 
-// repeat does a chore until ctx ends. Each chore has a goroutine of its own, so that a slow one holds up no other. It has until it is
-// due again. One that is broken off is rolled back, so the next has twice the time, for a server that is slow.
+// repeat runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is the job's
+// interval, but from one second to choreTimeout. A run that times out is rolled back, so the next gets twice as long, in case the server is
+// slow.
 //
-// It begins at any moment of its interval: workers for many namespaces, which start together and share connections, then need few at once.
+// The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
+// would all need a connection at the same time.
 func (w *Worker) repeat(ctx context.Context, c chore) {
 	least := min(max(c.every, time.Second), choreTimeout)
 	limit, pause := least, rand.N(c.every)
@@ -62,7 +64,7 @@ func (w *Worker) repeat(ctx context.Context, c chore) {
 	}
 }
 
-// next is for chores that are done again at once while there is more to do.
+// next returns the delay until a job's next run: none while it has more work, otherwise its interval with jitter.
 func next(more bool, every time.Duration) time.Duration {
 	if more {
 		return 0
@@ -70,7 +72,7 @@ func next(more bool, every time.Duration) time.Duration {
 	return jitter(every)
 }
 
-// reap takes back tasks of dead workers, this one's own former leases among them.
+// reap reclaims the tasks of expired leases, including this worker's own former leases.
 func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	reaped, err := ownCall(ctx, w, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
@@ -83,15 +85,15 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	return next(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
 }
 
-// wake lets tasks go on that wait for a resource key although it has room. The database knows when the next one will have some: a worker that came
-// back a little early would find nothing, and come a second too late.
+// wake unblocks tasks that wait for a resource key that has free capacity. The database returns the delay until the next key has capacity:
+// on a fixed interval, a worker that polled slightly too early would find nothing, and its next poll would be almost a second late.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
 	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})
 	})
 }
 
-// runSchedules enqueues what schedules have due. All workers do it, and share the work.
+// runSchedules enqueues the tasks of due schedules. All workers call it, and the database divides the schedules among them.
 func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
 	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
@@ -106,7 +108,7 @@ func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
 	return next(more, archiveInterval), err
 }
 
-// prune deletes old tasks bit by bit. The database sees to it that one worker at a time does it, and no more often than it takes.
+// prune deletes one batch of tasks that are past their retention. The database lets one worker at a time do it, and limits how often.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	pruned, err := ownCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
 		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})
@@ -114,7 +116,7 @@ func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	return next(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
 
-// unhandled says once of each task type that its tasks wait here although the worker can't run them.
+// unhandled returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no handler in it.
 func (w *Worker) unhandled() func(ctx context.Context) (time.Duration, error) {
 	said := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) (time.Duration, error) {

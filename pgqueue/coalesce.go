@@ -15,53 +15,54 @@ import (
 )
 
 const (
-	// mostSingles is how many enqueues go by themselves at once. More than that are a crowd, and go together.
+	// mostSingles is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
 	mostSingles = 4
-	// A large crowd is sent in two batches at once: while one is committed, the server and the client work on the other. Below this size of
-	// each the two would cost more than they gain.
+	// Up to mostBatches batches are in flight, so that the client and server can work on one while the other commits. A second batch starts
+	// only if it has worthwhileSize enqueues, because a smaller one costs more than the overlap gains.
 	mostBatches    = 2
 	worthwhileSize = 16
-	// patience is how long a batch holds up the next. One that takes longer has met a slow server.
+	// patience is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
 	patience = 20 * time.Millisecond
-	// Callers in a loop enqueue again right after their answers. The next batch waits this long for them.
+	// returnTime is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they have
+	// their results, and waiting for them keeps batches large.
 	returnTime = 100 * time.Microsecond
-	// The first of a batch gets its answer with the last, so a batch is bounded.
+	// Every caller waits for the whole batch, so these limits on its enqueues and bytes bound their latency.
 	mostCoalesced      = 500
 	mostCoalescedBytes = 1 << 20
 )
 
-// coalescer sends the enqueues of a crowd of callers in batches: one call and one commit for each. Where there is no crowd every enqueue
-// is sent at once, by itself.
+// coalescer batches concurrent enqueues, so that they share one call and one commit. At low concurrency, each enqueue is sent individually
+// and immediately.
 type coalescer struct {
 	client *Client
 
 	mu      sync.Mutex
-	singles int // on their way
-	batches int // on their way, or about to be
-	sent    int // enqueues in them
+	singles int // unbatched enqueues in flight
+	batches int // batches in flight or about to be sent
+	sent    int // enqueues in those batches
 	queue   []*coalesced
-	// When the newest batch was answered, and how many callers there were then.
+	// When the latest batch returned, and how many enqueues were queued or in a batch at that moment.
 	answeredAt time.Time
 	callers    int
 }
 
-// coalesced is an enqueue that may go with others.
+// coalesced is an enqueue that is queued for a batch, or part of one.
 type coalesced struct {
 	ctx     context.Context
 	request Request
 	done    chan struct{}
 
-	// Set before done is closed. alone: the batch could not tell, the caller sends the request by itself.
+	// Set before done is closed. alone means that the batch gave no result for this request, so the caller must send it individually.
 	receipt gen.Receipt
 	err     error
 	alone   bool
 
-	// Guarded by the coalescer.
+	// Guarded by coalescer.mu. left means that the caller's context has ended.
 	left  bool
 	batch *coalescedBatch
 }
 
-// coalescedBatch is cancelled when nobody waits for it any more.
+// coalescedBatch is a batch in flight. Its context is cancelled once all of its callers have stopped waiting.
 type coalescedBatch struct {
 	enqueues []*coalesced
 	ctx      context.Context
@@ -69,12 +70,13 @@ type coalescedBatch struct {
 	waiting  int
 }
 
-// coalescible reports whether a request may share a batch. NoWait and GroupID apply to a whole call, and Latest takes a slower path in a batch.
+// coalescible reports whether a request may share a batch. NoWait and GroupID apply to a whole call, and Latest takes a slower path in a
+// batch.
 func (r *Request) coalescible() bool {
 	return !r.NoWait && !r.Latest && r.GroupID == TaskID{}
 }
 
-// enqueue sends a checked request.
+// enqueue sends a validated request, individually or in a batch, and waits for its result.
 func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
 	q.mu.Lock()
 	if q.batches == 0 && q.singles < mostSingles {
@@ -102,7 +104,7 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 	return e.receipt, e.err
 }
 
-// startBatch starts a batch, or another one, if the queue is worth it. It is called with the lock.
+// startBatch starts a sender goroutine if there is none, or another one if the queue is long enough. It requires q.mu.
 func (q *coalescer) startBatch() {
 	if q.batches == 0 || q.batches < mostBatches && len(q.queue) >= worthwhileSize {
 		q.batches++
@@ -110,7 +112,7 @@ func (q *coalescer) startBatch() {
 	}
 }
 
-// sendBatch sends a part of the queue, and then goes on with the next batch.
+// sendBatch sends one batch from the queue. When that returns, or after patience, it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
 	for q.gathering() {
 		runtime.Gosched()
@@ -136,7 +138,7 @@ func (q *coalescer) sendBatch() {
 	}
 }
 
-// share is one batch's part of so many enqueues.
+// share returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to split.
 func share(enqueues int) int {
 	if enqueues < mostBatches*worthwhileSize {
 		return enqueues
@@ -144,14 +146,14 @@ func share(enqueues int) int {
 	return (enqueues + mostBatches - 1) / mostBatches
 }
 
-// gathering tells whether callers that have just got their answers are still on their way back.
+// gathering reports whether the next batch should still wait for callers of the previous one to enqueue again; see returnTime.
 func (q *coalescer) gathering() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.queue) < share(q.callers) && time.Since(q.answeredAt) < returnTime
 }
 
-// take removes the next batch from the queue; nil when there is none.
+// take removes the next batch from the queue. If the batch would be empty, it returns nil and the calling goroutine must exit.
 func (q *coalescer) take() *coalescedBatch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -179,12 +181,12 @@ func (q *coalescer) take() *coalescedBatch {
 	}
 	b.waiting = len(b.enqueues)
 	q.sent += b.waiting
-	// For tracers: the values of the first, without its end.
+	// Keep the first caller's context values for tracing, but not its cancellation, which must not fail the other callers.
 	b.ctx, b.cancel = context.WithCancel(context.WithoutCancel(b.enqueues[0].ctx))
 	return b
 }
 
-// leave drops an enqueue whose caller has gone. One that is on its way may be committed all the same.
+// leave withdraws an enqueue whose caller's context has ended. If it has already been sent, it may still commit.
 func (q *coalescer) leave(e *coalesced) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -196,7 +198,8 @@ func (q *coalescer) leave(e *coalesced) {
 	}
 }
 
-// sendCoalesced does not wait for keys that other transactions hold: one of them could be waiting for another caller in this batch.
+// sendCoalesced sends a batch and stores each enqueue's result. It does not wait for keys that other transactions hold, because such a
+// transaction could be waiting for another caller in this batch, which would deadlock.
 func (c *Client) sendCoalesced(b *coalescedBatch) {
 	if len(b.enqueues) == 1 {
 		e := b.enqueues[0]
@@ -216,7 +219,7 @@ func (c *Client) sendCoalesced(b *coalescedBatch) {
 	for i, e := range b.enqueues {
 		switch {
 		case rolledBack(err):
-			e.alone = true // it may be another one's fault
+			e.alone = true // another request may have caused the error
 		case err != nil:
 			e.err = err
 		case receipts[i].ErrorCode != nil && *receipts[i].ErrorCode == codeRace:
@@ -227,7 +230,8 @@ func (c *Client) sendCoalesced(b *coalescedBatch) {
 	}
 }
 
-// rolledBack tells that nothing was written. After anything but an ERROR of the server nobody knows whether the batch was committed.
+// rolledBack reports whether err proves that nothing was written. Only a server error of severity ERROR does: after any other failure, the
+// batch may have been committed.
 func rolledBack(err error) bool {
 	var server *pgconn.PgError
 	return errors.As(err, &server) && server.SeverityUnlocalized == "ERROR"

@@ -13,7 +13,7 @@ import (
 const (
 	// drainPause is the pause between a drain's claims while it expects more work.
 	drainPause = 20 * time.Millisecond
-	// slowDrainAfter is how long a drain may claim nothing before it says so, and pauses for slowDrainPause instead.
+	// slowDrainAfter is how long a drain may claim nothing before it logs that and slows its polling to slowDrainPause.
 	slowDrainAfter = 5 * time.Second
 	slowDrainPause = 250 * time.Millisecond
 	// maxDrainErrors is how often in a row the database may reject a drain's maintenance before the drain fails.
@@ -23,13 +23,14 @@ const (
 // drainer decides when a worker with ExitWhenEmpty is finished. An empty claim does not prove that: see pgqueue.drain_step.
 type drainer struct {
 	w         *Worker
-	idleSince time.Time // since when it has run no task; zero after a claim that returned some
+	idleSince time.Time // when its claims began to be empty; zero after a claim that returned tasks
 	slow      bool
-	failures  int // consecutive
-	rejected  int // those of them that the database returned
+	failures  int // consecutive failed maintenance rounds
+	rejected  int // those failures that were not caused by an outage
 }
 
-// start recovers tasks before the first claim, so that they run in their turn. finished repeats that, and deals with lasting errors.
+// start reclaims tasks and runs due schedules before the first claim, so that those tasks run in their normal order. An error is only
+// logged, because finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, d.limit())
 	defer cancel()
@@ -38,7 +39,8 @@ func (d *drainer) start(ctx context.Context) {
 	}
 }
 
-// finished is called after an empty claim, and pauses if it returns false. busy says that the worker had unfinished tasks when that claim began.
+// finished reports whether the drain is complete. It is called after an empty claim, and pauses before it returns false. busy means that
+// the worker had unfinished tasks when that claim began.
 func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	w := d.w
 	if busy {
@@ -54,7 +56,7 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 			return true, nil
 		}
 		d.pause(ctx)
-	case errors.Is(err, errNoLease) || errors.Is(err, ErrInvalidState): // the next claim deals with the lease
+	case errors.Is(err, errNoLease) || errors.Is(err, ErrInvalidState): // the next claim handles the lost lease
 		d.pause(ctx)
 	default:
 		if d.failures++; !conn.Unavailable(err) {
@@ -69,7 +71,7 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	return false, nil
 }
 
-// limit is how long maintenance may take. It grows after failures, in case the server is slow.
+// limit returns the timeout for a round of maintenance. It doubles with each failure, up to choreTimeout, in case the server is slow.
 func (d *drainer) limit() time.Duration {
 	return min(max(d.w.callLimit(), time.Second)<<min(d.failures, 6), choreTimeout)
 }
@@ -103,7 +105,7 @@ func (d *drainer) recover(ctx context.Context) (more bool, err error) {
 func (d *drainer) pause(ctx context.Context) {
 	if d.idleSince.IsZero() {
 		d.idleSince, d.slow = time.Now(), false
-		return // usually the maintenance has just made a task due
+		return // no pause the first time: usually the maintenance has just made a task due
 	}
 	if !d.slow && time.Since(d.idleSince) > slowDrainAfter {
 		d.slow = true

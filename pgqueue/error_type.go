@@ -7,11 +7,10 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// vague are types that say nothing of what went wrong: those of errors.New and fmt.Errorf, and what wraps errors here.
+// vague matches error types that do not identify the cause: the unexported types of packages errors and fmt, and this package's wrappers.
 var vague = regexp.MustCompile(`^\*?(errors|fmt|pgqueue)\.[a-z]`)
 
-// errorType names the type of an error, like *net.OpError. It looks into wrapped errors until one has a type that tells something; "" when
-// none has.
+// errorType returns the name of the first specific type in an error's tree, such as *net.OpError, or "" if all of them are vague.
 func errorType(err error) string {
 	if err == nil {
 		return ""

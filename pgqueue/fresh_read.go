@@ -14,9 +14,9 @@ const (
 	freshReadLimits  = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'" //sql:connection
 )
 
-// freshRead answers for a transaction at REPEATABLE READ or SERIALIZABLE whose snapshot shows a pending holder that has changed
-// since: it looks once more, on another connection at READ COMMITTED. The holder is returned when it is pending still. Anything
-// else, a pool without a free connection and a table lock in the way too, returns nil in bounded time, and the race stands.
+// freshRead tries to resolve a race in a REPEATABLE READ or SERIALIZABLE transaction whose snapshot shows a pending key holder that has
+// since changed. It reads the key again on another connection at READ COMMITTED, and returns the holder if that is still pending. In every
+// other case, including an exhausted pool or a blocking table lock, it returns nil in bounded time, and the caller reports ErrRace.
 func (c *Client) freshRead(ctx context.Context, taskName string, raced gen.Receipt) *gen.Receipt {
 	d := detailOf(string(raced.ErrorDetail))
 	if d.FreshReadKey == nil || d.HolderID == nil {

@@ -9,7 +9,8 @@ import (
 
 // Health is a snapshot of a worker's state.
 type Health struct {
-	// Healthy means that the worker is running, its lease is valid, its claims succeed, and not every slot is stuck. Otherwise Problem says why not.
+	// Healthy means that the worker is running, its lease is valid, its claims succeed, and not every slot is stuck. Otherwise Problem says
+	// why not.
 	Healthy bool   `json:"healthy"`
 	Problem string `json:"problem,omitempty"`
 	// Running is true during Run. Draining means that it has stopped claiming and waits for its handlers.
@@ -25,12 +26,12 @@ type Health struct {
 	DetachedHandlers int `json:"detached_handlers"`
 }
 
-// vitals are what Health reads.
+// vitals is the worker state that Health reports.
 type vitals struct {
 	heartbeat       atomic.Pointer[time.Time]
 	claimingSince   atomic.Pointer[time.Time] // when the first claim after the last successful one began; nil if there is none
 	claimError      atomic.Pointer[string]
-	claimsReported  bool // their failure is in the log
+	claimsReported  bool // the claim failures have been logged
 	draining        atomic.Bool
 	stuck, detached atomic.Int64
 }

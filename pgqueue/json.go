@@ -12,8 +12,9 @@ import (
 
 func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 
-// checkJSON refuses what PostgreSQL's jsonb cannot hold: bad syntax, U+0000, lone surrogates, bytes that are not UTF-8, numbers
-// beyond numeric. A number such as 1e131000 is short here and long in the database, where every call of a batch would wait for it.
+// checkJSON rejects what PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers out of numeric's
+// range. It counts numbers at their expanded size: 1e131000 is short here but huge in the database, where it would delay every call in its
+// batch.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, mostJSON)
 }
@@ -45,10 +46,10 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	return nil
 }
 
-// mostJSON is how many bytes of text a jsonb value can have, and so the largest limit that a task type can declare for its payload.
+// mostJSON is the maximum size of a jsonb value in bytes, and so the largest payload limit that a task type can declare.
 const mostJSON = 1<<28 - 1
 
-// badEscape returns the first escape in valid JSON text that jsonb refuses, or "".
+// badEscape describes the first escape in valid JSON text that jsonb rejects, or returns "".
 func badEscape(text []byte) string {
 	for {
 		i := bytes.IndexByte(text, '\\')
@@ -64,6 +65,7 @@ func badEscape(text []byte) string {
 		switch {
 		case unit == 0:
 			return `\u0000`
+		// A UTF-16 high surrogate (D800 to DBFF) must be followed by a low one (DC00 to DFFF). Each escape is 6 bytes long.
 		case unit >= 0xd800 && unit < 0xdc00:
 			if next := hexUnit(text[6:]); next < 0xdc00 || next > 0xdfff {
 				return "the lone surrogate " + string(text[:6])
@@ -97,7 +99,8 @@ func clip(text []byte) string {
 	return strings.ToValidUTF8(string(text[:most]), "") + "…"
 }
 
-// cleanText makes an error text storable: finishing a task must never fail because of what a handler said.
+// cleanText replaces NUL and invalid UTF-8, which PostgreSQL's text cannot store, so that a handler's error never makes writing its outcome
+// fail.
 func cleanText(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\ufffd"), "\x00", "\ufffd")
 }

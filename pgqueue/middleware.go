@@ -89,7 +89,7 @@ func (c *Client) handle(ctx context.Context, r *run, h handler) error {
 		}()
 		if err = h(ctx, r); err != nil {
 			if frozen, ok := r.freeze(err); !ok {
-				return frozen // middleware can use it safely
+				return frozen // err's methods panic or it wraps itself, so give the middleware a safe copy
 			}
 		}
 		return err
@@ -111,7 +111,7 @@ func (r *Request) SetTrace(members map[string]string) {
 	}
 	metadata := map[string]json.RawMessage{}
 	if r.Metadata != nil && json.Unmarshal(r.Metadata, &metadata) != nil || metadata == nil {
-		return // not an object: there is no place for a trace in it
+		return // not a JSON object, so it cannot take the trace fields
 	}
 	for name, value := range members {
 		text, err := json.Marshal(value)

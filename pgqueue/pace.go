@@ -6,31 +6,34 @@ import (
 )
 
 const (
-	// flowGap is how close together tasks come in while they are a flow. Those that come less often are found sooner by notifications.
+	// flowGap is the longest gap between tasks that counts as a flow: a steady stream that the worker polls for instead of being notified.
+	// Notifications find less frequent tasks sooner.
 	flowGap = 10 * time.Millisecond
-	// flowInterval is how often the worker looks for the tasks of a flow. A claim, its outcomes and a notification cost nearly the same for
-	// one task as for many, and commits that notify wait for each other.
+	// flowInterval is the polling interval during a flow. Polling is cheaper then, because a claim, its outcomes and a notification cost
+	// nearly the same for one task as for many, and PostgreSQL serializes commits that notify.
 	flowInterval = 5 * time.Millisecond
-	// maxFutileWakes is how many more futile than useful wake-ups in quick succession make the worker poll for pollingPeriod, as in a flow.
-	// The tasks are then rate-limited, delayed or of other types, and their producers would wait for each other only to wake it again.
+	// A wake-up is futile if the claim after it finds no task. When futile wake-ups in quick succession outnumber useful ones by
+	// maxFutileWakes, the worker polls for pollingPeriod, as in a flow. The new tasks are then rate-limited, delayed or of other types, so
+	// notifications would serialize their producers' commits for nothing.
 	maxFutileWakes = 8
-	// maxFutileTime is how long they may last instead. Claims are slow when they wait behind the producers' commits.
+	// maxFutileTime also starts polling, once futile wake-ups have lasted this long. Counting them is not enough, because claims are slow
+	// when they wait behind the producers' commits.
 	maxFutileTime = 150 * time.Millisecond
 	pollingPeriod = 2 * time.Second
 )
 
-// pace tells when to look for tasks again. An idle worker has the database notify it; in a flow of tasks it looks by itself, every few
-// milliseconds, and enqueues need not notify.
+// pace decides when the worker claims next. An idle worker registers as waiting, so that enqueues notify it. During a flow of tasks it
+// polls every few milliseconds instead, and enqueues need not notify.
 type pace struct {
 	wake  signal
 	poll  time.Duration
-	quiet bool // nobody notifies this worker
+	quiet bool // NoListen: the worker receives no notifications
 	timer dueTimer
 
 	flows bool
-	found time.Time // when tasks were found last
-	told  time.Time // until then the database surely knows that this worker waits
-	again bool      // the previous look announced this worker; this one catches what came in just before that
+	found time.Time // when a claim last returned tasks
+	told  time.Time // until then, the worker is certainly registered as waiting
+	again bool      // the last claim registered the worker; the next one finds tasks enqueued just before that
 	pause time.Duration
 
 	wokenSoon   bool // the last wait was ended by a wake-up within idleAfter
@@ -58,7 +61,8 @@ func (p *pace) countWake(tasks int) {
 	p.wokenSoon = false
 }
 
-// waitFor is what the next claim says of the worker.
+// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0 during a flow,
+// and nil if the worker does not listen.
 func (p *pace) waitFor() *time.Duration {
 	var wait time.Duration
 	switch {
@@ -70,7 +74,8 @@ func (p *pace) waitFor() *time.Duration {
 	return &wait
 }
 
-// next waits until it is time for another look. The last one began at begun and found so many tasks, with room for more.
+// next waits until the next claim is due. The last claim began at begun and returned the given number of tasks, fewer than there were free
+// slots.
 func (p *pace) next(ctx context.Context, begun time.Time, tasks int) {
 	gap := time.Since(p.found)
 	if tasks > 0 {
@@ -92,11 +97,11 @@ func (p *pace) next(ctx context.Context, begun time.Time, tasks int) {
 	told := p.quiet || p.again || begun.Before(p.told)
 	pause := jitter(p.pause)
 	if tasks == 0 {
-		p.told = begun.Add(3 * p.poll / 2) // see _announce
+		p.told = begun.Add(3 * p.poll / 2) // only half of waitFor, because pgqueue._announce may skip a renewal
 	} else {
 		told = told && (p.quiet || time.Until(p.told) > pause)
 	}
-	// Only what is enqueued after the worker has said that it waits brings a notification, so it looks once more after that.
+	// Only enqueues after the registration send a notification, so claim once more to find those that came just before it.
 	p.again = !told && tasks == 0
 	if !told {
 		return

@@ -19,15 +19,15 @@ const (
 // frozenError is a copy of a handler's error whose methods run no user code, so the worker's own goroutines can use it.
 type frozenError struct {
 	text, kind string
-	directives []error // what Snooze, Discard and RetryAfter asked for
+	directives []error // the Snooze, Discard and RetryAfter errors that the original contains
 	original   error
 }
 
 func (f *frozenError) Error() string   { return f.text }
 func (f *frozenError) Unwrap() []error { return f.directives }
 
-// freeze copies err. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If they panic, ok is false and the
-// copy describes the panic.
+// freeze copies err. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If they panic, ok is
+// false and the copy describes the panic.
 func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	f = &frozenError{original: err}
 	defer func() {
@@ -87,7 +87,8 @@ func describePanic(p any) (text string) {
 	return fmt.Sprint(p)
 }
 
-// callback runs a middleware callback and waits for it. Only a separate goroutine contains runtime.Goexit.
+// callback runs a middleware callback and waits for it. It uses a separate goroutine so that runtime.Goexit in the callback cannot end the
+// caller's.
 func (w *Worker) callback(name string, f func()) {
 	done := make(chan struct{})
 	go func() {

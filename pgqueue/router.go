@@ -12,12 +12,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not need it.
-// The pool skips a silent host after 3 s unless connect_timeout is set, tries the last working host first, and closes all its connections to the
-// old primary once a new one is found. Call it after setting the pool's hooks and before pgxpool.NewWithConfig.
+// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not need it. The
+// pool skips a silent host after 3 s unless connect_timeout is set, tries the last working host first, and closes all its connections to
+// the old primary once a new one is found. Call it after setting the pool's hooks and before pgxpool.NewWithConfig.
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
-// txError is wrap for a call in the caller's transaction. A program that makes no other calls must notice a failover too.
+// txError is wrap for a call in the caller's transaction. It also starts a failover check if the error suggests one, because an application
+// that only makes such calls would otherwise never detect it.
 func (c *Client) txError(ctx context.Context, err error) error {
 	if err = wrap(err); errors.Is(err, ErrStandby) || errors.Is(err, context.DeadlineExceeded) {
 		c.db.SuspectFailover(ctx)

@@ -42,7 +42,7 @@ func (s sqlTx) Exec(ctx context.Context, query string, args ...any) (pgconn.Comm
 	return pgconn.CommandTag{}, err
 }
 
-// texts are arguments that database/sql does not change on the way: it would send an interval as a number.
+// texts replaces durations with interval text, because database/sql would send a time.Duration as an integer.
 func texts(args []any) []any {
 	for i, arg := range args {
 		if length, ok := arg.(time.Duration); ok {
@@ -52,12 +52,12 @@ func texts(args []any) []any {
 	return args
 }
 
-// sqlRows are rows of database/sql for the functions of package gen, which scan them and do no more.
+// sqlRows adapts database/sql rows to pgx.Rows. It implements only the methods that package gen calls.
 type sqlRows struct {
-	pgx.Rows // nil
+	pgx.Rows // nil; embedded only to satisfy the interface
 
 	rows *sql.Rows
-	err  error // of the query
+	err  error // the query's error
 }
 
 func (r sqlRows) Next() bool { return r.err == nil && r.rows.Next() }
@@ -78,7 +78,7 @@ func (r sqlRows) Scan(dest ...any) error {
 
 func (r sqlRows) Close() {
 	if r.err == nil {
-		_ = r.rows.Close() // Err has its error
+		_ = r.rows.Close() // callers check Err instead
 	}
 }
 
@@ -91,7 +91,7 @@ func (r sqlRows) Err() error {
 
 type uuidArray []uuid.UUID
 
-// Scan reads the text of an array.
+// Scan parses an array in PostgreSQL's text format.
 func (a *uuidArray) Scan(src any) error {
 	var texts []string
 	if err := pgtype.NewMap().SQLScanner(&texts).Scan(src); err != nil {

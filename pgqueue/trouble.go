@@ -14,8 +14,8 @@ type failedCall struct {
 	err  error
 }
 
-// trouble logs such calls. One of them does not prove an outage: it may have waited for a lock, lost its connection or met a connection limit.
-// So trouble pings the server, and logs an outage only if that fails too.
+// trouble logs failed calls. One failure does not prove an outage: the call may have waited for a lock, lost its connection or hit a
+// connection limit. So trouble pings the server, and logs an outage only if that fails too.
 type trouble struct {
 	w      *Worker
 	failed chan failedCall
@@ -57,7 +57,7 @@ func (t *trouble) watch(ctx context.Context) {
 			}
 			continue
 		}
-		// A single failure is repaired by the retry.
+		// Warn only about a repeated failure, because the retry usually recovers from a single one.
 		if time.Since(lastFailed[call.what]) < repeatWindow && time.Since(lastLogged[call.what]) > repeatWindow {
 			t.w.log.Warn("a call keeps failing although the database is available", "call", call.what, "error", call.err)
 			lastLogged[call.what] = time.Now()

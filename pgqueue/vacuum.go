@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// vacuumRows is how many tasks pass through task_live between vacuums. With 1 kB payloads they take 70 MB, which fits the default shared_buffers.
+	// vacuumRows is how many tasks pass through task_live between vacuums. With 1 kB payloads they take 70 MB, which fits the default
+	// shared_buffers.
 	vacuumRows = 25_000
 	// vacuumCheckTasks is how many tasks a worker runs between checks, so that idle workers send none.
 	vacuumCheckTasks = 100
@@ -15,10 +16,11 @@ const (
 	vacuumTimeout = 5 * time.Minute
 )
 
-// vacuum keeps task_live small until ctx ends. Autovacuum comes only once a minute. At thousands of tasks per second, the table outgrows
-// shared_buffers in that time. Vacuum then has to flush the WAL every few pages and takes minutes, during which the table keeps growing.
+// vacuum keeps task_live small until ctx ends. By default autovacuum runs only once a minute. At thousands of tasks per second, the table
+// outgrows shared_buffers in that time. Vacuum then has to flush the WAL every few pages and takes minutes, during which the table keeps
+// growing.
 //
-// It is not one of the chores, because a cancelled vacuum wastes its work and a drain need not wait for it.
+// It is not run like the other maintenance jobs, because a cancelled vacuum wastes its work and a drain need not wait for it.
 func (w *Worker) vacuum(ctx context.Context) {
 	var checked int64
 	for sleep(ctx, jitter(vacuumInterval)) {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// signal wakes one goroutine. Until that waits, it is kept; a second one meanwhile adds nothing.
+// signal wakes one goroutine. A signal that is sent before the goroutine waits stays pending, and further signals merge with it.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -18,7 +18,7 @@ func (s signal) ring() {
 	}
 }
 
-// reset forgets a signal that nobody has waited for.
+// reset clears a pending signal.
 func (s signal) reset() {
 	select {
 	case <-s:
@@ -26,7 +26,7 @@ func (s signal) reset() {
 	}
 }
 
-// wait waits for the signal, for so long at most, and tells whether it came.
+// wait blocks until the signal arrives, most has passed or ctx ends, and reports whether the signal arrived.
 func (s signal) wait(ctx context.Context, most time.Duration) bool {
 	timer := time.NewTimer(most)
 	defer timer.Stop()
@@ -39,18 +39,18 @@ func (s signal) wait(ctx context.Context, most time.Duration) bool {
 	return false
 }
 
-// sleep waits and tells whether ctx still lives.
+// sleep waits for d or until ctx ends, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	signal(nil).wait(ctx, d)
 	return ctx.Err() == nil
 }
 
-// jitter changes a pause by up to a tenth, so that many workers do not call at the same moment.
+// jitter randomizes a delay by up to 10% in either direction, so that many workers do not call at the same moment.
 func jitter(d time.Duration) time.Duration {
 	return d - d/10 + time.Duration(rand.Int64N(int64(d/5)+1))
 }
 
-// endsAfter returns a child of ctx that also ends d after event has.
+// endsAfter returns a child of ctx that is also cancelled d after event ends.
 func endsAfter(ctx, event context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(event, func() {

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// maxOutcomes is how many outcomes may wait for the next write before handlers do.
+	// maxOutcomes is how many outcomes may be queued for the next write before handlers block.
 	maxOutcomes = 1000
-	// outcomeDelay is how long an outcome waits for others, to be written with them.
+	// outcomeDelay is how long an outcome waits for others to share its write.
 	outcomeDelay = time.Millisecond
 	// lockWarning is how long an outcome waits for a lock before that is logged.
 	lockWarning = 5 * time.Second
 )
 
-// outcomes writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock are set
-// aside and retried between batches, so they delay no others.
+// outcomes writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock
+// are set aside and retried between batches, so they delay no others.
 type outcomes struct {
 	w       *Worker
 	delayed []*outcomeBatch // used only by write
@@ -31,11 +31,11 @@ type outcomes struct {
 	mu      sync.Mutex
 	pending []*run
 	room    *sync.Cond // signals that pending was taken
-	signal  signal     // the first outcome is pending, or maxOutcomes are, or the last
-	last    bool       // outcomes of handlers that the shutdown left behind are ignored
+	signal  signal     // rung for the first pending outcome, at maxOutcomes, and by flush
+	last    bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
 }
 
-// outcomeBatch is outcomes of one kind.
+// outcomeBatch holds outcomes of one kind, which one statement can write.
 type outcomeBatch struct {
 	runs  []*run
 	write writeFunc
@@ -115,7 +115,8 @@ func (o *outcomes) write(ctx context.Context) {
 	}
 }
 
-// collect waits for an outcome, or for a delayed batch to be due. It then waits briefly for more, unless other tasks may be waiting for these.
+// collect waits for an outcome, or for a delayed batch to be due. It then waits briefly for more, unless other tasks may be waiting for
+// these.
 func (o *outcomes) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {
@@ -137,8 +138,9 @@ func (o *outcomes) urgent() bool {
 	return slices.ContainsFunc(o.pending, (*run).keyed)
 }
 
-// persist writes a batch, except for the parts that it sets aside. It repeats a failed write for a lease's length, after which the tasks may belong
-// to other workers. That is harmless, because a write ignores tasks that have ended. Each try has more time than the last, in case the server is slow.
+// persist writes a batch, except for the parts that it sets aside. It repeats a failed write for a lease's length, after which the tasks
+// may belong to other workers. That is harmless, because a write ignores tasks that have ended. Each try has more time than the last, in
+// case the server is slow.
 func (o *outcomes) persist(ctx context.Context, b *outcomeBatch) {
 	began := time.Now()
 	for failures := 1; len(b.runs) > 0; failures++ {
@@ -162,7 +164,8 @@ func (o *outcomes) persist(ctx context.Context, b *outcomeBatch) {
 	}
 }
 
-// try writes a batch. If that meets a lock, it sets the locked tasks aside and writes the rest. It returns a lock error only if no task explains it.
+// try writes a batch. If the write hits a lock, it sets the locked tasks aside and writes the rest. It returns a lock error only if none of
+// the tasks is locked.
 func (o *outcomes) try(ctx context.Context, b *outcomeBatch, limit time.Duration) (err error) {
 	for ctx.Err() == nil {
 		if b.locked {

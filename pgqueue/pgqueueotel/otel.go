@@ -36,7 +36,8 @@ type Config struct {
 
 const scope = "github.com/pgqueue/pgqueue/pgqueue/pgqueueotel"
 
-// Histogram boundaries in seconds. Database calls use those of the messaging conventions plus finer ones; handlers and waits go up to a day.
+// Histogram boundaries in seconds. Database calls use those of the messaging conventions plus finer ones; handlers and waits go up to a
+// day.
 var (
 	callBuckets = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10}
 	taskBuckets = slices.Concat(callBuckets, []float64{30, 60, 120, 300, 600, 1800, 3600, 21600, 86400})
@@ -210,7 +211,8 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 	}
 }
 
-// outcome names what came of a handler. One that the worker broke off says nothing of the task.
+// outcome returns the metric label for a handler's result. A handler that the worker interrupted gets its own label, because that is not a
+// failure of the task.
 func outcome(ctx context.Context, err error) string {
 	cause := context.Cause(ctx)
 	switch {

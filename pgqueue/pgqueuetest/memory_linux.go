@@ -5,9 +5,9 @@ import (
 	"syscall"
 )
 
-// memoryDir is where a throwaway server does best: making a database there is many times faster than on most disks,
-// and every test makes one. It is "", the system's temporary folder, when TMPDIR asks for a place or memory is short,
-// as in containers with their 64 MB.
+// memoryDir returns an in-memory directory for the temporary server. Every test creates a database, which is many times faster there than
+// on most disks. It returns "", meaning the system's temporary directory, if TMPDIR is set or /dev/shm is not world-writable or has under 2
+// GiB free, as in containers, which get 64 MB.
 func memoryDir() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {

@@ -2,5 +2,5 @@
 
 package pgqueuetest
 
-// memoryDir is "", the system's temporary folder: there is no file system in memory that is always there.
+// memoryDir returns "", meaning the system's temporary directory, because this platform has no standard in-memory file system.
 func memoryDir() string { return "" }

@@ -61,7 +61,7 @@ func run(tests func() int, options Options) int {
 	interrupted, forget := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer forget()
 	goOn := context.AfterFunc(interrupted, func() {
-		forget() // a second interrupt ends the process at once
+		forget() // restore the default, so that a second interrupt kills the process
 		report(s.stop())
 		os.Exit(1)
 	})
@@ -70,7 +70,7 @@ func run(tests func() int, options Options) int {
 		code = tests()
 	}
 	if !goOn() {
-		select {} // the interrupt ends the process
+		select {} // the interrupt handler above exits after its cleanup
 	}
 	if report(s.stop()) && code == 0 {
 		code = 1
@@ -85,7 +85,7 @@ func report(err error) bool {
 	return err != nil
 }
 
-// toldNoServer makes the first test that finds no server fail for all.
+// toldNoServer is set by the first test that finds no server. That test fails, and the others are skipped.
 var toldNoServer atomic.Bool
 
 // New creates a migrated database and returns a pool for it. Both are removed when the test ends. On the

@@ -20,7 +20,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// patience is for each step that takes a second or less on an idle machine. A busy one takes much longer.
+// patience is the timeout for each server operation. They take a second or less on an idle machine, but much longer on a busy one.
 const patience = 5 * time.Minute
 
 // current is the server of this test binary, set by Main.
@@ -29,14 +29,14 @@ var current *server
 type server struct {
 	options Options
 	once    sync.Once
-	err     error // of the start
+	err     error // the result of starting the server
 
 	local    *devserver.Server // nil for a server given by URL
 	address  *url.URL
 	admin    *pgxpool.Pool
-	nodes    []*pgxpool.Pool // of Options.Nodes
-	prefix   string          // of all names, since test binaries may share the server
-	strategy string          // of making a copy
+	nodes    []*pgxpool.Pool // one for each of Options.Nodes
+	prefix   string          // unique prefix of database names, since test binaries may share the server
+	strategy string          // the STRATEGY clause of CREATE DATABASE, if supported
 	made     atomic.Int64
 	creating sync.Mutex
 }
@@ -56,7 +56,7 @@ func Settings() map[string]string {
 		"jit":                       "off",
 		"logging_collector":         "on",
 		"log_rotation_size":         "0",
-		"timezone":                  "GMT", // the one zone that needs no file of the machine
+		"timezone":                  "GMT", // the only zone that needs no time zone file
 	}
 }
 
@@ -85,7 +85,7 @@ func (s *server) bringUp(ctx context.Context) error {
 	var err error
 	s.address, err = url.Parse(given)
 	if err != nil || !strings.HasPrefix(s.address.Scheme, "postgres") || s.address.Query().Has("dbname") {
-		return fmt.Errorf("%s is not of the form postgres://user@host/database", ServerEnv) // without its text, which may hold a password
+		return fmt.Errorf("%s is not of the form postgres://user@host/database", ServerEnv) // omits the URL, which may contain a password
 	}
 	if s.admin, err = adminPool(ctx, given); err != nil {
 		return fmt.Errorf("%s: %w", ServerEnv, err)
@@ -110,11 +110,11 @@ func adminPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(ctx, config)
 }
 
-// pools are those of the server and of all nodes.
+// pools returns the admin pools of the server and of all Citus nodes.
 func (s *server) pools() []*pgxpool.Pool { return append([]*pgxpool.Pool{s.admin}, s.nodes...) }
 
-// everywhere runs a statement about a database on all of them. It waits for those who are on the database, like a session that is on its way
-// out, or autovacuum.
+// everywhere runs a database-level statement on the server and all nodes. It retries while the database is in use, for example by an
+// exiting session or autovacuum.
 func (s *server) everywhere(ctx context.Context, statement string) error {
 	for _, pool := range s.pools() {
 		if err := patiently(ctx, pool, statement); err != nil {
@@ -130,7 +130,7 @@ func (s *server) makeTemplate(ctx context.Context) error {
 	if err := s.everywhere(ctx, "create database "+s.template()+" template template0"); err != nil {
 		return fmt.Errorf("create the template database: %w", err)
 	}
-	// Copying the files takes a quarter of the work of writing their pages to the log. Before version 15 there is no choice, and it is done.
+	// Copying the files takes about 25% of the work of writing their pages to the WAL. Versions before 15 always copy the files.
 	if err := s.admin.QueryRow(ctx, `
 		select case when current_setting('server_version_num')::int >= 150000 then ' strategy file_copy' else '' end`).Scan(&s.strategy); err != nil {
 		return err
@@ -160,7 +160,7 @@ func (s *server) url(database string) string {
 	return address.String()
 }
 
-// create makes one database at a time: on few processors two copies of one template gain nothing from each other.
+// create copies a template to a new database. Calls are serialized, because with few cores, concurrent copies are no faster.
 func (s *server) create(ctx context.Context, template string) (string, error) {
 	if template == "" {
 		template = s.template()
@@ -176,6 +176,7 @@ func (s *server) create(ctx context.Context, template string) (string, error) {
 	return name, nil
 }
 
+// patiently retries a statement for as long as it fails with object_in_use (55006).
 func patiently(ctx context.Context, pool *pgxpool.Pool, statement string) error {
 	for {
 		_, err := pool.Exec(ctx, statement)
@@ -195,16 +196,18 @@ func (s *server) drop(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if len(s.nodes) > 0 {
-		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks, and fails that too.
+		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks,
+		// and fails that too.
 		err := s.everywhere(ctx, "alter database "+name+" allow_connections false")
-		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") { // it may be gone already
+		// 3D000: the database has already been dropped.
+		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") {
 			return err
 		}
 	}
 	return s.everywhere(ctx, "drop database if exists "+name+" with (force)")
 }
 
-// export makes the database of Options.URLEnv.
+// export creates the database for Options.URLEnv and sets that variable.
 func (s *server) export() error {
 	if s.options.URLEnv == "" {
 		return nil
@@ -219,7 +222,8 @@ func (s *server) export() error {
 	return os.Setenv(s.options.URLEnv, s.url(name))
 }
 
-// stop removes what was made on the server, and the server if it is ours. It waits for a start that goes on, and prevents a later one.
+// stop removes the temporary server, or drops this binary's databases from a server given by URL. It waits for a start in progress, and
+// prevents a later one.
 func (s *server) stop() error {
 	s.once.Do(func() { s.err = errors.New("the tests are over") })
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

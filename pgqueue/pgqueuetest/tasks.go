@@ -116,7 +116,7 @@ func with[T any](args []T) string {
 	return " with " + string(text)
 }
 
-// find returns a task that fits, or else the payloads of some that don't.
+// find returns the newest matching task. If there is none, others describes the type's other tasks for the failure message.
 func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args []T) (found *pgqueue.TaskInfo, others string) {
 	t.Helper()
 	name := taskType.Name()
@@ -136,7 +136,7 @@ func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], arg
 			if err != nil {
 				t.Fatalf("pgqueuetest: %v", err)
 			}
-			for _, task := range tasks { // none when it has just been deleted
+			for _, task := range tasks { // empty if the task has just been deleted
 				if len(args) == 0 || same(t, task.Payload, args[0]) {
 					return &task, ""
 				}
@@ -154,7 +154,7 @@ func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], arg
 	return nil, fmt.Sprintf(", but %d with other arguments, such as %s", len(payloads), strings.Join(payloads[:min(most, len(payloads))], ", "))
 }
 
-// same tells whether a payload says what the arguments say as JSON.
+// same reports whether payload and args are equal as JSON values.
 func same(t testing.TB, payload json.RawMessage, args any) bool {
 	t.Helper()
 	text, err := json.Marshal(args)

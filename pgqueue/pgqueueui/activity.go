@@ -10,27 +10,27 @@ import (
 )
 
 const (
-	// charted is how many minutes the charts show: the whole ones of the last hour.
+	// charted is how many minutes the one-hour charts show. The current minute is incomplete and left out.
 	charted = 59
-	// rated is how many of them the rates are an average of.
+	// rated is how many recent minutes the rates are averaged over.
 	rated = 5
-	// listed is how many queues, and how many task types, a page lists.
+	// listed is the maximum number of queues, and of task types, on a page.
 	listed = 200
 )
 
-// selection is what a page is about: everything, a queue or a task type.
+// selection is the overview's filter: all tasks, one queue or one task type, over a period.
 type selection struct {
 	Queue, Type string
 	Period      period
 }
 
-// activity is what happened to a selection in its period.
+// activity is the throughput and latency of a selection over its period.
 type activity struct {
-	// Total is of all tasks, Queues and Types are of each. They have no time, Steps have.
+	// Total, Queues and Types cover the whole period: overall, per queue and per type. Steps is the time series for the charts.
 	Total         pgqueue.Activity
 	Queues, Types []pgqueue.Activity
 	Steps         []pgqueue.Activity
-	// rates are tasks a minute, by queue; those of all queues under the empty name.
+	// rates are tasks per minute, by queue. The empty name holds the total.
 	rates map[string]rates
 }
 
@@ -62,11 +62,11 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 	if err != nil {
 		return nil, err
 	}
-	all.rates = hour.rates // always those of the last minutes
+	all.rates = hour.rates // rates cover the last minutes, whatever the period
 	return all, nil
 }
 
-// arrange lays what happened on the steps of the period before an instant.
+// arrange sorts activity rows into the totals and time buckets of the period that ends at the given time.
 func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	first := p.start(at)
 	a := &activity{Steps: make([]pgqueue.Activity, p.steps()), rates: map[string]rates{}}
@@ -103,7 +103,7 @@ func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 	return a
 }
 
-// busiest picks those that a page has room for, and leaves them in their order.
+// busiest keeps the largest entries, as many as a page lists, in their original order.
 func busiest[T any](all []T, size func(T) int64) []T {
 	if len(all) <= listed {
 		return all

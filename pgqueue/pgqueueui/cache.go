@@ -7,13 +7,14 @@ import (
 )
 
 const (
-	// restAfterCount, times as long as a count took: counting reads many tasks, and gets a twentieth of the time.
+	// restAfterCount is the pause after a refresh, as a multiple of its duration. Counting reads many tasks, so it may use only 5% of the
+	// time.
 	restAfterCount = 19
-	// patience is how long a page waits for a count that runs. Small queues are counted within it.
+	// patience is how long a request waits for a refresh in progress before it uses the cached value. That is enough to count small queues.
 	patience = 30 * time.Millisecond
 )
 
-// background is work that no page waits for. It ends with the handler.
+// background runs cache refreshes, which outlive the requests that start them. It stops when the Handler is closed.
 type background struct {
 	ctx  context.Context
 	stop context.CancelFunc
@@ -31,7 +32,7 @@ func (b *background) close() {
 	b.all.Wait()
 }
 
-// cache keeps what was counted last, and counts anew when somebody looks and the rest after the last time is over.
+// cache holds the result of an expensive query. A read starts a background refresh if the pause after the previous one is over.
 type cache[T any] struct {
 	background *background
 	count      func(context.Context) (*T, error)
@@ -40,14 +41,14 @@ type cache[T any] struct {
 	last    *T
 	err     error
 	due     time.Time
-	running chan struct{} // closed at the end of the count that runs; nil without one
+	running chan struct{} // closed when the current refresh ends; nil if none is running
 }
 
 func newCache[T any](b *background, count func(context.Context) (*T, error)) *cache[T] {
 	return &cache[T]{background: b, count: count}
 }
 
-// read returns the last count, nil before the first is there, and the error of the last try.
+// read returns the latest value, which is nil until a refresh has succeeded, and the error of the latest refresh.
 func (c *cache[T]) read(ctx context.Context) (*T, error) {
 	c.mu.Lock()
 	if c.running == nil && c.background.ctx.Err() == nil && !time.Now().Before(c.due) {
@@ -83,7 +84,7 @@ func (c *cache[T]) fill() {
 	c.running = nil
 }
 
-// expire lets the next read count anew, because something was changed.
+// expire makes the next read refresh the value, so that the user sees the effect of a change.
 func (c *cache[T]) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

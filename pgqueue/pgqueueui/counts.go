@@ -14,26 +14,26 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// counts is how things stand now.
+// counts is a snapshot of the namespace's queues, workers and problems.
 type counts struct {
 	At       time.Time
 	Queues   []pgqueue.QueueStat
 	Waiting  map[string]pgqueue.WaitingCount
 	Workers  []workerLine
-	Findings []pgqueue.Finding // that somebody should do something about, the worst first
+	Findings []pgqueue.Finding // warnings and critical findings, most severe first
 }
 
-// workerLine is a worker's session as it was when it was counted.
+// workerLine is a row of the workers table, with durations as of the snapshot.
 type workerLine struct {
 	pgqueue.WorkerSession
 
 	Up, Silent time.Duration
-	// Self is what the worker said of itself, where it is one of this package.
+	// Self holds the lease details that a Go worker reports. It may be empty for other workers.
 	Self struct {
 		Host, Version string
 		Concurrency   int
 	}
-	// Longest are the tasks that run longest.
+	// Longest lists the worker's longest-running tasks.
 	Longest []resource.Task
 }
 
@@ -56,7 +56,7 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 	now := time.Now()
 	for _, w := range sessions {
 		line := workerLine{WorkerSession: w, Up: now.Sub(w.OpenedAt), Silent: now.Sub(w.RenewedAt)}
-		_ = json.Unmarshal(w.Details, &line.Self) // another worker may say other things of itself
+		_ = json.Unmarshal(w.Details, &line.Self) // non-Go workers may report details in another format
 		if w.Tasks != nil {
 			if err := json.Unmarshal(w.Tasks, &line.Longest); err != nil {
 				return nil, err
@@ -64,7 +64,7 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 		}
 		c.Workers = append(c.Workers, line)
 	}
-	// Those that fell silent are what somebody should look at, and those that are lost come last.
+	// Workers that missed their heartbeats need attention, so they come first. Lost workers come last.
 	slices.SortStableFunc(c.Workers, func(a, b workerLine) int { return cmp.Compare(a.rank(), b.rank()) })
 	return c, nil
 }
@@ -79,7 +79,7 @@ func (w workerLine) rank() int {
 	return 1
 }
 
-// Serves tells whether the worker takes tasks of a queue.
+// Serves reports whether the worker claims tasks from a queue.
 func (w workerLine) Serves(queue string) bool {
 	return !w.Expired && (slices.Contains(w.Queues, queue) || slices.Contains(w.Queues, "*"))
 }

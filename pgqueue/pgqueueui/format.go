@@ -23,7 +23,7 @@ func number[T int | int64](n T) string {
 	return text
 }
 
-// rate writes so many a minute, with a digit after the point where that says something.
+// rate formats a per-minute rate, with one decimal if it rounds to less than 10.
 func rate(r float64) string {
 	if r > 0 && r < 9.95 {
 		return strconv.FormatFloat(r, 'f', 1, 64)
@@ -31,7 +31,7 @@ func rate(r float64) string {
 	return number(int64(r + 0.5))
 }
 
-// span writes a length of time: a figure as exact as people read it, or its two largest units.
+// span formats a duration: in milliseconds or seconds below a minute, otherwise in its two largest units.
 func span(d time.Duration) string {
 	d = max(d, 0)
 	switch {
@@ -49,7 +49,7 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%dd %02dh", d/(24*time.Hour), d%(24*time.Hour)/time.Hour)
 }
 
-// age writes how long ago an instant is, in whole seconds: more would only flicker.
+// age formats the time since at in whole seconds, because finer units would flicker with each refresh.
 func age(at time.Time) string {
 	d := max(time.Since(at), 0).Truncate(time.Second)
 	if d < time.Minute {
@@ -58,7 +58,7 @@ func age(at time.Time) string {
 	return span(d)
 }
 
-// ago tells how far an instant is from now, before or after it.
+// ago formats a time relative to now, as "in 5m 00s" or "3s ago".
 func ago(at time.Time) string {
 	if d := time.Until(at); d > time.Second {
 		return "in " + span(d.Truncate(time.Second))
@@ -66,7 +66,7 @@ func ago(at time.Time) string {
 	return age(at) + " ago"
 }
 
-// clock writes a time of day, with the date unless it is today.
+// clock formats a time of day, with the date unless it is today.
 func clock(at time.Time) string {
 	at = at.Local()
 	if today := time.Now(); at.YearDay() == today.YearDay() && at.Year() == today.Year() {
@@ -77,7 +77,7 @@ func clock(at time.Time) string {
 
 func full(at time.Time) string { return parse.FormatTime(at.Local()) }
 
-// moment writes a length of time that there may not be.
+// moment formats an optional duration, with a dash for nil.
 func moment(d *time.Duration) string {
 	if d == nil {
 		return "–"

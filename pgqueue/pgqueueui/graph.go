@@ -20,7 +20,7 @@ const (
 type graph struct {
 	Width, Height int
 	Nodes         []*graphNode
-	Edges         []string // path data
+	Edges         []string // SVG path data
 	Truncated     bool
 }
 
@@ -46,7 +46,7 @@ func (n *graphNode) place() int {
 	return n.column
 }
 
-// pull is the mean height of a node's members. Ordering a column by it avoids most crossings.
+// pull returns the mean Y coordinate of a node's members. Sorting a column by it avoids most edge crossings.
 func (n *graphNode) pull() (y int) {
 	for _, m := range n.members {
 		y += m.Y

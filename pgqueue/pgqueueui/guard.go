@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// maxForm bounds what a browser may send: the ids of a page of tasks.
+// maxForm limits the size of a request body. The largest form holds the IDs of one page of tasks.
 const maxForm = 1 << 20
 
-// securityPolicy allows what this page brings itself, and nothing written into the document.
+// securityPolicy allows only the web UI's own files, and no inline scripts or styles.
 const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'self'; frame-ancestors 'none'"
 
-// guard keeps other sites away that the reader's browser has open as well.
+// guard protects against other sites open in the user's browser: it rejects cross-site requests and sets the security headers. It also
+// serves the assets.
 func (s *Handler) guard(pages http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
 	crossOrigin.SetDenyHandler(s.page(func(*http.Request) (view, error) {
@@ -24,7 +25,7 @@ func (s *Handler) guard(pages http.Handler) http.Handler {
 		h.Set("Content-Security-Policy", securityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// With no-referrer a browser would leave the origin out of our own forms.
+		// With no-referrer, browsers would not send the origin with our own forms, and the cross-origin check needs it.
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		if !strings.HasPrefix(r.URL.Path, "/") { // the stripped prefix ended with a slash

@@ -7,23 +7,23 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// windowsShown and scopesShown are how many open windows and resource keys the page of keys lists.
+// windowsShown and scopesShown limit the open windows and resource keys on the keys page.
 const windowsShown, scopesShown = 100, 100
 
 type keysData struct {
 	Name, Active, Window, Resource string
 
-	Done string // what was just changed
-	// Own are the limits that Asked does not inherit.
+	Done string // confirmation message for the change just made
+	// Own holds the limits that are set on Asked itself, not inherited from its class.
 	Own pgqueue.ScopeDeclaration
 
 	Answers []pgqueue.KeyExplanation
-	Asked   *resource.Key // the resource key that was asked for
+	Asked   *resource.Key // the resource key that the user searched for
 	Scopes  []resource.Key
 	Windows []pgqueue.OpenWindow
 }
 
-// MoreScopes and MoreWindows tell whether there may be more than shown.
+// MoreScopes and MoreWindows report whether a list may be truncated.
 func (d keysData) MoreScopes() bool  { return len(d.Scopes) == scopesShown }
 func (d keysData) MoreWindows() bool { return len(d.Windows) == windowsShown }
 

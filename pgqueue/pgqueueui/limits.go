@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// changeLimits changes a resource key and shows it, with what was changed.
+// changeLimits applies a change to a resource key, and shows the key with a confirmation message.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	if err := s.writable("limits"); err != nil {
 		return view{}, err

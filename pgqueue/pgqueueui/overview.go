@@ -13,10 +13,10 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// mostSelections is how many queues and types have their activity kept at once.
+// mostSelections limits how many selections have their activity cached. The cache is cleared when it is full.
 const mostSelections = 100
 
-// activities keeps the activity of each selection that somebody looks at.
+// activities caches the activity of each selection that has been requested.
 type activities struct {
 	background *background
 	client     *pgqueue.Client
@@ -37,9 +37,9 @@ func (a *activities) of(s selection) *cache[activity] {
 	return a.kept[s]
 }
 
-// countedData is a page made of counts.
+// countedData is the data of a page that shows the cached counts.
 type countedData struct {
-	Counted *counts // nil before the first are there
+	Counted *counts // nil until the first refresh has succeeded
 	Err     string
 }
 
@@ -51,26 +51,26 @@ func (s *Handler) counted(r *http.Request) (data countedData) {
 	return data
 }
 
-// overviewData shows a selection.
+// overviewData is the data of the overview page.
 type overviewData struct {
 	countedData
 	selection
 
 	Activity *activity
-	// Rows are the queues, and Shown is the one that was chosen, or the sum of all. For a type they have no tasks that wait.
+	// Rows has one entry per queue, and Shown is the selected queue or the sum of all. Their task counts are not filtered by task type.
 	Rows  []queueRow
 	Shown queueRow
-	All   int // queues that there are
+	All   int // number of queues before Rows was truncated
 }
 
-// queueRow is a queue: its tasks now, its tasks a minute, and its activity in the chosen period.
+// queueRow holds a queue's current task counts, its rates per minute and its activity in the selected period.
 type queueRow struct {
 	pgqueue.QueueStat
 	rates
 
 	Recent  pgqueue.Activity
 	Waiting pgqueue.WaitingCount
-	Waits   time.Duration // the oldest due task
+	Waits   time.Duration // how long the oldest due task has waited
 	Workers []string
 }
 
@@ -85,7 +85,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 		d.Err = s.options.Explain(err)
 	}
 	if d.Counted == nil || d.Activity == nil {
-		d.Counted = nil // the page shows both or none
+		d.Counted = nil // the page needs both, so treat it as still loading
 	} else {
 		d.arrange()
 	}
@@ -96,7 +96,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	return view{template: "overview", title: title, data: d}, nil
 }
 
-// arrange joins what is counted for each queue.
+// arrange joins the counts, activity and workers by queue.
 func (d *overviewData) arrange() {
 	for _, stat := range d.Counted.Queues {
 		row := queueRow{QueueStat: stat, rates: d.Activity.rates[stat.Queue]}
@@ -135,7 +135,7 @@ func (q *queueRow) add(other queueRow) {
 	q.Workers = other.Workers
 }
 
-// changeQueue pauses a queue or lets it go on.
+// changeQueue pauses or resumes a queue.
 func (s *Handler) changeQueue(r *http.Request) (view, error) {
 	if err := s.writable("queues"); err != nil {
 		return view{}, err
@@ -154,7 +154,7 @@ func (s *Handler) changeQueue(r *http.Request) (view, error) {
 	return view{location: "?" + url.Values{"queue": {queue}}.Encode()}, err
 }
 
-// writable refuses a change where the page only reads.
+// writable returns an error if the web UI is read-only.
 func (s *Handler) writable(what string) error {
 	if s.options.AllowWrite {
 		return nil

@@ -66,7 +66,7 @@ func (p period) Format(at time.Time) string {
 // Periods lists the periods to choose from.
 func (selection) Periods() []period { return periods }
 
-// Link is the address of the selection over another period.
+// Link returns the URL of the same selection over another period.
 func (s selection) Link(p period) string {
 	query := url.Values{"period": {p.Code}}
 	if s.Queue != "" {

@@ -25,7 +25,7 @@ var files embed.FS
 const assetsPath = "static/"
 
 var (
-	// assetsVersion stands in the addresses of the assets, so that a browser can keep them until they change.
+	// assetsVersion is a hash of the assets. It is part of their URLs, so browsers can cache them until they change.
 	assetsVersion = sync.OnceValue(hashAssets)
 	templates     = sync.OnceValue(parseTemplates)
 )
@@ -41,7 +41,7 @@ func hashAssets() string {
 		return err
 	})
 	if err != nil {
-		panic(err) // what is embedded can be read
+		panic(err) // reading embedded files cannot fail
 	}
 	return hex.EncodeToString(sum.Sum(nil))[:12]
 }
@@ -59,7 +59,7 @@ func serveAsset(w http.ResponseWriter, r *http.Request) {
 	http.ServeFileFS(w, r, files, "static/"+name)
 }
 
-// parseTemplates makes one template of each page and the layout around it.
+// parseTemplates builds one template per page, each with the shared layout.
 func parseTemplates() map[string]*template.Template {
 	functions := template.FuncMap{
 		"asset":  func(name string) string { return assetsPath + assetsVersion() + "/" + name },
@@ -85,7 +85,7 @@ func parseTemplates() map[string]*template.Template {
 	return parsed
 }
 
-// code splits a remedy around its code spans: every second part is something to run or to look up.
+// code splits a remedy at its code spans. The parts with an odd index are code.
 func code(text string) (parts []string) {
 	end := 0
 	for _, at := range parse.CodeSpan.FindAllStringIndex(text, -1) {
@@ -95,27 +95,27 @@ func code(text string) (parts []string) {
 	return append(parts, text[end:])
 }
 
-// tasksOf is a count that leads to its tasks.
+// tasksOf is a task count that links to the matching search.
 type tasksOf struct {
 	Queue  string
 	Status pgqueue.TaskStatus
 	N      int64
 }
 
-// frame is what the layout shows around a page.
+// frame is the data of the layout template, which wraps every page.
 type frame struct {
 	Title      string
 	Page       string
 	Namespace  string
 	AllowWrite bool
 	SignOut    string
-	// Root leads from this page to the first one, Self from there to this page. So links work under any path.
+	// Root is the relative URL of the start page, and Self is this page's URL relative to Root. Relative links work under any path prefix.
 	Root, Self string
 	Zone       string
 	Data       any
 }
 
-// root is the way from a request's path to the first page.
+// root returns the relative URL of the start page from the request's path.
 func root(r *http.Request) string {
 	return "./" + strings.Repeat("../", max(strings.Count(r.URL.Path, "/")-1, 0))
 }
@@ -138,6 +138,6 @@ func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v v
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Length", strconv.Itoa(text.Len()))
 	w.WriteHeader(status)
-	// An error here is a browser that has gone away.
+	// A write error means that the browser has disconnected, so it cannot be reported.
 	_, _ = text.WriteTo(w)
 }

@@ -19,7 +19,7 @@ func (s *Handler) schedules(r *http.Request) (view, error) {
 	return view{template: "schedules", title: "Schedules", data: all}, nil
 }
 
-// changeSchedule pauses a schedule, lets it go on, or enqueues its task now.
+// changeSchedule pauses or resumes a schedule, or enqueues its task immediately.
 func (s *Handler) changeSchedule(r *http.Request) (view, error) {
 	if err := s.writable("schedules"); err != nil {
 		return view{}, err

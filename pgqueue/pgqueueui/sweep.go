@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	mostSweeps    = 50 // that are kept
+	mostSweeps    = 50 // bulk actions kept in memory
 	examples      = 5
 	pageOfSweep   = 10_000
-	callsOfSweeps = 4 // at once
+	callsOfSweeps = 4 // concurrent database calls per bulk action
 )
 
-// sweep does an action to all tasks that match a search: it looks for them, waits for the reader's word, and goes through them. Nobody's browser has to wait.
+// sweep is a bulk action on all tasks that match a search. It finds the tasks, waits for the user to confirm, and then applies the action.
+// Both phases run in the background, so no HTTP request waits for them.
 type sweep struct {
 	action
 
@@ -36,14 +37,14 @@ type sweep struct {
 	ids []pgqueue.TaskID
 }
 
-// sweepState is what the reader sees.
+// sweepState is the progress of a bulk action, as shown to the user.
 type sweepState struct {
-	// Back leads to the tasks that it is about.
+	// Back is the URL of the search that selected the tasks.
 	Back     string
 	Found    int
 	Examples []pgqueue.TaskSummary
 	Warnings warnings
-	// Counted, Started and Ended are the steps that it has gone.
+	// Counted, Started and Ended mark the phases: all tasks found, confirmed by the user, and finished without an error.
 	Counted, Started, Ended bool
 	Changed, Refused        int
 	// Waiting counts the changed tasks that cannot start yet.
@@ -51,11 +52,11 @@ type sweepState struct {
 	// Paused counts those in a paused queue.
 	Paused int
 	Spread time.Duration
-	// Refusal is the first, Err what broke it off.
+	// Refusal is the first rejection of a task. Err is the error that stopped the whole action.
 	Refusal, Err string
 }
 
-// sweepData is a sweep as a page.
+// sweepData is the data of a bulk action's page.
 type sweepData struct {
 	action
 	sweepState
@@ -63,13 +64,13 @@ type sweepData struct {
 	ID string
 }
 
-// Waits tells whether there is more to come by itself.
+// Waits reports whether background work is in progress, so that the page must keep refreshing.
 func (d sweepData) Waits() bool { return d.Err == "" && (!d.Counted || d.Started && !d.Ended) }
 
-// Tried is how many of the tasks it has gone through.
+// Tried returns the number of tasks processed so far.
 func (d sweepData) Tried() int { return d.Changed + d.Refused }
 
-// beginSweep looks for tasks to do something to. It changes nothing yet.
+// beginSweep starts the search for the tasks of a bulk action. It changes no task.
 func (s *Handler) beginSweep(r *http.Request) (view, error) {
 	if err := s.writable("tasks"); err != nil {
 		return view{}, err
@@ -100,7 +101,7 @@ func (s *Handler) beginSweep(r *http.Request) (view, error) {
 	return view{location: "sweeps/" + id}, nil
 }
 
-// keepSweep gives a sweep an id, and forgets the oldest where there are many.
+// keepSweep stores a bulk action under a random ID. At mostSweeps, it evicts the oldest.
 func (s *Handler) keepSweep(one *sweep) string {
 	s.sweepsMu.Lock()
 	defer s.sweepsMu.Unlock()
@@ -144,7 +145,7 @@ func (s *Handler) sweep(r *http.Request) (view, error) {
 	return view{template: "sweep", title: title, data: sweepData{one.action, one.sweepState, r.PathValue("id")}}, nil
 }
 
-// startSweep has the reader's word.
+// startSweep runs the action after the user confirms.
 func (s *Handler) startSweep(r *http.Request) (view, error) {
 	one, err := s.sweepOf(r)
 	if err != nil {
@@ -167,14 +168,14 @@ func (s *Handler) startSweep(r *http.Request) (view, error) {
 	return view{location: "sweeps/" + r.PathValue("id")}, nil
 }
 
-// change writes down how far it is.
+// change updates the state under the lock.
 func (o *sweep) change(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
 }
 
-// count finds the tasks, and some of them as examples.
+// count finds the matching tasks, and loads the examples and warnings for the confirmation page.
 func (o *sweep) count(ctx context.Context, s *Handler) {
 	some, err := o.find(ctx, s.client)
 	var p prepared
@@ -251,7 +252,7 @@ func concurrently(ctx context.Context, round []pgqueue.TaskID, concurrency int, 
 	calls.Wait()
 }
 
-// links lead from a search to what can be done to all that it finds.
+// links returns the URLs of the bulk actions that apply to a search's results.
 func links(query url.Values, statuses []pgqueue.TaskStatus) (all []link) {
 	query = maps.Clone(query)
 	for _, name := range []string{"before", "found", "shown", "looks", "id"} {

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// perPage is how many tasks a page shows at once.
+	// perPage is the number of tasks per page.
 	perPage = 50
-	// lookOn is how many times a search goes on by itself while it has found less than a page.
+	// lookOn is how many times a search continues automatically while it has found less than a page.
 	lookOn = 200
 )
 
-// ages are the choices of when a task was created.
+// ages are the options of the creation time filter.
 var ages = []creation{
 	{"15m", "in the last 15 minutes", 15 * time.Minute, false},
 	{"1h", "in the last hour", time.Hour, false},
@@ -38,7 +38,7 @@ type creation struct {
 	older        bool
 }
 
-// tasksData is a search and what it has found.
+// tasksData is the data of the search page: the filter and its results.
 type tasksData struct {
 	Filter pgqueue.TaskFilter
 	Form   url.Values
@@ -47,20 +47,20 @@ type tasksData struct {
 	Age      string
 	Queues   []string
 	Tasks    []pgqueue.TaskSummary
-	Found    int    // since the user last asked for more
-	Shown    int    // in all
-	Further  string // where the search goes on; empty at the end
+	Found    int    // matches since the user last asked for more
+	Shown    int    // matches on all pages so far
+	Further  string // URL that continues the search; empty at the end
 	LookedTo time.Time
-	ByItself bool // goes on without being asked
-	// All lead to what can be done to every task that fits.
+	ByItself bool // the browser requests Further automatically
+	// All links to the bulk actions on all matching tasks.
 	All []link
 }
 
-// Statuses and Ages are the choices of the form.
+// Statuses and Ages return the options of the search form.
 func (tasksData) Statuses() []pgqueue.TaskStatus { return states.All }
 func (tasksData) Ages() []creation               { return ages }
 
-// Wants tells whether the filter names the status.
+// Wants reports whether the filter includes the status.
 func (d tasksData) Wants(s pgqueue.TaskStatus) bool { return slices.Contains(d.Filter.Statuses, s) }
 
 func (s *Handler) tasks(r *http.Request) (view, error) {
@@ -101,7 +101,8 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	return view{template: "tasks", title: "Tasks", data: data}, nil
 }
 
-// goOn says where a search goes on. One call looks only so far, so the browser asks again until there is a page full.
+// goOn sets the URL that continues a search. Each FindTasks call scans a bounded number of tasks, so the browser keeps requesting more
+// until it has a full page.
 func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	looks, _ := strconv.Atoi(query.Get("looks"))
@@ -146,5 +147,5 @@ func stateOf(t pgqueue.TaskSummary) pgqueue.TaskStatus {
 	return t.Status
 }
 
-// waitText says what keeps a task back, or had it discarded, besides its time; empty for nothing.
+// waitText describes what blocks a task other than its start time, or which member caused it to be discarded. It is empty otherwise.
 func waitText(t pgqueue.TaskSummary) string { return waits.Parse(t.WaitsFor).Describe(t.Status) }

@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// requestTimeout ends what a page asks of the database.
+// requestTimeout limits the database calls of one HTTP request.
 const requestTimeout = 10 * time.Second
 
 // Options configure the web UI.
@@ -97,16 +97,16 @@ func (s *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.
 // Close stops background work. Call it before closing the client's pool.
 func (s *Handler) Close() { s.background.close() }
 
-// view is what a page shows.
+// view is the result of a page handler: a template to render, or a redirect.
 type view struct {
 	template string
 	title    string
 	data     any
-	// location is where to go instead, from the page's root.
+	// location, if set, is a redirect target relative to the start page.
 	location string
 }
 
-// failure is an error that the reader can do something about.
+// failure is an error that the user can correct, with its HTTP status.
 type failure struct {
 	status int
 	text   string
@@ -114,7 +114,7 @@ type failure struct {
 
 func (f failure) Error() string { return f.text }
 
-// page answers with what look finds, or says what went wrong.
+// page adapts a function that returns a view to http.Handler. It renders the view, redirects, or shows an error page.
 func (s *Handler) page(look func(*http.Request) (view, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
@@ -124,7 +124,7 @@ func (s *Handler) page(look func(*http.Request) (view, error)) http.Handler {
 		case err != nil:
 			s.fail(w, r, err)
 		case v.location != "":
-			// http.Redirect would make an absolute path of it, and only the browser knows the one that leads here.
+			// http.Redirect would make the path absolute, which is wrong under a prefix that only the browser knows.
 			w.Header().Set("Location", root(r)+v.location)
 			w.WriteHeader(http.StatusSeeOther)
 		default:
@@ -146,7 +146,7 @@ func (s *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, pgqueue.ErrInvalidArgument), errors.Is(err, pgqueue.ErrInvalidKey):
 		status = http.StatusBadRequest
 	case r.Context().Err() != nil:
-		return // nobody waits for the answer
+		return // the client has disconnected
 	case errors.Is(err, context.DeadlineExceeded):
 		text = "The database did not respond within " + requestTimeout.String() + "."
 	default:

@@ -16,16 +16,16 @@ import (
 // Deleted is the status of a member whose row is gone.
 const Deleted pgqueue.TaskStatus = "DELETED"
 
-// order is that of the states in what people read: first what went wrong, then what is waited for.
+// order is the display order of the states: unsuccessful first, then pending, then successful.
 var order = []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded, Deleted, pgqueue.Running, pgqueue.Ready, pgqueue.Successful}
 
-// Group is what a task waits for, or has waited for.
+// Group holds the members that a task waits for, or has waited for.
 type Group struct {
 	// Members are in the order in which they joined.
 	Members []pgqueue.MemberResult
 }
 
-// Read asks the database about the group of a task. A task that never waited for others has no members.
+// Read loads a task's group. A task that never waited for others has no members.
 func Read(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (Group, error) {
 	members, err := c.GroupResults(ctx, id)
 	for i, m := range members {
@@ -36,13 +36,13 @@ func Read(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (Group, err
 	return Group{members}, err
 }
 
-// Count is how many members are in a state.
+// Count is the number of members in a state.
 type Count struct {
 	Status pgqueue.TaskStatus
 	Number int
 }
 
-// Counts are those of all states that some member is in.
+// Counts returns the number of members by state, omitting empty states.
 func (g Group) Counts() []Count {
 	numbers := map[pgqueue.TaskStatus]int{}
 	for _, m := range g.Members {
@@ -57,7 +57,7 @@ func (g Group) Counts() []Count {
 	return counts
 }
 
-// Ended is how many members have ended.
+// Ended returns the number of members that have finished.
 func (g Group) Ended() int {
 	ended := 0
 	for _, m := range g.Members {
@@ -68,7 +68,7 @@ func (g Group) Ended() int {
 	return ended
 }
 
-// Unsuccessful are the members that have not succeeded, first those that never will, up to a limit.
+// Unsuccessful returns up to limit members that have not succeeded, with the finished ones before the pending ones.
 func (g Group) Unsuccessful(limit int) []pgqueue.MemberResult {
 	members := slices.DeleteFunc(slices.Clone(g.Members), func(m pgqueue.MemberResult) bool { return m.Status == pgqueue.Successful })
 	slices.SortStableFunc(members, func(a, b pgqueue.MemberResult) int {
@@ -77,12 +77,12 @@ func (g Group) Unsuccessful(limit int) []pgqueue.MemberResult {
 	return members[:min(limit, len(members))]
 }
 
-// Waits tells whether a task waits for its group.
+// Waits reports whether a task waits for its group.
 func Waits(status pgqueue.TaskStatus, waitsFor *string) bool {
 	return status == pgqueue.Ready && waits.Parse(waitsFor).OfGroup()
 }
 
-// State says what a task waits for of its group, or why it was discarded; empty for nothing.
+// State describes what a task needs from its group, or which member caused it to be discarded. It is empty for any other reason.
 func State(waitsFor *string) string {
 	switch reason := waits.Parse(waitsFor); {
 	case reason.Kind == waits.Member:

@@ -21,11 +21,11 @@ import (
 // Key is a resource key, or a class of them such as tenant:*.
 type Key struct {
 	pgqueue.ScopeState
-	// Tasks run and take up the key's places, the oldest first.
+	// Tasks are the running tasks that occupy the key's slots, oldest first.
 	Tasks []Task
 }
 
-// Task is one that runs.
+// Task is a running task.
 type Task struct {
 	ID        uuid.UUID `json:"id"`
 	Name      string    `json:"name"`
@@ -33,7 +33,7 @@ type Task struct {
 	StartedAt time.Time `json:"started_at"`
 }
 
-// Explain asks the database about a key.
+// Explain loads a key's limits and running tasks.
 func Explain(ctx context.Context, c *pgqueue.Client, key string) (k Key, err error) {
 	if k.ScopeState, err = c.ExplainScope(ctx, key); err != nil {
 		return k, err
@@ -44,7 +44,7 @@ func Explain(ctx context.Context, c *pgqueue.Client, key string) (k Key, err err
 	return k, nil
 }
 
-// WaitedFor is the resource key that keeps a task back, if one does.
+// WaitedFor returns the resource key that blocks a task, if any.
 func WaitedFor(status pgqueue.TaskStatus, waitsFor *string) (key string, found bool) {
 	reason := waits.Parse(waitsFor)
 	if status != pgqueue.Ready || reason.Kind != waits.Key {
@@ -53,10 +53,10 @@ func WaitedFor(status pgqueue.TaskStatus, waitsFor *string) (key string, found b
 	return reason.Key, true
 }
 
-// Class tells whether it stands for many keys.
+// Class reports whether k is a class rather than a single key.
 func (k Key) Class() bool { return k.Running == nil }
 
-// Places is how many tasks may run at once; empty where only a rate limits them.
+// Places formats the concurrency limit. It is empty if the key has only a rate limit.
 func (k Key) Places() string {
 	if k.Rate != nil && k.Capacity == unlimited {
 		return ""
@@ -64,10 +64,10 @@ func (k Key) Places() string {
 	return strconv.Itoa(k.Capacity)
 }
 
-// unlimited is the capacity of a key that has a rate alone.
+// unlimited is the capacity that the database reports for a key that has only a rate limit.
 const unlimited = 1000
 
-// Starts is how many tasks may start within which time; empty without such a limit.
+// Starts formats the rate limit, such as "5 in 1m". It is empty if there is none.
 func (k Key) Starts() string {
 	if k.Rate == nil {
 		return ""
@@ -75,7 +75,7 @@ func (k Key) Starts() string {
 	return fmt.Sprintf("%d in %s", *k.Rate, length(*k.Per))
 }
 
-// State says whether a task may start now, and if not, why. span writes a length of time.
+// State describes whether a task may start now, and if not, why. span formats a duration.
 func (k Key) State(span func(time.Duration) string) string {
 	switch {
 	case k.OpensAt != nil:
@@ -95,7 +95,7 @@ func (k Key) State(span func(time.Duration) string) string {
 	return fmt.Sprintf("%d of %d slots are in use: task %s has run longest, for %s.", *k.Running, k.Capacity, first.ID, ran)
 }
 
-// length writes a time span as it was declared: 1m, not 1m0s.
+// length formats a duration without trailing zero units: 1m, not 1m0s.
 func length(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {

@@ -10,10 +10,10 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// State is a schedule and how it goes.
+// State adds display methods to a schedule's state.
 type State struct{ pgqueue.ScheduleState }
 
-// Times says when it is due.
+// Times formats the schedule's interval, or its cron expression and zone.
 func (s State) Times() string {
 	switch {
 	case s.Every != nil:
@@ -24,7 +24,7 @@ func (s State) Times() string {
 	return *s.Cron
 }
 
-// Last says what came of its last time; empty before there was one. span writes a length of time.
+// Last describes the result of the last run, and is empty before the first. span formats a duration.
 func (s State) Last(span func(time.Duration) string) string {
 	switch {
 	case s.Error != nil:
