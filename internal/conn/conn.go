@@ -1,5 +1,5 @@
-// Package conn decides which connection a call uses, and how it runs there. It follows a failover, routes a namespace to its Citus node, and keeps the
-// pools and listeners of workers. Calls of the queue's functions go through [DB.Do].
+// Package conn decides which connection a call uses, and how it runs there. It follows a failover, routes a namespace to its Citus node,
+// and keeps the pools and listeners of workers. Calls of the queue's functions go through [DB.Do].
 package conn
 
 import (
@@ -38,7 +38,7 @@ type Server struct {
 	Role    string
 	Standby bool
 
-	readCommitted bool // by default, so a single statement needs no explicit transaction
+	readCommitted bool // the sessions default to READ COMMITTED, so a single statement needs no explicit transaction
 }
 
 // DB is an application's pool, as used for one namespace. It is safe for concurrent use.
@@ -97,7 +97,8 @@ func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) 
 	return &own, own.link.disconnect, nil
 }
 
-// Do runs f on the primary: on the namespace's node if there is one, and otherwise on the pool's server. It repeats f only if nothing was written.
+// Do runs f on the primary: on the namespace's node if there is one, and otherwise on the pool's server. It repeats f only if nothing was
+// written.
 func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
 	if at := d.locator.current(); at != nil {
 		begun, sent := time.Now(), false
@@ -128,7 +129,8 @@ func (s Server) run(ctx context.Context, conn *pgxpool.Conn, purpose Purpose, f 
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return f(tx) })
 }
 
-// Transact runs f in a transaction with the caller's options, on the application's pool. It is never routed, because f may use other tables.
+// Transact runs f in a transaction with the caller's options, on the application's pool. It is never routed, because f may use other
+// tables.
 func (d *DB) Transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx) error) error {
 	return d.route.use(ctx, d.route.pool, func(conn *pgxpool.Conn) error { return pgx.BeginTxFunc(ctx, conn, options, f) })
 }
@@ -139,7 +141,7 @@ func (d *DB) Backoff(ctx context.Context, failures int) bool { return d.route.ba
 // NextFailover returns a context that ends when the primary changes or restarts.
 func (d *DB) NextFailover() context.Context { return d.route.moved.next() }
 
-// SuspectFailover looks for a new primary in the background.
+// SuspectFailover probes for a new primary in the background.
 func (d *DB) SuspectFailover(ctx context.Context) { d.route.suspect(ctx) }
 
 // Track makes a failover close one of the application's connections.
@@ -151,8 +153,8 @@ func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 // pingLimit is how long a server may take to return a constant before it counts as unavailable.
 const pingLimit = 3 * time.Second
 
-// Ping returns an error if a worker cannot reach a writable server. It takes no lock, so a busy or blocked queue does not fail it. Nor does a
-// connection limit, or the loss of existing connections.
+// Ping returns an error if a worker cannot reach a writable server. It takes no lock, so a busy or blocked queue does not fail it. Nor does
+// a connection limit, or the loss of existing connections.
 func (d *DB) Ping(ctx context.Context) error {
 	if d.ping(ctx, pingLimit) == nil {
 		return nil
@@ -169,7 +171,7 @@ func (d *DB) ping(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := d.Do(ctx, Worker, func(db gen.DB) error {
-		rows, _ := db.Query(ctx, query) // the rows carry the error
+		rows, _ := db.Query(ctx, query) // CollectExactlyOneRow returns the error
 		writable, err := pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 		if err == nil && !writable {
 			return errReadOnly
@@ -189,13 +191,14 @@ const (
 
 var errReadOnly = errors.New("the server is read-only")
 
-// Unavailable reports whether a call failed without being judged by the database: there was no reply, or the server is stopping, starting, out of
-// connections or no longer the primary.
+// Unavailable reports whether a call failed because the database was unavailable, rather than because it rejected the call: there was no
+// reply, or the server is stopping, starting, out of connections or no longer the primary.
 func Unavailable(err error) bool {
 	code := sqlState(err)
 	if code == "" {
 		return err != nil
 	}
+	// Class 08 is connection exceptions, and 57P covers shutdown, crash and startup.
 	return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P") || code == codeTooManyConnections || code == codeReadOnly
 }
 

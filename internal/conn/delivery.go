@@ -44,8 +44,8 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkSession tells transaction pooling from session pooling, without using LISTEN. It stores a token in the session. A pooler that shares sessions
-// either gives that one to a second connection, or gives this connection another.
+// checkSession distinguishes transaction pooling from session pooling, without using LISTEN. It stores a token in the session. A pooler
+// that shares sessions either gives that session to a second connection, or gives this connection a different one.
 func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
 	limited, cancel := context.WithTimeout(ctx, listenCheck)
@@ -70,13 +70,14 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	if err == nil || errors.Is(err, errSharedSession) {
 		return err
 	}
-	// A session pooler may have no second session to give. Then this connection still has its own.
+	// A session pooler may have no second session available. That is fine as long as this connection has kept its own.
 	limited, cancel = context.WithTimeout(ctx, listenCheck)
 	defer cancel()
 	return expect(limited, conn, true)
 }
 
-// notifySelf reports whether a notification from the workers' pool reaches conn. It assumes so if it cannot send one, which says nothing about conn.
+// notifySelf reports whether a notification from the workers' pool reaches conn. If sending fails, it returns true, because that is no
+// evidence against conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listenCheck)
 	defer cancel()

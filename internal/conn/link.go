@@ -11,10 +11,11 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// link holds the connections that all workers of one pool share: pools for their own calls, and the listeners. So many workers need few sessions.
+// link holds the connections that all workers of one pool share: pools for their own calls, and the listeners. Sharing keeps the number of
+// sessions low when a process runs many workers.
 type link struct {
-	clients   *pgxpool.Pool // the application's
-	pool      *pgxpool.Pool // the workers' own
+	clients   *pgxpool.Pool // the application's pool
+	pool      *pgxpool.Pool // the workers' own pool
 	claims    *pgxpool.Pool // only for claims
 	route     *route
 	workers   int
@@ -26,8 +27,8 @@ var links = struct {
 	of map[*pgxpool.Pool]*link
 }{of: make(map[*pgxpool.Pool]*link)}
 
-// ownConnections is more than the calls of all workers need at once. A connection that has died keeps its place until it is closed, which can
-// take 15 s, and no call may wait for that.
+// ownConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot until it
+// is closed, which can take 15 s, and no call may wait for that.
 const ownConnections = 1000
 
 // connect returns the link for an application's pool. Workers need their own connections because handlers may hold all of that pool's,
@@ -54,7 +55,8 @@ func newLink(ctx context.Context, clients *pgxpool.Pool, warm int32) (*link, err
 	if err != nil {
 		return nil, err
 	}
-	// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new sessions.
+	// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new
+	// sessions.
 	claims, err := route.newPool(ctx, ownConnections, warm)
 	if err != nil {
 		pool.Close()
@@ -74,7 +76,7 @@ func (l *link) poolFor(p Purpose) *pgxpool.Pool {
 	}
 }
 
-// disconnect closes the connections when the last worker has gone.
+// disconnect releases one worker's use of the link, and closes the connections after the last one.
 func (l *link) disconnect() {
 	links.Lock()
 	l.workers--

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// listenCheck is how often a silent listener asks the server whether the connection still leads to a primary.
+// listenCheck is how often an idle listener checks that its connection still leads to a primary.
 const listenCheck = 10 * time.Second
 
 // Subscription is a worker's interest in notifications.
@@ -91,7 +91,7 @@ type listener struct {
 	stop   context.CancelFunc
 	ended  sync.WaitGroup
 
-	checked bool // whether notifications arrive
+	checked bool // checkDelivery has completed
 
 	mu            sync.Mutex
 	subscriptions []*Subscription
@@ -118,7 +118,8 @@ func (l *listener) change(do func()) {
 	l.interrupt()
 }
 
-// run listens until ctx ends, and reconnects after any error. Workers keep polling, so a missed notification costs at most one poll interval.
+// run listens until ctx ends, and reconnects after any error. Workers keep polling, so a missed notification costs at most one poll
+// interval.
 func (l *listener) run(ctx context.Context) {
 	alone := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {

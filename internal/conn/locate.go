@@ -29,7 +29,7 @@ type locator struct {
 	outage    *Outage
 
 	at    atomic.Pointer[location]  // nil for the coordinator
-	due   atomic.Pointer[time.Time] // of the next lookup; nil while one is running
+	due   atomic.Pointer[time.Time] // time of the next lookup; nil while one is running
 	moved broadcast
 }
 
@@ -58,7 +58,8 @@ func (l *locator) refresh(ctx context.Context) {
 	l.due.Store(new(time.Now().Add(l.router.refresh)))
 }
 
-// lookUp asks the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location stays.
+// lookUp queries the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location is
+// kept.
 func (l *locator) lookUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()

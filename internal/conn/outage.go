@@ -9,21 +9,22 @@ import (
 const (
 	// firstReminder is how long an outage lasts before it is logged again. Each later pause is three times as long.
 	firstReminder = 10 * time.Second
-	// calm is how long there must have been no failure for the next outage to be logged immediately.
+	// calm is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does not flood
+	// the log.
 	calm = time.Minute
 )
 
 // Outage logs a recurring failure when it begins, at growing intervals while it lasts, and when it ends, however many calls notice it.
 type Outage struct {
 	Log        *slog.Logger
-	Lost, Back string // the messages
+	Lost, Back string // log messages for the start and the end
 
 	mu     sync.Mutex
-	since  time.Time // when the first call that failed had begun; zero while all is well
-	failed time.Time // when the last one failed
-	over   time.Time // when the last outage was over
-	told   bool      // this outage is in the log
-	next   time.Time // when to write again
+	since  time.Time // when the first failed call began; zero if there is no outage
+	failed time.Time // when the latest call failed
+	over   time.Time // when the previous outage ended
+	told   bool      // this outage has been logged
+	next   time.Time // when to log it again
 	pause  time.Duration
 }
 
@@ -46,7 +47,7 @@ func (o *Outage) Fail(begun time.Time, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if begun.Before(o.over) {
-		return // it has hung since the last outage
+		return // it began before the previous outage ended, so it is not a new one
 	}
 	if o.since.IsZero() {
 		o.since = begun

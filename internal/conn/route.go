@@ -29,9 +29,10 @@ const (
 	spareTime = 5 * time.Minute
 )
 
-// route leads the calls of all clients and workers of one pool to the current primary.
+// route directs the calls of all clients and workers of one pool to the current primary.
 //
-// The pool is the user's and cannot be reconfigured. If it is stuck on a silent host, calls use a temporary spare pool with the same hooks.
+// The pool belongs to the application and cannot be reconfigured. If it is stuck on an unresponsive host, calls use a temporary spare pool
+// with the same hooks.
 type route struct {
 	pool    *pgxpool.Pool
 	tracker *tracker
@@ -88,7 +89,8 @@ func (r *route) move() {
 func (r *route) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
-	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to close.
+	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to
+	// close.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
 	r.tracker.configure(config)
@@ -114,7 +116,8 @@ func (r *route) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Con
 	return again
 }
 
-// flush replaces the connections of pool. The user's pool also serves reads, so a server that stays read-only must not reset it on every call.
+// flush replaces the connections of pool. The user's pool also serves reads, so a server that stays read-only must not reset it on every
+// call.
 func (r *route) flush(pool *pgxpool.Pool) {
 	if pool = r.choose(pool); pool != r.pool {
 		pool.Reset()
@@ -199,15 +202,15 @@ func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpoo
 
 // suspect starts a probe, unless one is running or has just finished.
 //
-// The probe skips a silent host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case connecting is slow.
-// Quick probes continue meanwhile, so that a long timeout does not delay a failover.
+// The probe skips a silent host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case connecting is
+// slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
 func (r *route) suspect(ctx context.Context) {
 	if r.probing.Swap(true) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
 	go func() {
-		// Probes fail while there is no primary, which the stalled calls report themselves.
+		// Probes fail while there is no primary. Their errors are dropped, because the stalled calls report the outage.
 		configured := cmp.Or(r.pool.Config().ConnConfig.ConnectTimeout, hostTimeout)
 		err := r.probe(ctx, min(configured, hostTimeout))
 		time.AfterFunc(stallTime, func() { r.probing.Store(false) })
@@ -218,7 +221,8 @@ func (r *route) suspect(ctx context.Context) {
 	}()
 }
 
-// probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare pool.
+// probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare
+// pool.
 func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 	config := r.pool.Config()
 	config.ConnConfig.ConnectTimeout = connectTimeout
@@ -243,7 +247,8 @@ func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 	})
 }
 
-// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts it short. It reports whether ctx is still alive.
+// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts it short. It reports whether ctx is
+// still alive.
 func (r *route) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTime {
 		failures = 1 // the failover itself may have ended the last attempt

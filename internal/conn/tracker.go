@@ -20,13 +20,13 @@ const (
 	clusterQuery    = "select system_identifier from pg_catalog.pg_control_system()" //sql:connection
 )
 
-// session describes where a connection leads.
+// session describes the server session behind a connection.
 type session struct {
-	server   string // the postmaster's start time
+	server   string // the postmaster's start time, which identifies the server
 	cluster  string // shared by a primary and its standbys, but not by Citus nodes; empty if the role may not read it
 	address  string
 	writable bool
-	pooled   bool // a pooler is in between
+	pooled   bool // the connection goes through a pooler
 
 	abort   func() // safe to call while the connection is in use
 	aborted bool
@@ -37,10 +37,11 @@ func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
 
-// tracker detects that another server has become the primary, and closes the connections to the previous one. It is safe for concurrent use.
+// tracker detects that another server has become the primary, and closes the connections to the previous one. It is safe for concurrent
+// use.
 //
-// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that has not
-// been seen before. A restart counts too, which is harmless: it has already ended the old connections.
+// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that
+// has not been seen before. A restart counts too, which is harmless: it has already ended the old connections.
 type tracker struct {
 	onMove func()
 

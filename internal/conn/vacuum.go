@@ -8,7 +8,7 @@ import (
 
 // vacuumDue is true if task_live has had $1 inserts since its last vacuum and has as many dead rows, and the session's role may vacuum it.
 //
-// The inserts must also be a fifth of all rows. A vacuum reads whole indexes, and beside an old snapshot it removes nothing, so this keeps
+// The inserts must also be 20% of all rows. A vacuum reads whole indexes, and removes nothing while an old snapshot is open, so this keeps
 // its cost per task constant. The statistics are the server's, so all workers share one schedule. On Citus they stay at zero.
 const vacuumDue = `
 select case when s.inserted >= $1 and s.dead >= $1 and s.inserted >= (s.live + s.dead) / 5 then
@@ -26,8 +26,8 @@ cross join lateral (
 ) s (inserted, live, dead)
 where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
 
-// Vacuum vacuums task_live if at least minRows tasks have passed through it since the last vacuum, and reports whether it did. It needs a DB from
-// ForWorker. This is not a function of the schema, because functions cannot run VACUUM.
+// Vacuum vacuums task_live if at least minRows tasks have passed through it since the last vacuum, and reports whether it did. It needs a
+// DB from ForWorker. This is not a function of the schema, because functions cannot run VACUUM.
 func (d *DB) Vacuum(ctx context.Context, minRows int) (due bool, err error) {
 	const vacuum = "vacuum (skip_locked, truncate false) pgqueue.task_live" //sql:connection
 	err = d.route.use(ctx, d.link.poolFor(Worker), func(conn *pgxpool.Conn) error {

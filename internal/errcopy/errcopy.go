@@ -18,7 +18,7 @@ import (
 const (
 	maxErrors       = 40
 	maxMessageBytes = 2000
-	maxFieldBytes   = 4000 // of one error
+	maxFieldBytes   = 4000 // total for the fields of one error
 )
 
 // Error is a copy of an error and of those that it wraps.
@@ -47,7 +47,7 @@ type Recorder struct {
 	mu      sync.Mutex
 	matched []error
 	types   map[string]bool
-	copied  *Error // the latest
+	copied  *Error // the latest copy
 }
 
 // Is calls errors.Is on Err.
@@ -75,7 +75,8 @@ func (r *Recorder) As(target any) bool {
 	return found
 }
 
-// standardTargets are matched by Is methods in the standard library. A handler may first ask for them in a later run.
+// standardTargets are matched by Is methods in the standard library. They are always recorded, because a handler may first test for them in
+// a later run.
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
 // Copy returns a copy of Err, or nil if nothing has been recorded that the previous copy lacks.
