@@ -29,7 +29,7 @@ The command is safe to repeat.`,
 	}
 }
 
-// adoptionOut is an adoption as JSON.
+// adoptionOut is the JSON form of a pgqueue.Adoption.
 type adoptionOut struct {
 	TaskID    pgqueue.TaskID  `json:"task_id"`
 	ActiveKey *string         `json:"active_key"`

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// addCompletion makes cobra's own command visible, with an example.
+// addCompletion adds cobra's completion command to a help group, and gives it examples.
 func addCompletion(root *cobra.Command, group string) {
 	root.SetCompletionCommandGroupID(group)
 	root.InitDefaultCompletionCmd()
@@ -31,7 +31,7 @@ func addCompletion(root *cobra.Command, group string) {
 	}
 }
 
-// complete lets a shell complete the values of a flag.
+// complete registers shell completion for a flag's values.
 func complete(cmd *cobra.Command, flag string, values func(*cobra.Command) []string) {
 	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		return values(cmd), cobra.ShellCompDirectiveNoFileComp
@@ -41,11 +41,11 @@ func complete(cmd *cobra.Command, flag string, values func(*cobra.Command) []str
 	}
 }
 
-// completionTime is how long somebody who pressed the tab key waits. Counting the tasks of a large table takes longer: then there is
-// nothing to choose from.
+// completionTime limits the query behind a tab completion. Counting the tasks of a large table takes longer, and the shell then gets no
+// suggestions.
 const completionTime = time.Second
 
-// queueNames are for completion, and so never start the development server.
+// queueNames lists the queues for shell completion. It never starts the development server, which would be too slow for a key press.
 func (a *app) queueNames(cmd *cobra.Command) (names []string) {
 	if a.databaseURL == "" && os.Getenv(databaseEnv) == "" {
 		return nil

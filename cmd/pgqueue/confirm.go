@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// confirm asks a person, and returns an error unless the answer is yes.
+// confirm prompts the user, and returns an error unless the reply is yes.
 func (a *app) confirm(ctx context.Context, question string) error {
 	if a.json || !isTerminal(a.in) || !isTerminal(a.errOut) {
 		return usagef("nothing was done: cannot prompt without a terminal, add --yes to confirm")
@@ -15,7 +15,7 @@ func (a *app) confirm(ctx context.Context, question string) error {
 	fmt.Fprint(a.errOut, question+" [y/N] ")
 	answered := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(a.in).ReadString('\n') // an end without an answer is a no
+		line, _ := bufio.NewReader(a.in).ReadString('\n') // EOF without a reply counts as no
 		answered <- line
 	}()
 	select {

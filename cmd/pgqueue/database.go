@@ -22,11 +22,12 @@ import (
 const (
 	databaseEnv    = "DATABASE_URL"
 	connectTimeout = 10 * time.Second
-	// maxConnections are opened only when so many calls are under way: those of a sweep, which far from the server mostly wait.
+	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many: their calls mostly wait
+	// for the network.
 	maxConnections = 16
 )
 
-// withURL runs f with the URL of the database to work on, and keeps the development server up meanwhile if it is that one.
+// withURL runs f with the database's URL. If none is configured, it uses the development server and keeps that running until f returns.
 func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string) error) (err error) {
 	url := a.databaseURL
 	if url == "" {
@@ -52,7 +53,7 @@ func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string
 	return f(server.URL)
 }
 
-// note tells something that is no output and no error.
+// note writes an informational message to stderr, where it does not mix with the command's output.
 func (a *app) note(text string) {
 	if !a.json {
 		fmt.Fprintln(a.errOut, "pgqueue: "+text)
@@ -65,7 +66,7 @@ func (a *app) note(text string) {
 	fmt.Fprintln(a.errOut, string(line))
 }
 
-// withClient runs f with a client of the database.
+// withClient runs f with a client for the configured database.
 func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) error {
 	return a.withURL(ctx, true, func(url string) error {
 		config, err := pgxpool.ParseConfig(url)
@@ -92,7 +93,7 @@ func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) e
 	})
 }
 
-// withConn runs f on one connection, without asking for a schema.
+// withConn runs f on a single connection. Unlike withClient, it does not need the schema to be installed.
 func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, changes ...func(*pgx.ConnConfig)) (err error) {
 	config, err := pgx.ParseConfig(url)
 	if err != nil {
@@ -110,7 +111,7 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	return f(conn)
 }
 
-// tune sets what the URL leaves open. Without a connect timeout, pgx's pool would wait two minutes.
+// tune sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two minutes.
 func tune(config *pgx.ConnConfig) {
 	conn.LimitHosts(config)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)

@@ -47,7 +47,7 @@ everything else to stderr.`,
 			if o.JSON, err = cmd.Flags().GetBool("json"); err != nil {
 				return err
 			}
-			// The terminal that closes must not leave a server behind either.
+			// Also clean up on SIGHUP, so that closing the terminal leaves no server running.
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP)
 			defer stop()
 			return demo.Run(ctx, o)
@@ -66,7 +66,7 @@ everything else to stderr.`,
 	return cmd
 }
 
-// newDemoWorkerCommand is what the demo starts its workers with.
+// newDemoWorkerCommand returns the hidden command that the demo runs in its worker processes.
 func newDemoWorkerCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "worker",

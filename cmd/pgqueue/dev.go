@@ -82,7 +82,7 @@ func (a *app) dev(ctx context.Context) (err error) {
 	}
 }
 
-// findPsql prefers the one of the server's own version.
+// findPsql prefers the psql of the server's own version. It returns the short name if PATH leads to the same file.
 func findPsql(programs devserver.Programs) string {
 	path := programs.Path("psql")
 	if _, err := os.Stat(path); err != nil {

@@ -111,9 +111,9 @@ func (a *app) printFindingsJSON(findings []pgqueue.Finding) error {
 	return nil
 }
 
-// printFindings lists what is fine in a line each, then what is not, with what to do.
+// printFindings prints one line for each check that passed, then the problems with their remedies.
 func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
-	const most = 3 // of one check, which may find something in each of a thousand namespaces
+	const most = 3 // findings shown per check, which may have one for each of thousands of namespaces
 	width := a.readingWidth()
 	counts := map[pgqueue.Severity]int64{}
 	ofCheck := map[string]int{}
@@ -148,13 +148,14 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 	a.printf("%s\n", summary(counts))
 }
 
-// simple is a name that means the same to a shell and to SQL.
+// simple matches a name that needs no escaping in a shell or in SQL.
 const simple = `([\w.:-]+)`
 
 // resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
 const resourceKey = `('[\w.:*-]+')`
 
-// commands do the same as the SQL of a remedy. A positional argument that can start with a dash comes right after the command.
+// commands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come directly
+// after the command, where dashedArgument expects it.
 var commands = []struct {
 	sql     *regexp.Regexp
 	command string
@@ -170,7 +171,7 @@ var commands = []struct {
 	{regexp.MustCompile("`call pgqueue.maintain_all\\(\\)`"), "prune"},
 }
 
-// inCommands is the remedy of a finding for people at a shell: with commands of this program, where there are any.
+// inCommands returns a finding's remedy with its SQL replaced by CLI commands, where an equivalent exists.
 func inCommands(f pgqueue.Finding) string {
 	program := "pgqueue "
 	if f.Namespace != nil && *f.Namespace != "default" {
@@ -220,7 +221,7 @@ func summary(counts map[pgqueue.Severity]int64) string {
 	return text + "."
 }
 
-// colour marks a text for people who see colours.
+// colour wraps text in the ANSI color of a severity, if the output is a terminal that supports it.
 func (a *app) colour(severity pgqueue.Severity, text string) string {
 	colours := map[pgqueue.Severity]int{pgqueue.SeverityOK: 32, pgqueue.SeverityUnknown: 36, pgqueue.SeverityWarning: 33, pgqueue.SeverityCritical: 31}
 	if !isTerminal(a.out) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
@@ -229,16 +230,16 @@ func (a *app) colour(severity pgqueue.Severity, text string) string {
 	return fmt.Sprintf("\x1b[%dm%s\x1b[m", colours[severity], text)
 }
 
-// readingWidth is that of the terminal, within what is good to read.
+// readingWidth returns the terminal's width, clamped to a range that keeps prose readable.
 func (a *app) readingWidth() int {
 	const usual, narrowest, widest = 80, 60, 100
 	return min(max(cmp.Or(terminalWidth(a.out), usual), narrowest), widest)
 }
 
-// A command between backticks stays in one piece, to be copied.
+// wrapped matches the units of line wrapping: words, and commands in backticks, which stay on one line so that they can be copied.
 var wrapped = regexp.MustCompile(parse.CodeSpan.String() + `\S*|\S+`)
 
-// wrap breaks a text that begins in a column into lines that begin there too.
+// wrap word-wraps text that starts at the given column, and indents the following lines to that column.
 func wrap(text string, width, column int) string {
 	var b strings.Builder
 	at := column

@@ -11,18 +11,18 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// What follows is what only a client can see.
+// The checks in this file depend on the client's side of the connection, so pgqueue.diagnose cannot make them.
 
 const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 
-// throughPoolers makes a connection leave nothing on the server that another client of a transaction pooler would stumble over.
+// throughPoolers disables named prepared statements, which a transaction pooler would leave in a session that other clients use.
 func throughPoolers(config *pgx.ConnConfig) { config.DefaultQueryExecMode = pgx.QueryExecModeExec }
 
-// session is one look at the other end of a connection.
+// session is one measurement of a connection: its backend process, round-trip time and clock offset.
 type session struct {
 	process uint32
 	took    time.Duration
-	// ahead is how far the server's clock is before ours, give or take half of took.
+	// ahead is how far the server's clock is ahead of ours, accurate to half of took.
 	ahead time.Duration
 }
 
@@ -54,7 +54,8 @@ func checkVersion(version int) (pgqueue.Finding, error) {
 	return f, nil
 }
 
-// checkConnection tells how far away the server is, in time and in what stands between.
+// checkConnection reports the server's latency and clock offset, and any pooler in between. It uses the fastest of several samples, which
+// has the smallest error.
 func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue.Finding, error) {
 	const looks = 5
 	var nearest session
@@ -85,8 +86,8 @@ func clockDifference(s session) string {
 	}
 }
 
-// checkPooler sees a pooler by its process id, which is not that of the server's process. Behind a transaction pooler a second
-// connection gets the server's process of the first, which is idle.
+// checkPooler detects a pooler by the process ID in the connection handshake, which then differs from the backend's. A transaction pooler
+// also gives a second connection the first one's idle backend.
 func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
 	first, err := lookAtSession(ctx, conn)
 	if err != nil || first.process == conn.PgConn().PID() {
@@ -103,7 +104,7 @@ func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error
 	return between, err
 }
 
-// short writes a time span in milliseconds, or in seconds when it is long.
+// short formats a duration in milliseconds, or in seconds from one second up.
 func short(d time.Duration) string {
 	if d >= time.Second {
 		return fmt.Sprintf("%.1f s", d.Seconds())

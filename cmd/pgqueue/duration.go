@@ -6,7 +6,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-// duration is a flag that [parse.Duration] reads.
+// duration is a flag value that [parse.Duration] parses.
 type duration time.Duration
 
 func (d *duration) String() string {

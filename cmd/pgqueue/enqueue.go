@@ -135,7 +135,7 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 	return cmd
 }
 
-// memberFlag is a flag that sets a member of a request.
+// memberFlag is a flag that sets one field of a request.
 type memberFlag struct {
 	member  member
 	request request
@@ -170,7 +170,7 @@ func (f *memberFlag) Set(text string) error {
 	return f.member.set(&pgqueue.Request{}, value)
 }
 
-// enqueued is the answer to an enqueue as JSON.
+// enqueued is the JSON form of an enqueue's result.
 type enqueued struct {
 	Line        int                    `json:"line,omitempty"`
 	Disposition pgqueue.Disposition    `json:"disposition,omitempty"`
@@ -181,7 +181,7 @@ type enqueued struct {
 	Queue       string                 `json:"queue,omitempty"`
 	RunAfter    *time.Time             `json:"run_after,omitempty"`
 	Error       *problem               `json:"error,omitempty"`
-	// Of a conflict: the task that the window key stands for, and the one that holds the active key.
+	// Set for a conflict: the window key's task, and the holder of the active key.
 	ConflictID *pgqueue.TaskID `json:"conflict_id,omitempty"`
 	HolderID   *pgqueue.TaskID `json:"holder_id,omitempty"`
 }
@@ -196,7 +196,7 @@ func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 	})
 }
 
-// enqueue tries again after a lost race, unless the caller would rather know.
+// enqueue retries after ErrRace, unless the request has NoWait, which asks for that error.
 func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request) (pgqueue.Receipt, error) {
 	const tries = 10
 	for try := 1; ; try++ {

@@ -17,7 +17,7 @@ type batch struct {
 	client   *pgqueue.Client
 	defaults request
 
-	record                  parse.Record // the current one
+	record                  parse.Record // the record being processed
 	lines                   int64
 	created, reused, failed int64
 	progress                *progress
@@ -38,7 +38,7 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
 		b := &batch{app: a, client: c, defaults: defaults, progress: &progress{}}
-		if !isTerminal(a.out) { // there the lines of output tell
+		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
 		err := b.run(ctx, in, failFast)
@@ -55,7 +55,7 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	})
 }
 
-// stopped is an error that ended a batch before its end.
+// stopped is an error that aborted a batch, with a summary of the lines before it.
 type stopped struct {
 	line    int
 	summary string
@@ -117,7 +117,7 @@ func (r *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// enqueue handles one line. An error is one that the lines after it would meet as well.
+// enqueue handles one line. It returns an error only if later lines would fail too, as in an outage.
 func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err error) {
 	parsed, err := parseLine(line)
 	if err != nil {
@@ -142,11 +142,11 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err err
 	return false, b.app.printReceipt(b.record.Line, receipt)
 }
 
-// refuse prints the line of output of a line that failed.
+// refuse counts a rejected line and prints its error.
 func (b *batch) refuse(err error) error {
 	b.failed++
 	p := explain(err)
-	if b.record.Item > 0 { // a line can hold many
+	if b.record.Item > 0 { // in a JSON array, the line number may not identify the item
 		p.Message = fmt.Sprintf("item %d: %s", b.record.Item, p.Message)
 	}
 	out := enqueued{Line: b.record.Line, Error: &p}

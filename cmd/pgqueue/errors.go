@@ -14,14 +14,14 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// problem is an error as a person or a program reads it.
+// problem is an error prepared for display, as text or JSON.
 type problem struct {
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message"`
 	Hint    string `json:"hint,omitempty"`
 }
 
-// isRefusal tells whether an error is about one task, so that the next one may fare better.
+// isRefusal reports whether an error concerns only one task, so that the command can continue with the next.
 func isRefusal(err error) bool {
 	var queue *pgqueue.Error
 	if errors.As(err, &queue) {
@@ -32,20 +32,20 @@ func isRefusal(err error) bool {
 		return false
 	}
 	switch server.Code[:2] {
-	case "22", "40", "55": // data, deadlocks, lock timeouts
+	case "22", "40", "55": // data exceptions, transaction rollbacks such as deadlocks, object state such as lock timeouts
 		return true
 	}
 	return server.Code == "57014" // a statement timeout
 }
 
-// errSilent is an error about which everything has been said.
+// errSilent makes the command fail without a message, because the cause has already been printed.
 var errSilent = errors.New("reported already")
 
 // report writes the error on stderr and returns the exit code.
 func (a *app) report(command string, err error) int {
 	var usage usageError
 	if !errors.As(err, &usage) && !a.checked {
-		usage = usageError{err.Error()} // by cobra, which has no type for it
+		usage = usageError{err.Error()} // it failed before prepare ran, so this is one of cobra's untyped argument errors
 		err = usage
 	}
 	if !errors.Is(err, errSilent) {
@@ -60,7 +60,7 @@ func (a *app) report(command string, err error) int {
 	return exitUsage
 }
 
-// tell writes an error on stderr.
+// tell prints an error to stderr, as text or JSON.
 func (a *app) tell(err error) {
 	p := explain(err)
 	if !a.json {
@@ -83,7 +83,7 @@ func writeProblem(w interface{ Write([]byte) (int, error) }, p problem) {
 
 const migrateHint = "run: pgqueue migrate"
 
-// Refusals that come as values have no hint of the server.
+// hints are for rejections that are returned in a receipt, which has no HINT from the server.
 var hints = []struct {
 	kind error
 	text string
@@ -97,7 +97,7 @@ var hints = []struct {
 	{pgqueue.ErrRace, "An open transaction holds the key: try again."},
 }
 
-// explain finds plain words for an error.
+// explain turns an error into a message and a hint for the user.
 func explain(err error) problem {
 	var queue *pgqueue.Error
 	var server *pgconn.PgError
@@ -117,7 +117,7 @@ func explain(err error) problem {
 			}
 		}
 		if errors.Is(err, pgqueue.ErrInvalidWindow) {
-			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // its name here
+			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // the CLI's name for that argument
 		}
 		return p
 	case errors.As(err, &connect):
@@ -129,7 +129,7 @@ func explain(err error) problem {
 	case isServer && server.Code == "42501":
 		hint := "This role lacks privileges on the queue. The schema owner or a superuser can grant them."
 		return problem{Code: server.Code, Message: server.Message, Hint: cmp.Or(server.Hint, hint)}
-	case isServer && server.Code == "P0001": // the words of our own scripts
+	case isServer && server.Code == "P0001": // RAISE in one of our scripts, already worded for users
 		return problem{Message: server.Message, Hint: server.Hint}
 	case isServer:
 		return problem{Code: server.Code, Message: "server error: " + server.Message, Hint: server.Hint}
@@ -159,7 +159,7 @@ func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
 	return p
 }
 
-// address is where a server listens: a host with its port, or a folder with its socket.
+// address returns a server's host and port, or its socket directory.
 func address(config *pgconn.Config) string {
 	if strings.HasPrefix(config.Host, "/") {
 		return config.Host
@@ -167,7 +167,7 @@ func address(config *pgconn.Config) string {
 	return net.JoinHostPort(config.Host, fmt.Sprint(config.Port))
 }
 
-// badURL keeps to what pgx tells, which hides the password.
+// badURL includes only pgx's error, which hides the password, and not the URL itself.
 func badURL(err error) error {
 	return fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err)
 }

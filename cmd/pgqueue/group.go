@@ -45,7 +45,7 @@ pending. ID is the ID of the waiting task, or a suffix of it.`,
 	return cmd
 }
 
-// groupOut is a group as JSON.
+// groupOut is the JSON form of a group.
 type groupOut struct {
 	Task    pgqueue.TaskID     `json:"task_id"`
 	Name    string             `json:"name"`
@@ -64,7 +64,7 @@ type memberOut struct {
 	Error  *string            `json:"error"`
 }
 
-// readGroup reads a group; with follow once its task waits no longer.
+// readGroup loads a group. With follow, it polls until the task no longer waits for its members.
 func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, follow bool) (out groupOut, err error) {
 	bar := a.newProgress(0)
 	defer bar.end()
@@ -94,7 +94,7 @@ func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskI
 	}
 }
 
-// counts says how many members are in which state.
+// counts formats the number of members in each state.
 func counts(g group.Group) string {
 	var parts []string
 	for _, c := range g.Counts() {
@@ -103,7 +103,7 @@ func counts(g group.Group) string {
 	return strings.Join(parts, ", ")
 }
 
-// mostMembers is how many of those that did not succeed are listed for people.
+// mostMembers limits how many unsuccessful members the text output lists.
 const mostMembers = 20
 
 func (a *app) printGroup(g groupOut) error {
@@ -128,7 +128,7 @@ func (a *app) printGroup(g groupOut) error {
 	return nil
 }
 
-// taskState is a status with what the task waits for.
+// taskState formats a status together with what the task waits for.
 func taskState(status pgqueue.TaskStatus, waitsFor *string) string {
 	if words := waits.Parse(waitsFor).Describe(status); words != "" {
 		return fmt.Sprintf("%s, %s", status, words)

@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// guardScript keeps a list of process groups. Its stdin ends when the worker does, however that comes about, and it kills what
-// is left. It outlives the signals that end the worker.
+// guardScript reads process group IDs to add (+) or remove. Its stdin closes when the worker exits for any reason, and it then kills the
+// remaining groups. It ignores the signals that stop the worker.
 const guardScript = `trap '' HUP INT TERM
 while read -r what group; do
 	if [ "$what" = + ]; then
@@ -28,7 +28,7 @@ done
 for g in $groups; do kill -9 "-$g"; done
 `
 
-// guard is a process beside the worker that kills the commands of a worker that was killed, with all that they have started.
+// guard is a helper process that kills a worker's commands and their children if the worker itself is killed.
 type guard struct {
 	cmd *exec.Cmd
 
@@ -63,11 +63,12 @@ func (g *guard) tell(what string, group int) error {
 
 func (g *guard) close() error { return errors.Join(g.in.Close(), g.cmd.Wait()) }
 
-// gateScript begins its command when it is told so, and never when who would tell it is dead.
+// gateScript runs its command after a line arrives on file descriptor 3. If the worker dies first, the read fails and the command never
+// runs.
 const gateScript = `read -r go <&3 && exec 3<&- && exec sh -c "$1"`
 
-// gatedShell makes a shell command that waits, once started, until open is called: so the guard knows its group before it does anything.
-// started releases what only the new process needs.
+// gatedShell returns a shell command that, once started, waits until open is called. That lets the guard register its process group before
+// it does anything. Call started after Start, to close this process's copy of the pipe's read end.
 func gatedShell(ctx context.Context, command string) (cmd *exec.Cmd, started, open func() error, err error) {
 	in, out, err := os.Pipe()
 	if err != nil {

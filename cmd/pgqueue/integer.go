@@ -6,7 +6,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-// integer is a flag that [parse.Int] reads.
+// integer is a flag value that [parse.Int] parses.
 type integer int
 
 func (i *integer) String() string { return strconv.Itoa(int(*i)) }

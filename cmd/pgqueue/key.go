@@ -49,7 +49,7 @@ request. The existing task is not changed.`,
 	return cmd
 }
 
-// keyOut is an explanation of a key as JSON.
+// keyOut is the JSON form of a pgqueue.KeyExplanation.
 type keyOut struct {
 	Kind        string             `json:"kind"`
 	Held        bool               `json:"held"`
@@ -61,7 +61,7 @@ type keyOut struct {
 	Explanation string             `json:"explanation"`
 }
 
-// commandNames are what functions are called here.
+// commandNames replaces the SQL functions in an explanation with their CLI equivalents.
 var commandNames = strings.NewReplacer("pgqueue.discard()", "pgqueue discard", "pgqueue.forget_window()", "--forget")
 
 func (a *app) explainKey(ctx context.Context, c *pgqueue.Client, task, key string, window bool) (held bool, err error) {
@@ -138,7 +138,7 @@ func newWindowsCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// windowOut is an open window as JSON.
+// windowOut is the JSON form of a pgqueue.OpenWindow.
 type windowOut struct {
 	TaskName   string             `json:"task_name"`
 	WindowKey  string             `json:"window_key"`

@@ -21,7 +21,8 @@ const (
 func run(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
 	defer stop()
-	// The second signal ends a command that does not end by the first; the worker has a meaning of its own for it.
+	// Restore the default handling after the first signal, so that a second one kills a command that hangs. pgqueue work handles further
+	// signals itself.
 	context.AfterFunc(ctx, stop)
 
 	a := &app{in: os.Stdin, out: &output{w: os.Stdout}, errOut: os.Stderr}
@@ -37,7 +38,7 @@ func run(args []string) int {
 	return a.report(command.CommandPath(), err)
 }
 
-// endings are the signals to end by. A hangup is not, under nohup.
+// endings returns the signals that stop a command. It omits SIGHUP if that is ignored, as under nohup.
 func endings() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {

@@ -52,7 +52,7 @@ SQL function pgqueue.set_retention() changes them. --retention and
 	return cmd
 }
 
-// pruning is what the flags of pgqueue prune say.
+// pruning holds the flags of pgqueue prune.
 type pruning struct {
 	retention, failedRetention duration
 	options                    pgqueue.PruneOptions
@@ -94,7 +94,7 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruning) error {
 	return nil
 }
 
-// endedBefore makes a retention longer by the time since begun: nobody was asked about tasks that ended meanwhile.
+// endedBefore extends a retention by the time since begun. That fixes the cutoff, so that no task is deleted that the user did not confirm.
 func endedBefore(begun time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil
@@ -103,7 +103,7 @@ func endedBefore(begun time.Time, retention *time.Duration) *time.Duration {
 	return &longer
 }
 
-// previewPrune shows what prune would delete, and asks whether it may.
+// previewPrune shows what prune would delete, and asks for confirmation.
 func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruning) error {
 	found, err := c.PreviewPrune(ctx, p.options)
 	if err != nil {
@@ -138,10 +138,10 @@ func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruning) er
 	return a.confirm(ctx, fmt.Sprintf("\nDelete %s?", plural(total, "task")))
 }
 
-// forGood is longer than anybody waits for the end of a retention.
+// forGood is the retention above which tasks are shown as kept forever.
 const forGood = 50 * 365 * 24 * time.Hour
 
-// printRetention tells people how long tasks are kept after their end.
+// printRetention prints how long finished tasks are kept.
 func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
 	if a.json {
 		return nil
@@ -204,7 +204,7 @@ func (a *app) reap(ctx context.Context, c *pgqueue.Client) error {
 		total.Requeued += part.Requeued
 		total.Lost += part.Lost
 		total.Discarded += part.Discarded
-		if part.Requeued+part.Lost+part.Discarded == 0 { // one call is bounded
+		if part.Requeued+part.Lost+part.Discarded == 0 { // one call reaps a bounded batch, so repeat until none is left
 			break
 		}
 	}

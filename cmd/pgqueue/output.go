@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-// output remembers the first error, so that a full disk under a redirected stdout does not pass for success.
+// output records the first write error, so that the command fails if, for example, stdout is redirected to a full disk.
 type output struct {
 	mu  sync.Mutex
 	w   io.Writer
@@ -32,14 +32,14 @@ func (o *output) Write(p []byte) (int, error) {
 
 func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.out, format, args...) }
 
-// printJSON writes one value in one line.
+// printJSON prints a value as one line of JSON.
 func (a *app) printJSON(v any) error {
 	e := json.NewEncoder(a.out)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
 }
 
-// isTerminal tells whether a person watches a stream.
+// isTerminal reports whether a stream is connected to a terminal.
 func isTerminal(stream any) bool {
 	if o, ok := stream.(*output); ok {
 		stream = o.w
@@ -48,7 +48,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// age writes a time span for people: its two largest units.
+// age formats a duration in its two largest units.
 func age(d time.Duration) string {
 	d = max(d, 0)
 	units := []struct {
@@ -70,7 +70,7 @@ func age(d time.Duration) string {
 	return fmt.Sprintf("%dms", d/time.Millisecond)
 }
 
-// when writes a time for people.
+// when formats a time in the local zone, followed by its distance from now.
 func when(t time.Time) string {
 	text := parse.FormatTime(t.Local())
 	if d := time.Since(t); d >= 0 {
@@ -81,7 +81,7 @@ func when(t time.Time) string {
 	return text
 }
 
-// plural writes a count with its noun.
+// plural formats a count with its noun, such as "1 task" or "2 tasks".
 func plural(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -49,7 +49,7 @@ func (s *sweep) preview(ctx context.Context, ids []pgqueue.TaskID) error {
 	return s.app.printTaskTable(ctx, s.client, ids[:min(shown, len(ids))])
 }
 
-// printCounts writes a line for each of the most frequent types, with a column for each state that there is.
+// printCounts prints a row for each of the most frequent types, with a column for each state that occurs.
 func (a *app) printCounts(counts map[string]map[pgqueue.TaskStatus]int64) {
 	sum := func(of map[pgqueue.TaskStatus]int64) (total int64) {
 		for _, n := range of {

@@ -8,13 +8,14 @@ import (
 	"syscall"
 )
 
-// groupOfItsOwn keeps Ctrl-C in the terminal from the command, and makes the kernel kill it when the worker is killed.
+// groupOfItsOwn starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel kill
+// the command if the worker dies.
 func groupOfItsOwn() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// groupAlive asks /proc as well: dead processes stay in their group until their new parent has collected them, and the first
-// process of a container often collects none.
+// groupAlive reports whether a process group has a live process. It also checks /proc, because zombies stay in their group until they are
+// reaped, and PID 1 of a container often reaps none.
 func groupAlive(p *os.Process) bool {
 	if syscall.Kill(-p.Pid, 0) != nil {
 		return false
@@ -26,9 +27,9 @@ func groupAlive(p *os.Process) bool {
 	for _, file := range files {
 		stat, err := os.ReadFile(file)
 		if err != nil {
-			continue // it has ended meanwhile
+			continue // the process has just exited
 		}
-		// "pid (name) state parent group ...", and the name may hold anything.
+		// The format is "pid (name) state ppid pgrp ...", and the name may contain any character. State Z is a zombie.
 		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 		if len(fields) > 2 && string(fields[2]) == strconv.Itoa(p.Pid) && string(fields[0]) != "Z" {
 			return true

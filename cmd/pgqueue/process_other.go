@@ -9,7 +9,7 @@ import (
 
 func groupOfItsOwn() *syscall.SysProcAttr { return nil }
 
-// signalGroup can only kill here.
+// signalGroup kills only the process itself, because this platform has neither signals nor process groups.
 func signalGroup(p *os.Process, _ syscall.Signal) error { return p.Kill() }
 
 func groupAlive(*os.Process) bool { return false }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// signalGroup signals a process and what it has started. A group that is gone is os.ErrProcessDone.
+// signalGroup signals a process's whole group. It returns os.ErrProcessDone if the group no longer exists.
 func signalGroup(p *os.Process, s syscall.Signal) error {
 	err := syscall.Kill(-p.Pid, s)
 	if errors.Is(err, syscall.ESRCH) {

@@ -7,11 +7,11 @@ import (
 	"github.com/schollz/progressbar/v3"
 )
 
-// progressAfter is how long work may take before a person wonders.
+// progressAfter delays the progress bar, so that quick commands show none.
 const progressAfter = 500 * time.Millisecond
 
-// progress shows a person at the terminal how far long work has come. Elsewhere, and for short work, it shows nothing, and neither
-// does the zero value. The caller calls its methods one at a time.
+// progress is a progress bar for long operations. It shows nothing without a terminal or before progressAfter, and neither does the zero
+// value. It is not safe for concurrent use.
 type progress struct {
 	w     io.Writer // nil without a terminal
 	total int64
@@ -19,16 +19,16 @@ type progress struct {
 	bar   *progressbar.ProgressBar
 }
 
-// newProgress begins. total is 0 for work of unknown length.
+// newProgress starts timing an operation. total is 0 if its size is unknown.
 func (a *app) newProgress(total int64) *progress {
 	p := &progress{total: total, begun: time.Now()}
-	if isTerminal(a.errOut) && (!a.json || !isTerminal(a.out)) { // lines of JSON would run into it
+	if isTerminal(a.errOut) && (!a.json || !isTerminal(a.out)) { // JSON lines on the same terminal would garble the bar
 		p.w = a.errOut
 	}
 	return p
 }
 
-// show tells what is done by now, and how far that is of the total.
+// show updates the bar's text and position.
 func (p *progress) show(text string, done int64) {
 	if p.w == nil || time.Since(p.begun) < progressAfter {
 		return
@@ -47,10 +47,10 @@ func (p *progress) show(text string, done int64) {
 		p.bar.ChangeMax64(p.total)
 	}
 	p.bar.Describe(text)
-	_ = p.bar.Set64(done) // a terminal that is gone needs no bar
+	_ = p.bar.Set64(done) // ignore write errors: the bar is only informational
 }
 
-// end wipes it away, so that the output begins on a clean line.
+// end erases the bar, so that the output starts on a clean line.
 func (p *progress) end() {
 	if p.bar == nil {
 		return

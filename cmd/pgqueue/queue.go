@@ -58,7 +58,8 @@ func (a *app) queueCommand(name, short, long, done string, do func(*pgqueue.Clie
 	}
 }
 
-// noteEmptyQueues is for who mistyped the name of a queue: any name can be paused. It gives up when counting takes long.
+// noteEmptyQueues points out queues without tasks. Any name can be paused, so a typo would otherwise go unnoticed. It gives up if counting
+// is slow.
 func (a *app) noteEmptyQueues(ctx context.Context, c *pgqueue.Client, queues []string) error {
 	const limit = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)

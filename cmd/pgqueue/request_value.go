@@ -16,7 +16,7 @@ import (
 func (m member) set(r *pgqueue.Request, value json.RawMessage) (err error) {
 	switch field := m.field(r).(type) {
 	case *json.RawMessage:
-		*field = value // the text, so that no digit of a number is lost
+		*field = value // keep the raw text, so that large numbers lose no digits
 	case *string:
 		if m.kind == kindKey {
 			*field, err = readKey(value)
@@ -99,7 +99,7 @@ func readKeys(value json.RawMessage) (keys []string, err error) {
 	return keys, nil
 }
 
-// hasLoneSurrogate looks for what the decoder turned into U+FFFD, which would make one key of many.
+// hasLoneSurrogate reports whether decoding replaced an invalid escape with U+FFFD, which would make different keys equal.
 func hasLoneSurrogate(value json.RawMessage, decoded string) bool {
 	plain := bytes.ReplaceAll(value, []byte(`\\`), nil)
 	given := bytes.Count(plain, []byte("\ufffd")) + bytes.Count(bytes.ToLower(plain), []byte(`\ufffd`))

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// app is what all commands share.
+// app holds the streams, global flags and state that all commands share.
 type app struct {
 	in     io.Reader
 	out    *output
@@ -22,11 +22,11 @@ type app struct {
 	json        bool
 
 	log *slog.Logger
-	// pool is the client's, while there is one.
+	// pool is the client's pool, set by withClient.
 	pool *pgxpool.Pool
-	// concurrency is how many tasks the command runs at once: the pool must have as many connections.
+	// concurrency is how many tasks the command runs concurrently. The pool needs at least as many connections.
 	concurrency int
-	// checked tells that cobra has found the arguments right.
+	// checked is set once cobra has validated the arguments. Earlier errors are usage errors.
 	checked bool
 }
 
@@ -108,7 +108,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 	return root
 }
 
-// prepare runs when cobra has found the arguments right.
+// prepare validates the global flags and sets up logging, after cobra has validated the arguments.
 func (a *app) prepare() error {
 	var level slog.Level
 	switch a.logLevel {
@@ -132,7 +132,7 @@ func (a *app) prepare() error {
 	return nil
 }
 
-// usageError is a mistake in the call, as opposed to a failure of what was asked for.
+// usageError is a mistake in the command line, as opposed to a failure of the operation.
 type usageError struct{ text string }
 
 func (e usageError) Error() string { return e.text }

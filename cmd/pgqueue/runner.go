@@ -22,7 +22,8 @@ import (
 
 const (
 	exitDiscard = 100
-	// killGrace is less than the 5 s that a worker waits after it has broken its tasks off, so that no command outlives that.
+	// killGrace is the time between SIGTERM and SIGKILL. It is less than the 5 s that a stopping worker waits for cancelled handlers, so no
+	// command outlives the worker's lease.
 	killGrace  = 4 * time.Second
 	maxTail    = 8 << 10
 	maxResult  = 1 << 20
@@ -34,7 +35,7 @@ type runner struct {
 	app     *app
 	options workOptions
 	guard   *guard
-	// environment of the commands, before what is the task's.
+	// environment is the base environment of the commands, without the task's variables.
 	environment []string
 
 	completed, failed, discarded, brokenOff atomic.Int64
@@ -87,7 +88,7 @@ func (r *runner) run(ctx context.Context, t *task) error {
 	return err
 }
 
-// command runs the shell until it has ended, and whatever it has left running in its process group.
+// command runs the shell command for a task, then kills anything that it left running in its process group.
 func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *tail) (*os.ProcessState, error) {
 	cmd, started, open, err := gatedShell(ctx, r.options.command)
 	if err != nil {
@@ -107,7 +108,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	switch {
 	case r.options.result:
 		cmd.Stdout = stdout
-	case r.app.json: // stdout is for the outcomes
+	case r.app.json: // stdout is reserved for the JSON outcomes
 		cmd.Stdout = r.app.errOut
 	default:
 		cmd.Stdout = os.Stdout
@@ -124,7 +125,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		r.app.log.Warn("the command's gate", "error", closeErr)
 	}
 	if err != nil {
-		_ = open() // nobody waits at the gate
+		_ = open() // only closes the pipe, since the command did not start
 		if errors.Is(err, syscall.E2BIG) {
 			return nil, fmt.Errorf("the metadata has %d bytes, too many for an environment variable: %w", len(t.Metadata), err)
 		}
@@ -133,7 +134,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	if err := r.guard.add(cmd.Process.Pid); err != nil {
 		r.app.log.Warn("the command may keep running if this worker is killed", "task", t.ID, "error", err)
 	}
-	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: it was stopped before it began
+	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: the command was stopped before it passed the gate
 		r.app.log.Warn("the command's gate", "error", err)
 	}
 	err = cmd.Wait()
@@ -154,12 +155,12 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		r.app.log.Warn("guard", "error", err)
 	}
 	if errors.Is(err, exec.ErrWaitDelay) && ctx.Err() == nil {
-		err = nil // it ended well, and something that it started held its stderr
+		err = nil // the command succeeded, but a child process kept its stderr open
 	}
 	return cmd.ProcessState, err
 }
 
-// setResult stores what the command said, when that can be stored. A task does not fail for it.
+// setResult stores the command's stdout as the task's result. Output that cannot be stored does not fail the task.
 func (r *runner) setResult(t *task, stdout *capture) {
 	if !r.options.result {
 		return
@@ -181,7 +182,7 @@ func (r *runner) setResult(t *task, stdout *capture) {
 	}
 }
 
-// capture keeps what a result may hold, and swallows the rest.
+// capture buffers up to maxResult bytes and discards the rest.
 type capture struct {
 	mu   sync.Mutex
 	buf  bytes.Buffer
@@ -203,7 +204,7 @@ func (c *capture) bytes() []byte {
 	return c.buf.Bytes()
 }
 
-// tail passes everything on and keeps the end.
+// tail forwards all output and keeps its last maxTail bytes.
 type tail struct {
 	next io.Writer
 	mu   sync.Mutex
@@ -227,12 +228,12 @@ var (
 	controls = regexp.MustCompile(`[\x00-\x08\x0b-\x1f\x7f]`)
 )
 
-// text is the end without colours and other control characters, ready to be stored.
+// text returns the kept output without color codes and control characters, so that it can be stored as an error.
 func (t *tail) text() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	kept := t.kept
-	for t.cut && len(kept) > 0 && kept[0]&0xc0 == 0x80 { // the rest of a character that was cut
+	for t.cut && len(kept) > 0 && kept[0]&0xc0 == 0x80 { // skip the UTF-8 continuation bytes of a truncated character
 		kept = kept[1:]
 	}
 	s := strings.ToValidUTF8(string(kept), "\ufffd")

@@ -72,7 +72,7 @@ SQL with pgqueue.declare_schedule.`,
 	return cmd
 }
 
-// scheduleOut is a schedule as JSON.
+// scheduleOut is the JSON form of a schedule.
 type scheduleOut struct {
 	Name            string              `json:"name"`
 	Owner           *string             `json:"owner"`

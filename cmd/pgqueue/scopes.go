@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// scopeFlags are what may be changed about a resource key, one thing at a time.
+// scopeFlags are the flags of pgqueue scopes. One call can make only one kind of change to a resource key.
 type scopeFlags struct {
 	capacity, rate int
 	per, close     duration
@@ -85,7 +85,7 @@ pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 	return cmd
 }
 
-// change is what the flags ask for; nil when they ask for nothing.
+// change returns a function that makes the change that the flags request, or nil if they request none.
 func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (func(context.Context, *pgqueue.Client, string) error, error) {
 	var options pgqueue.ScopeOptions
 	if given("capacity") {
@@ -125,7 +125,7 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	}, nil
 }
 
-// scopeOut is a resource key as JSON.
+// scopeOut is the JSON form of a resource key.
 type scopeOut struct {
 	Key        string          `json:"key"`
 	Capacity   int             `json:"capacity"`

@@ -14,22 +14,22 @@ import (
 
 const (
 	gap = "  "
-	// narrowest is how far a column may be cut.
+	// narrowest is the minimum width of a truncated column.
 	narrowest = 10
 )
 
-// table writes numbers under a head, with their names in the first column.
+// table prints rows that have a name in the first column and right-aligned numbers in the others.
 func table(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, 0, 1)
 }
 
-// listing writes texts under a head, the longest in the last column.
+// listing prints rows of left-aligned text, with the longest text in the last column.
 func listing(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
-// writeColumns writes all there is for a program. On a terminal a cell of the long column that does not fit gets lines of its own.
-// The first left columns are left-aligned, and the others right-aligned.
+// writeColumns prints a table, in full unless w is a terminal. On a terminal it fits the width, and a cell of column long that does not fit
+// gets its own lines. The first left columns are left-aligned, and the others right-aligned.
 func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	terminal := terminalWidth(w)
 	rows = append([][]string{head}, rows...)
@@ -73,7 +73,7 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	}
 }
 
-// fit leaves out columns that say nothing, cuts the widest until a line fits, and gives the long column the rest.
+// fit hides columns that hold only empty or zero values, narrows the widest until a line fits, and gives column long the remaining width.
 func fit(rows [][]string, widths []int, long, terminal int) {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return !slices.Contains([]string{"", "-", "0"}, row[i]) }) {
@@ -96,12 +96,12 @@ func fit(rows [][]string, widths []int, long, terminal int) {
 	}
 }
 
-// lines breaks all of a text into lines that begin in a column, between words where it can.
+// lines wraps text and indents it to a column. Unlike wrap, it also breaks words that are too long for a line.
 func lines(text string, width, column int) string {
 	return indent(runewidth.Wrap(wrap(text, width-column, 0), width-column), column)
 }
 
-// shorten cuts a text in the middle: names differ at their ends.
+// shorten truncates text in the middle, because similar names usually differ at their start or end.
 func shorten(text string, width int) string {
 	if runewidth.StringWidth(text) <= width {
 		return text
@@ -109,10 +109,11 @@ func shorten(text string, width int) string {
 	return runewidth.Truncate(text, width-width/2, "") + runewidth.TruncatePrefix(text, width/2, "…")
 }
 
-// shortID is the end of an id, which differs even between tasks that were created together. All commands take it.
+// shortID returns the last 8 digits of an ID. The start is a timestamp, but the end differs even between tasks that were created together.
+// All commands accept it as an ID suffix.
 func shortID(id string) string { return id[len(id)-8:] }
 
-// terminalWidth is 0 for what is no terminal.
+// terminalWidth returns the width of a terminal, or 0 if w is not one.
 func terminalWidth(w io.Writer) int {
 	if o, ok := w.(*output); ok {
 		w = o.w

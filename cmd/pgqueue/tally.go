@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// tally sums up what came of many tasks.
+// tally counts the results of a bulk operation by outcome.
 type tally struct {
 	total, tried, refused int
 	outcomes              map[string]int

@@ -50,10 +50,10 @@ one line per task.`,
 	return cmd
 }
 
-// searchPage is how many ids one call asks for at most.
+// searchPage is the maximum number of IDs per FindTasks call.
 const searchPage = 10000
 
-// search walks over all pages of a search, and tells a person where it is when that takes long.
+// search calls found for each page of matching IDs, and shows progress if that takes long.
 func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, found func([]pgqueue.TaskID) error) error {
 	if limit == 0 {
 		limit = math.MaxInt
@@ -97,7 +97,7 @@ func (a *app) noMatch(filter pgqueue.TaskFilter) {
 	}
 }
 
-// summaries hands over the tasks with these ids, in parts that are quick to read.
+// summaries loads the tasks with these IDs in chunks, and calls each for every chunk.
 func summaries(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, each func([]pgqueue.TaskSummary) error) error {
 	const part = 1000
 	for len(ids) > 0 {
@@ -133,7 +133,7 @@ func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.T
 	if searched != nil && ctx.Err() == nil || a.json {
 		return searched
 	}
-	// Somebody who ended a long search gets what was found by then.
+	// If the user interrupted a long search, still print the results so far.
 	if err := a.printTaskTable(context.WithoutCancel(ctx), c, all); err != nil || searched != nil {
 		return errors.Join(searched, err)
 	}
@@ -143,7 +143,7 @@ func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.T
 	return nil
 }
 
-// taskLine is a pgqueue.TaskSummary as JSON.
+// taskLine is the JSON form of a pgqueue.TaskSummary.
 type taskLine struct {
 	ID                pgqueue.TaskID     `json:"id"`
 	Name              string             `json:"name"`
@@ -173,7 +173,7 @@ func (a *app) printTaskLines(tasks []pgqueue.TaskSummary) error {
 	return nil
 }
 
-// printTaskTable writes a table, and a further one for each ten thousand tasks: one needs all its rows in memory.
+// printTaskTable prints one table per 10,000 tasks, because aligning a table needs all its rows in memory.
 func (a *app) printTaskTable(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) error {
 	for part := range slices.Chunk(ids, 10000) {
 		var rows [][]string
@@ -193,7 +193,7 @@ func (a *app) printTaskTable(ctx context.Context, c *pgqueue.Client, ids []pgque
 	return nil
 }
 
-// details is what a person asks first about a task in this state.
+// details returns the most useful fact about a task in its state, for the last column.
 func (a *app) details(t pgqueue.TaskSummary) string {
 	const recognizable = 70
 	due := "due"

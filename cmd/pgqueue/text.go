@@ -8,26 +8,26 @@ import (
 	"strings"
 )
 
-// disguises steer a terminal, or reverse what is read, although most programs let them pass: C1 controls, and those for the direction
-// of text.
+// disguises matches DEL, C1 controls and bidirectional text controls. Most programs pass them through, but they can control a terminal or
+// reorder the displayed text.
 var disguises = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
-// reveal writes disguises as JSON would escape them.
+// reveal replaces the characters that disguises matches with JSON escapes.
 func reveal(text string) string {
 	return disguises.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
 }
 
-// printable keeps what a stranger's text could do to the terminal from it.
+// printable removes or escapes the control sequences in untrusted text, so that it is safe to print to a terminal.
 func printable(text string) string {
 	return reveal(controls.ReplaceAllString(escapes.ReplaceAllString(text, ""), ""))
 }
 
-// oneLine is printable text for a cell of a table.
+// oneLine is like printable, and also collapses whitespace for a table cell.
 func oneLine(text string) string {
 	return printable(strings.Join(strings.Fields(text), " "))
 }
 
-// pretty lays out JSON that does not fit into a line, beside its name.
+// pretty indents JSON that is too long for the rest of an 80-column line after its label.
 func pretty(text json.RawMessage) string {
 	const short = 66
 	if len(text) <= short {

@@ -19,7 +19,7 @@ import (
 
 const (
 	tokenEnv = "PGQUEUE_UI_TOKEN"
-	// shortestToken cannot be found by trying.
+	// shortestToken is the minimum token length, which makes guessing impractical.
 	shortestToken = 16
 )
 
@@ -96,7 +96,7 @@ func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token strin
 	return <-stopped
 }
 
-// announce says where the page is. token is one that was made up, if it was.
+// announce prints the web UI's URL. token is empty unless it was generated.
 func (a *app) announce(address net.Addr, allowWrite bool, token string) error {
 	host, port, err := net.SplitHostPort(address.String())
 	if err != nil {

@@ -175,7 +175,8 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	return err
 }
 
-// obey follows the signals: the first ends the context of the command, which the worker takes as the order to drain.
+// obey handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the second
+// interrupts the running tasks.
 func (a *app) obey(done <-chan struct{}, w *pgqueue.Worker) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, endings()...)
@@ -199,7 +200,7 @@ func (a *app) obey(done <-chan struct{}, w *pgqueue.Worker) {
 	}
 }
 
-// worked is the outcome of one command as JSON.
+// worked is the JSON form of one command's outcome.
 type worked struct {
 	TaskID   pgqueue.TaskID `json:"task_id"`
 	Name     string         `json:"name"`
@@ -219,5 +220,5 @@ type workSummary struct {
 	Seconds   float64 `json:"seconds"`
 }
 
-// task is a task whose payload stays text.
+// task is a task whose payload is not decoded.
 type task = pgqueue.Task[json.RawMessage]

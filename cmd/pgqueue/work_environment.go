@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// withheldEnv tells pgqueue that it runs in a command of a worker that did not get the worker's database. It must not take the development server
-// instead: tasks that a handler enqueues there would be lost.
+// withheldEnv tells a nested pgqueue command that its parent worker withheld the database URL. It must then fail rather than use the
+// development server, where the tasks that it enqueues would be lost.
 const withheldEnv = "PGQUEUE_DATABASE_WITHHELD"
 
-// commandEnvironment is what the commands of a worker get of its environment: all but the ways to a database and to the page, unless they are wanted.
+// commandEnvironment returns the environment for a worker's commands: its own, without the database settings and the web UI's token, unless
+// wanted names them.
 func (a *app) commandEnvironment(wanted []string) []string {
 	environment := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
@@ -22,7 +23,7 @@ func (a *app) commandEnvironment(wanted []string) []string {
 	return environment
 }
 
-// confidential names the variables with which PostgreSQL's clients find a database and its password, and the page's token.
+// confidential reports whether a variable holds a database address or credentials, or the web UI's token.
 func confidential(name string) bool {
 	return name == databaseEnv || name == tokenEnv || strings.HasPrefix(name, "PG") && !strings.HasPrefix(name, "PGQUEUE_")
 }

@@ -28,7 +28,7 @@ worker is listed as LOST for a day.`,
 	}
 }
 
-// workerOut is a worker's session as JSON.
+// workerOut is the JSON form of a pgqueue.WorkerSession.
 type workerOut struct {
 	LeaseID   pgqueue.TaskID `json:"lease_id"`
 	Worker    string         `json:"worker"`
@@ -39,7 +39,7 @@ type workerOut struct {
 	Running   int64          `json:"running"`
 	Queues    []string       `json:"queues"`
 	TaskNames []string       `json:"task_names"`
-	// Details are what the worker says of itself, Tasks some that it runs.
+	// Details is the worker's description of itself, and Tasks a sample of its running tasks.
 	Details json.RawMessage `json:"details"`
 	Tasks   json.RawMessage `json:"tasks"`
 	LostAt  *time.Time      `json:"lost_at"`

@@ -18,7 +18,7 @@ var (
 	checkQuery string
 )
 
-// progress is how far the tasks are.
+// progress counts the demo's tasks by state while it runs.
 type progress struct {
 	Ready, Scheduled, Running, Settled, Retried, Reaped, Doubled int
 }
@@ -29,7 +29,7 @@ func readProgress(ctx context.Context, pool *pgxpool.Pool, namespace string) (pr
 	return one[progress](ctx, pool, progressQuery, namespace)
 }
 
-// heldBy counts the tasks that a worker runs.
+// heldBy counts a worker's running tasks.
 func heldBy(ctx context.Context, pool *pgxpool.Pool, namespace, worker string) (int, error) {
 	rows, err := pool.Query(ctx, heldQuery, namespace, worker)
 	if err != nil {
@@ -38,7 +38,7 @@ func heldBy(ctx context.Context, pool *pgxpool.Pool, namespace, worker string) (
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[int])
 }
 
-// stored is what the database says in the end.
+// stored holds the final task counts in the database.
 type stored struct {
 	Tasks            int `json:"tasks"`
 	Successful       int `json:"successful"`
@@ -56,7 +56,7 @@ type stored struct {
 
 func (s stored) settled() int { return s.Successful + s.Failed + s.Lost + s.Discarded }
 
-// check compares the receipts with the database and returns what does not add up.
+// check compares the receipts with the database and returns the discrepancies.
 func check(ctx context.Context, pool *pgxpool.Pool, namespace string, l *ledger) (stored, []string, error) {
 	answered, created := l.ids()
 	s, err := one[stored](ctx, pool, checkQuery, namespace, answered, created)

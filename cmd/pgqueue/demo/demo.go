@@ -22,48 +22,48 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// Options say what the demo does.
+// Options configure the demo.
 type Options struct {
-	// DatabaseURL names a migrated database to use, in a namespace of its own. Empty starts a throwaway server.
+	// DatabaseURL is a migrated database, in which the demo uses its own namespace. If empty, a temporary server is started.
 	DatabaseURL string
-	// File is an NDJSON file to deliver. Empty takes the machine's package log, or the deliveries that come with the program.
+	// File is an NDJSON file to enqueue. If empty, the machine's package log or the embedded sample deliveries are used.
 	File string
-	// ActiveKeyField and WindowKeyField are the members of a line of File that make its keys.
+	// ActiveKeyField and WindowKeyField name the JSON fields of File that become the keys.
 	ActiveKeyField, WindowKeyField string
 	// Limit is how many lines are read, 0 for all.
 	Limit int
-	// Producers and Workers are how many of each there are; a worker is a process.
+	// Producers is the number of producer goroutines, and Workers the number of worker processes.
 	Producers, Workers int
-	// Redeliver is the share of lines, in percent, that the demo delivers again; negative takes what the input needs.
+	// Redeliver is the percentage of lines that are delivered twice. A negative value uses the input's default.
 	Redeliver int
-	// Spread is the time over which the deliveries are spread; 0 takes what the number of deliveries needs.
+	// Spread is the period over which the deliveries are spread. 0 derives it from their number.
 	Spread time.Duration
 	// JSON writes the summary as JSON to Out, and everything else to Log.
 	JSON     bool
 	Out, Log io.Writer
 
 	logs   []packageLog
-	worker []string // command of a worker process; nil for this program's own
+	worker []string // command line of a worker process; nil for this executable
 	tamper func(ctx context.Context, pool *pgxpool.Pool, namespace string) error
 }
 
-// ErrNotOK is the error of a demo whose numbers do not add up.
+// ErrNotOK is returned if the demo's final check finds a discrepancy.
 var ErrNotOK = errors.New("the numbers of the demo do not add up")
 
 const (
-	// A demo ends within a minute: it stops delivering after feedTime, and then waits for no more than mostPending tasks. A machine that
-	// is slow may take longer, but when nothing is settled for stuckTime, the demo ends and tells what is missing.
+	// The demo normally ends within a minute: it stops delivering after feedTime, and at most mostPending tasks then remain. A slow machine
+	// may take longer, but if no task finishes for stuckTime, the demo ends and reports what is missing.
 	feedTime  = 30 * time.Second
 	stuckTime = 30 * time.Second
 
-	perSecond   = 600 // deliveries, where the number of them gives the time
+	perSecond   = 600 // delivery rate that sets the default spread, between shortest and longest
 	shortest    = 4 * time.Second
 	longest     = 10 * time.Second
 	stopTimeout = 30 * time.Second
 	drainTime   = 30 * time.Second
 )
 
-// WorkerArgs are the arguments with which this program is a worker of the demo.
+// WorkerArgs are the arguments that run this executable as a demo worker.
 var WorkerArgs = []string{"demo", "worker"}
 
 func (o Options) check() error {
@@ -82,7 +82,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// Run runs the demo. It returns nil only when everything adds up.
+// Run runs the demo. It returns nil only if all checks pass.
 func Run(ctx context.Context, o Options) (err error) {
 	if err := o.check(); err != nil {
 		return err
@@ -165,7 +165,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return nil
 }
 
-// interrupted tells an end by signal from a failure.
+// interrupted replaces err if ctx has ended, so that a signal is not reported as a failure.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", context.Canceled)

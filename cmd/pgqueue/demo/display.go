@@ -11,14 +11,14 @@ import (
 	"golang.org/x/term"
 )
 
-// snapshot is what the display shows.
+// snapshot is the demo's state at one refresh of the display.
 type snapshot struct {
 	elapsed time.Duration
 	planned int
 	counts  counts
 	tasks   progress
 	workers []workerState
-	// Deliveries and settled tasks per second, of late.
+	// Deliveries and finished tasks per second, over the last rateWindow.
 	offeredRate, settledRate float64
 }
 
@@ -26,11 +26,11 @@ type workerState struct {
 	name, state string
 }
 
-// display shows snapshots: as a block that is drawn over and over on a terminal, as lines elsewhere.
+// display shows snapshots: as a block that is redrawn in place on a terminal, and as log lines otherwise.
 type display struct {
 	out      io.Writer
-	terminal *os.File // nil: lines
-	drawn    int      // lines of the block on the screen
+	terminal *os.File // nil if out is not a terminal
+	drawn    int      // height of the block currently on the screen
 	shown    time.Time
 	past     []sample
 }
@@ -54,7 +54,7 @@ func newDisplay(out io.Writer) *display {
 	return d
 }
 
-// update shows a snapshot. On a terminal every one is shown, elsewhere one in two seconds.
+// update shows a snapshot. Without a terminal, it prints at most one per lineEvery.
 func (d *display) update(s snapshot) {
 	now := time.Now()
 	s.offeredRate, s.settledRate = d.rates(now, s)
@@ -86,7 +86,7 @@ func (d *display) rates(now time.Time, s snapshot) (offered, settled float64) {
 	return float64(s.counts.Offered-first.offered) / seconds, float64(s.tasks.Settled-first.settled) / seconds
 }
 
-// draw writes the block over the one before, cut to the width so that no line wraps.
+// draw overwrites the previous block. It truncates the lines, because a wrapped line would throw off the cursor movement.
 func (d *display) draw(block []string, width int) {
 	var b strings.Builder
 	if d.drawn > 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// counts are what came of the deliveries, as the receipts tell it.
+// counts are the results of the deliveries, according to their receipts.
 type counts struct {
 	Offered     int `json:"offered"`
 	Created     int `json:"created"`
@@ -22,7 +22,7 @@ type counts struct {
 	Errors      int `json:"errors"`
 }
 
-// mostErrors is how many error texts are kept to be shown.
+// mostErrors is how many error messages are kept for the summary.
 const mostErrors = 5
 
 // ledger keeps the receipts of all producers.
@@ -30,9 +30,9 @@ type ledger struct {
 	mu sync.Mutex
 	counts
 	created  map[pgqueue.TaskID]bool
-	answered map[pgqueue.TaskID]bool   // every id in a receipt or a conflict
-	windows  map[string]pgqueue.TaskID // what each window key answered
-	problems []string                  // broken promises
+	answered map[pgqueue.TaskID]bool   // every ID in a receipt or a conflict
+	windows  map[string]pgqueue.TaskID // the task that each window key returned
+	problems []string                  // violated guarantees
 	errors   []string
 }
 
@@ -123,7 +123,7 @@ func (l *ledger) problem(format string, args ...any) {
 	l.problems = append(l.problems, fmt.Sprintf(format, args...))
 }
 
-// audit returns what does not add up among the receipts themselves.
+// audit returns the inconsistencies among the receipts themselves.
 func (l *ledger) audit() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,7 +153,7 @@ func (l *ledger) errorTexts() []string {
 	return append([]string{}, l.errors...)
 }
 
-// ids returns the ids of the receipts, all and those of created tasks, as text.
+// ids returns all task IDs that enqueues returned, and those of the created tasks.
 func (l *ledger) ids() (answered, created []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

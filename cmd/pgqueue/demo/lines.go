@@ -24,7 +24,7 @@ func newLineReader(r io.Reader) *lineReader {
 	return &lineReader{scanner: scanner}
 }
 
-// next returns a line that stays valid, or io.EOF.
+// next returns a copy of the next line, or io.EOF.
 func (l *lineReader) next() ([]byte, error) {
 	if l.scanner.Scan() {
 		l.number++
@@ -41,7 +41,7 @@ func digest(text []byte) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// dice is a number that depends on nothing but its arguments, so that a demo of one file always makes the same plan.
+// dice returns a pseudo-random number that depends only on its arguments, so that the same file always gives the same plan.
 func dice(purpose string, text []byte) uint64 {
 	h := sha256.New()
 	h.Write([]byte(purpose))

@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// The members that the keys are read from unless told otherwise.
+// The JSON fields that the keys are read from by default.
 const (
 	DefaultActiveKeyField = "object"
 	DefaultWindowKeyField = "id"
 )
 
-// keyFields are paths of members, with dots between the steps.
+// keyFields are the dot-separated paths of the JSON fields that hold the keys.
 type keyFields struct {
 	active, window string
 }
 
-// readNDJSON makes an event of each line that is a JSON object.
+// readNDJSON creates an event for each line that is a JSON object.
 func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 	if fields.active == "" {
 		fields.active = DefaultActiveKeyField
@@ -51,8 +51,8 @@ func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 	return in, err
 }
 
-// parseObject makes an event of a JSON object. A member that is not there, or null or empty, makes no key. An event with neither
-// key is unique by its whole payload.
+// parseObject creates an event from a JSON object. A missing, null or empty field gives no key. An event with neither key is deduplicated
+// by its whole payload.
 func parseObject(line []byte, fields keyFields) (event, bool) {
 	if line[0] != '{' || !json.Valid(line) {
 		return event{}, false
@@ -60,12 +60,12 @@ func parseObject(line []byte, fields keyFields) (event, bool) {
 	return event{payload: line, activeKey: member(line, fields.active), windowKey: member(line, fields.window)}, true
 }
 
-// member returns the text of a member: a string's own, the JSON text of anything else. A name with dots in it is found before
-// the path that it looks like.
+// member returns the field at path as a key: a string's contents, or the JSON text of any other value. A field whose name contains dots
+// takes precedence over the nested path.
 func member(object []byte, path string) string {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(object, &members) != nil {
-		return "" // no object: the path leads nowhere
+		return "" // not an object, so it has no fields
 	}
 	value, ok := members[path]
 	if !ok {

@@ -15,7 +15,7 @@ type packageLog struct {
 	parse func(line string) (packageEvent, bool)
 }
 
-// packageEvent is one line of it.
+// packageEvent is one parsed line of a package log.
 type packageEvent struct {
 	Time    string `json:"time"`
 	Action  string `json:"action"`
@@ -23,7 +23,7 @@ type packageEvent struct {
 	Version string `json:"version,omitempty"`
 }
 
-// read takes the last lines of the log.
+// read returns the events of the log's last lines.
 func (l packageLog) read(limit int) (input, error) {
 	file, err := os.Open(l.path)
 	if err != nil {
@@ -121,7 +121,7 @@ func parseDnf(line string) (e packageEvent, ok bool) {
 	}
 	full := f[3]
 	if i := strings.LastIndexByte(full, '.'); i > 0 {
-		full = full[:i] // the architecture
+		full = full[:i] // drop the architecture suffix
 	}
 	release := strings.LastIndexByte(full, '-')
 	if release <= 0 {

@@ -6,24 +6,24 @@ import (
 	"sort"
 )
 
-// delivery is one call of a producer.
+// delivery is one enqueue, assigned to a producer.
 type delivery struct {
 	event
 	producer int
 }
 
-// plan is what the producers deliver, in order.
+// plan lists all deliveries in order.
 type plan struct {
 	deliveries []delivery
-	again      int // of them, the demo's own redeliveries
-	changed    int // of those, with a changed body
+	again      int // how many are redeliveries that the demo added
+	changed    int // how many of those have a changed body
 }
 
-// changedShare is how many of a hundred redeliveries come with a changed body.
+// changedShare is the percentage of redeliveries that have a changed body.
 const changedShare = 10
 
-// makePlan adds redeliveries to the events and deals all to the producers, so that deliveries of one window key are on different
-// producers and race where they are close together.
+// makePlan adds redeliveries to the events and distributes all of them among the producers. Deliveries with the same window key go to
+// different producers, so they race if they are close together.
 func makePlan(in input, percent, producers int) (plan, error) {
 	type placed struct {
 		event
@@ -38,7 +38,7 @@ func makePlan(in input, percent, producers int) (plan, error) {
 		}
 		id := []byte(e.windowKey)
 		again := e
-		// At once, as when a sender gives up too early; soon; or much later.
+		// Redeliver immediately, as after a sender's timeout (half of the cases), or up to 20 deliveries later, or much later.
 		gap := []int{0, 0, 1 + int(dice("gap", id)%20), 50 + int(dice("gap", id)%1000)}[dice("when", id)%4]
 		if dice("changed", id)%100 < changedShare {
 			body, err := change(e.payload)
@@ -74,7 +74,7 @@ func shouldRedeliver(e event, percent int) bool {
 	return e.windowKey != "" && dice("redeliver", []byte(e.windowKey))%100 < uint64(percent)
 }
 
-// change makes another body of an object.
+// change adds a field to a JSON object, so that its redelivery conflicts with the original.
 func change(payload []byte) ([]byte, error) {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(payload, &members); err != nil {

@@ -19,14 +19,14 @@ type process struct {
 	cmd    *exec.Cmd
 	orders io.WriteCloser
 	log    tail
-	ended  chan struct{} // closed when the process is gone
+	ended  chan struct{} // closed when the process has exited
 	err    error         // set before ended is closed
 
 	mu       sync.Mutex
-	expected bool // its end is
+	expected bool // the demo has stopped or killed it
 }
 
-// startWorker starts a worker process with the command. lost is called when it ends unasked.
+// startWorker starts a worker process. lost is called if it exits unexpectedly.
 func startWorker(command []string, name, url, namespace string, lost func(error)) (*process, error) {
 	p := &process{name: name, cmd: exec.Command(command[0], command[1:]...), ended: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), workerURL+"="+url, workerNamespace+"="+namespace, workerName+"="+name)
@@ -82,7 +82,7 @@ func (p *process) running() bool {
 	}
 }
 
-// order tells the process something. One that is gone needs to hear nothing.
+// order sends a command to the process's stdin. It is not an error if the process has exited.
 func (p *process) order(text string) error {
 	if _, err := io.WriteString(p.orders, text+"\n"); err != nil && p.running() {
 		return fmt.Errorf("tell %s to %s: %w", p.name, text, err)
@@ -90,7 +90,7 @@ func (p *process) order(text string) error {
 	return nil
 }
 
-// kill ends the process with SIGKILL, and waits for its end.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() error {
 	p.expect()
 	if err := p.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
@@ -100,7 +100,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// stop lets the process drain, and kills it when that takes too long. It does nothing to one that is gone.
+// stop shuts the process down gracefully, and kills it after patience. It does nothing if the process has exited.
 func (p *process) stop(ctx context.Context, patience time.Duration) error {
 	p.expect()
 	if !p.running() {
@@ -123,7 +123,7 @@ func (p *process) stop(ctx context.Context, patience time.Duration) error {
 	return errors.Join(fmt.Errorf("%s did not stop in %s and was killed", p.name, patience), p.kill())
 }
 
-// stopAll stops the processes at the same time.
+// stopAll stops the processes concurrently.
 func stopAll(ctx context.Context, processes []*process, patience time.Duration) error {
 	failed := make([]error, len(processes))
 	var group sync.WaitGroup
@@ -134,7 +134,7 @@ func stopAll(ctx context.Context, processes []*process, patience time.Duration) 
 	return errors.Join(failed...)
 }
 
-// tail keeps the end of what is written to it.
+// tail keeps the last tailLength bytes written to it.
 type tail struct {
 	mu   sync.Mutex
 	text []byte

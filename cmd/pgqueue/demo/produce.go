@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The demo's tasks are short, so it waits less before it tries again and before it gives a silent worker up than a service would.
+// The demo must finish quickly, so it retries sooner than a service would.
 const (
 	window      = time.Hour
 	maxAttempts = 20
@@ -20,12 +20,12 @@ const (
 const (
 	// mostPending is the backlog at which producers wait for the workers, so that the demo ends in time with any input.
 	mostPending = 1000
-	// callTimeout bounds one enqueue, on a server that does not answer any more.
+	// callTimeout limits one enqueue, in case the server stops responding.
 	callTimeout = 30 * time.Second
 )
 
-// produce delivers the plan with all producers at once, spread evenly over the time. It stops early when ctx ends, and no call is
-// broken off: its outcome would be unknown.
+// produce runs all producers concurrently, with the deliveries spread evenly over time. It stops early when ctx ends, but cancels no call
+// in flight, whose outcome would then be unknown.
 func (r *run) produce(ctx context.Context) {
 	begin, all, spread := time.Now(), r.plan.deliveries, r.spread()
 	var group sync.WaitGroup
@@ -63,12 +63,12 @@ func request(task string, d delivery) pgqueue.Request {
 	if d.windowKey != "" {
 		r.Window = window
 	}
-	// Without any key the whole payload is the key.
+	// Without a key, deduplicate by the whole payload.
 	r.Unique = d.activeKey == "" && d.windowKey == ""
 	return r
 }
 
-// sleep tells whether ctx still lives after d.
+// sleep waits for d or until ctx ends, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// run is a demo on a server.
+// run holds the state of a running demo.
 type run struct {
 	options   Options
 	input     input
@@ -27,16 +27,16 @@ type run struct {
 	begin     time.Time
 
 	processes []*process
-	pending   atomic.Int64 // tasks, at the last look
+	pending   atomic.Int64 // pending tasks at the last poll
 
 	mu     sync.Mutex
 	victim string // name of the worker that was killed
 	held   int
 	looks  int
-	seen   int // most active keys with two pending tasks in one look
+	seen   int // the most active keys that had two pending tasks in any one poll
 }
 
-// run delivers, works and checks. It leaves no process behind.
+// run starts the workers and producers, and checks the results. It stops all its processes before it returns.
 func (r *run) run(ctx context.Context) (_ summary, err error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -64,7 +64,7 @@ func (r *run) run(ctx context.Context) (_ summary, err error) {
 	delivered := make(chan struct{})
 	var helpers sync.WaitGroup
 	defer func() {
-		fail(nil) // where it has not ended yet, or failed
+		fail(nil) // stop the goroutines; an earlier cause is kept
 		helpers.Wait()
 	}()
 	helpers.Go(func() {
@@ -95,7 +95,8 @@ func (r *run) run(ctx context.Context) (_ summary, err error) {
 	return r.summarize(ctx)
 }
 
-// awaitWorkers waits until all workers have a lease. One that begins when the others have done all the work could not be killed at it.
+// awaitWorkers waits until all workers have a lease. Otherwise the worker to be killed might start only after the others have done all the
+// work.
 func (r *run) awaitWorkers(ctx context.Context) error {
 	for names := map[string]bool{}; len(names) < len(r.processes); sleep(ctx, 20*time.Millisecond) {
 		working, err := r.client.Workers(ctx)
@@ -119,7 +120,7 @@ func (r *run) spread() time.Duration {
 	return min(max(time.Second*time.Duration(len(r.plan.deliveries))/perSecond, shortest), longest)
 }
 
-// watch shows what happens until all is delivered and settled, nothing moves any more, or ctx ends.
+// watch updates the display until all tasks are delivered and finished, progress stalls, or ctx ends.
 func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 	ticker := time.NewTicker(redrawEvery)
 	defer ticker.Stop()
@@ -150,7 +151,7 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 			settled, moved = tasks.Settled, time.Now()
 		}
 		if over && (tasks.pending() == 0 || time.Since(moved) > stuckTime) {
-			return nil // the check tells what is missing
+			return nil // the final check reports what is missing
 		}
 		select {
 		case <-ticker.C:
@@ -173,8 +174,8 @@ func (r *run) workers() []workerState {
 	return states
 }
 
-// killOne makes the handlers of the second worker hang when a third is delivered, or a third of the time is up, and kills it when it holds tasks: as many as it
-// can, or what there is after a while. ctx ends the attempt.
+// killOne simulates a crash. After a third of the deliveries or of feedTime, it makes the second worker's handlers hang. It kills that
+// worker once all its slots are in use, or after a while if it holds any task. It gives up when ctx ends.
 func (r *run) killOne(ctx context.Context) error {
 	for r.ledger.read().Offered < len(r.plan.deliveries)/3 && time.Since(r.begin) < feedTime/3 {
 		if !sleep(ctx, 10*time.Millisecond) {

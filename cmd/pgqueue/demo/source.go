@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// event is one line of the input: what becomes a task, if its keys are free.
+// event is one line of the input. It becomes a task unless it is deduplicated.
 type event struct {
 	payload   []byte
 	activeKey string
@@ -21,33 +21,33 @@ type event struct {
 
 // input is what the demo feeds into the queue.
 type input struct {
-	name   string // for people: the file
-	task   string // name of the tasks
-	keys   string // for people: what the keys are
+	name   string // the file's name, for display
+	task   string // the task type
+	keys   string // description of the keys, for display
 	events []event
-	// skipped lines are no events.
+	// skipped counts the lines that could not be parsed as events.
 	skipped int
-	// redeliver is the share of events, in percent, that the demo delivers again. 0 where the file has redeliveries of its own.
+	// redeliver is the default percentage of events to deliver twice. It is 0 if the file already contains redeliveries.
 	redeliver int
-	// notes tell why this input was chosen.
+	// notes explain why this input was chosen.
 	notes []string
 }
 
 //go:embed webhooks.ndjson
 var webhooks []byte
 
-// fewest is how many events a package log must have to show something.
+// fewest is the minimum number of events that makes a package log useful for the demo.
 const fewest = 200
 
-// The package logs that the demo looks for.
+// packageLogs are the logs that the demo tries, in order.
 var packageLogs = []packageLog{
 	{"/var/log/dpkg.log", parseDpkg},
 	{"/var/log/pacman.log", parsePacman},
 	{"/var/log/dnf.rpm.log", parseDnf},
 }
 
-// choose reads the file that was asked for, or else the first package log that is there and long enough, or else the webhook
-// deliveries that come with the program.
+// choose reads the requested file. Without one, it uses the first package log that exists and is long enough, or else the embedded webhook
+// deliveries.
 func choose(o Options, logs []packageLog) (input, error) {
 	fields := keyFields{active: o.ActiveKeyField, window: o.WindowKeyField}
 	if o.File != "" {
@@ -96,7 +96,7 @@ func readFile(path string, fields keyFields, limit int) (input, error) {
 	return in, nil
 }
 
-// lines calls f for each line, without its end, until f returns false.
+// lines calls f for each line, without its line ending, until f returns false.
 func lines(r io.Reader, f func(line []byte) bool) error {
 	reader := newLineReader(r)
 	for {
@@ -115,7 +115,7 @@ func lines(r io.Reader, f func(line []byte) bool) error {
 
 const maxKey = 512
 
-// fitKey returns a text that the queue takes as a key: text itself where it keeps the rules, a digest where it does not.
+// fitKey returns text if it is a valid key, and otherwise its digest.
 func fitKey(text string) string {
 	if text == "" || len(text) > maxKey || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		return digest([]byte(text))

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// summary is what the demo ends with.
+// summary is the demo's final report.
 type summary struct {
 	Source  string  `json:"source"`
 	Lines   int     `json:"lines"`
@@ -18,15 +18,15 @@ type summary struct {
 	Reaped   int      `json:"reaped"`
 	Settled  int      `json:"settled"`
 	Stored   stored   `json:"stored"`
-	Looks    int      `json:"looks"`       // how often the demo looked for keys with two pending tasks
-	Killed   string   `json:"killed"`      // name of the worker that was killed, or nothing
+	Looks    int      `json:"looks"`       // number of checks for keys with two pending tasks
+	Killed   string   `json:"killed"`      // name of the worker that was killed, if any
 	Held     int      `json:"killed_held"` // how many tasks it held then
 	Texts    []string `json:"error_texts"` // the first few errors
-	Problems []string `json:"problems"`    // what does not add up
+	Problems []string `json:"problems"`    // discrepancies found
 	OK       bool     `json:"ok"`
 }
 
-// line is the last line of the demo.
+// line returns the one-line summary that the demo prints last.
 func (s summary) line() string {
 	verdict := "ok"
 	if !s.OK {

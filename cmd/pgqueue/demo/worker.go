@@ -15,7 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A worker process gets its orders by environment, where the password in the URL is not for everybody to see, and by its input.
+// A worker process gets its settings from the environment, because other users could read the URL's password on a command line. It gets
+// commands on stdin.
 const (
 	workerURL       = "PGQUEUE_DEMO_DATABASE_URL"
 	workerNamespace = "PGQUEUE_DEMO_NAMESPACE"
@@ -33,14 +34,14 @@ const (
 
 var errAlone = errors.New("the demo exited unexpectedly; stopping its worker")
 
-// RunWorker is a worker process of the demo. At the order "hold" its handlers hang, and at "stop" it drains. The end of orders
-// without "stop" means that the demo is gone, and then the worker goes at once.
+// RunWorker runs a worker process of the demo. The command "hold" makes its handlers hang, and "stop" shuts it down gracefully. If orders
+// ends without "stop", the demo has died, and the worker exits immediately.
 func RunWorker(ctx context.Context, orders io.Reader) error {
 	url, namespace, name := os.Getenv(workerURL), os.Getenv(workerNamespace), os.Getenv(workerName)
 	if url == "" || namespace == "" || name == "" {
 		return errors.New("this command is internal: the demo uses it to start workers")
 	}
-	signal.Ignore(os.Interrupt) // Ctrl-C reaches all processes of the terminal; the demo tells its workers
+	signal.Ignore(os.Interrupt) // Ctrl-C reaches the whole process group, but the demo stops its workers itself
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -69,10 +70,10 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 	}
 }
 
-// hands do the work of a worker.
+// hands is the demo's task handler, with the channels that control it.
 type hands struct {
-	stop <-chan struct{} // closed when the worker is to stop
-	hold chan struct{}   // closed when its handlers are to hang until then
+	stop <-chan struct{} // closed when the worker must stop
+	hold chan struct{}   // closed when handlers must hang until stop
 }
 
 func (h *hands) work(ctx context.Context, url, namespace, name string) error {
@@ -94,8 +95,8 @@ func (h *hands) work(ctx context.Context, url, namespace, name string) error {
 	return w.Run(ctx)
 }
 
-// handle stands for real work: it takes 5 to 40 ms, fails for one task in twenty at first, and for some of these once more. All
-// of it depends on the payload alone.
+// handle simulates work that takes 5 to 40 ms. 5% of tasks fail their first attempt, and 1% also their second. Both depend only on the
+// payload.
 func (h *hands) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 	took := time.Duration(5+dice("work", task.Payload)%36) * time.Millisecond
 	if !sleep(ctx, took) {
@@ -116,7 +117,7 @@ func (h *hands) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage])
 	return task.SetResult(map[string]any{"bytes": len(task.Payload), "milliseconds": took.Milliseconds()})
 }
 
-// failures is how often a task fails before it succeeds.
+// failures returns how many attempts of a task fail before it succeeds.
 func failures(payload []byte) int {
 	switch n := dice("fail", payload) % 100; {
 	case n < 1:

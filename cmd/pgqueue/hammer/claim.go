@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// claimAll claims and settles tasks, in one session after the other, because many are killed.
+// claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, since many are killed.
 func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	for ctx.Err() == nil {
 		err := l.session(ctx, disturbing, number)
@@ -30,7 +30,7 @@ func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	}
 }
 
-// session claims until it is killed, or forgets what it has claimed.
+// session claims tasks until its backend is killed or it abandons its lease.
 func (l *limits) session(ctx, disturbing context.Context, number int) error {
 	conn, err := l.pool.Acquire(ctx)
 	if err != nil {
@@ -39,7 +39,7 @@ func (l *limits) session(ctx, disturbing context.Context, number int) error {
 	l.backends[number].Store(conn.Conn().PgConn().PID())
 	err = l.claimUnder(ctx, disturbing, conn, number)
 	killed := conn.Conn().IsClosed()
-	// The pool drops closed connections. So nobody else gets one that is about to be killed.
+	// Close the connection so that the pool drops it. Otherwise another caller could get a backend that is about to be killed.
 	closing := conn.Conn().Close(context.WithoutCancel(ctx))
 	conn.Release()
 	if killed {
@@ -77,7 +77,7 @@ func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn,
 		}
 		if disturbing.Err() == nil && rand.IntN(500) == 0 {
 			l.count(func(s *limitsSummary) { s.Killed++ })
-			return nil // its lease expires with all that it has
+			return nil // abandon the lease, which then expires with its tasks
 		}
 		for len(claimed) > 0 {
 			n := 1 + rand.IntN(len(claimed))
@@ -90,7 +90,7 @@ func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn,
 	return nil
 }
 
-// end ends these tasks in one of the ways.
+// end reports an outcome for the tasks, chosen at random. With last, it completes them so that the queue empties.
 func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.ClaimedTask, last bool) error {
 	way := rand.IntN(100)
 	switch {
@@ -145,7 +145,7 @@ func (l *limits) complete(ctx context.Context, db gen.DB, tasks []gen.ClaimedTas
 	return err
 }
 
-// putOff fails or snoozes tasks for a short while.
+// putOff fails or snoozes tasks with a short delay.
 func (l *limits) putOff(ctx context.Context, db gen.DB, tasks []gen.ClaimedTask, failed bool) error {
 	ids, numbers := named(tasks)
 	delays, pointers, texts := make([]time.Duration, len(ids)), make([]*time.Duration, len(ids)), make([]string, len(ids))
@@ -168,7 +168,7 @@ func named(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 	return ids, numbers
 }
 
-// anyKeys are up to three keys: hot ones, new ones, and now and then the one with a rate.
+// anyKeys returns up to three random resource keys: hot keys, unused keys, and occasionally the rate-limited key.
 func (l *limits) anyKeys() []string {
 	keys, crowded := []string{}, *l.crowded.Load()
 	for range rand.IntN(4) {
@@ -186,7 +186,7 @@ func (l *limits) anyKeys() []string {
 	return keys
 }
 
-// enqueue enqueues task by task while few enough are pending.
+// enqueue enqueues tasks one by one, keeping about Options.Backlog of them pending.
 func (l *limits) enqueue(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if l.pending.Load() >= int64(l.options.Backlog) {
@@ -230,7 +230,7 @@ func (l *limits) enqueueBatches(ctx context.Context) error {
 	return nil
 }
 
-// disturb kills sessions, deletes tasks by hand and changes limits.
+// disturb randomly kills sessions, deletes task rows directly and changes limits.
 func (l *limits) disturb(ctx context.Context) error {
 	for pause(ctx, disturbEvery) == nil {
 		key := hotKey(rand.IntN(l.options.Keys))

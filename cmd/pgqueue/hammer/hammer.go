@@ -24,34 +24,36 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// Options say how hard to beat.
+// Options configure a stress test.
 type Options struct {
-	// DatabaseURL names a migrated database to use, in a namespace of its own that is emptied in the end. Empty starts a throwaway
-	// server.
+	// DatabaseURL is a migrated database, in which the test uses its own namespace and empties it afterwards. If empty, a temporary server
+	// is started.
 	DatabaseURL string
-	// Sessions enqueue, each on a connection of its own, so many Keys; Workers settle the tasks.
+	// Sessions is the number of enqueuing connections, Keys the number of distinct keys, and Workers the number of workers that finish the
+	// tasks.
 	Sessions, Keys, Workers int
-	// Duration of the enqueues one by one.
+	// Duration is how long the test runs, unless Batches is set.
 	Duration time.Duration
-	// Batches enqueues batches of all keys in opposite orders instead, so many Rounds in each session, with single enqueues between them.
+	// Batches makes each session enqueue Rounds batches of all keys instead, in opposite orders, with single enqueues between them.
 	Batches bool
 	Rounds  int
-	// Limits lets the Sessions claim and settle tasks with resource keys instead, Keys of which are hot. About Backlog tasks are pending.
+	// Limits makes the sessions claim and finish tasks with resource keys instead. Keys is then the number of hot keys, and about Backlog
+	// tasks are kept pending.
 	Limits  bool
 	Backlog int
-	// FailFast ends the run at the first broken promise.
+	// FailFast ends the run at the first violation.
 	FailFast bool
 	// JSON writes the summary as JSON to Out, and everything else to Log.
 	JSON     bool
 	Out, Log io.Writer
 }
 
-// ErrNotOK is the error of a run in which the queue broke a promise.
+// ErrNotOK is returned if the queue violated a guarantee.
 var ErrNotOK = errors.New("a guarantee was violated")
 
 const (
 	stopTimeout = time.Minute
-	// Long enough for what is no test of leases.
+	// Leases are not under test here, so they must never expire.
 	leaseLength = 24 * time.Hour
 	lookEvery   = time.Second
 	mostShown   = 20
@@ -75,7 +77,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// Run beats, and returns nil only when all promises were kept.
+// Run runs the stress test. It returns nil only if all guarantees held.
 func Run(ctx context.Context, o Options) (err error) {
 	if err := o.check(); err != nil {
 		return err
@@ -103,10 +105,10 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	config.MaxConns = int32(o.connections())
-	// What is promised of every call is promised at this level.
+	// Only READ COMMITTED guarantees that every call succeeds.
 	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
 	r := &run{options: o, namespace: namespace, created: map[pgqueue.TaskID]string{}, reused: map[pgqueue.TaskID]string{}}
-	// The reaper goes on after an error and tells of it in a warning.
+	// reap_lost continues after an error and only raises a warning, so treat its warnings as violations.
 	config.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if strings.HasPrefix(n.Message, "pgqueue.") {
 			r.violation("%s", n.Message)
@@ -143,14 +145,14 @@ func migrate(ctx context.Context, url string) error {
 	return errors.Join(sql.Migrate(ctx, conn), conn.Close(context.WithoutCancel(ctx)))
 }
 
-// summary is what came of a run.
+// summary is the final report of a run.
 type summary struct {
 	Sessions   int     `json:"sessions"`
 	Keys       int     `json:"keys"`
 	Workers    int     `json:"workers"`
 	Seconds    float64 `json:"seconds"`
 	Batches    int     `json:"batches"`
-	Calls      int     `json:"calls"` // enqueues, each item of a batch counts
+	Calls      int     `json:"calls"` // enqueues, counting each item of a batch
 	Created    int     `json:"created"`
 	Reused     int     `json:"reused"`
 	Refused    int     `json:"refused"`
@@ -184,7 +186,7 @@ func (r *run) report() error {
 	return r.print(s, s.line(), s.OK)
 }
 
-// print writes what was found and the summary.
+// print writes the problems found, then the summary.
 func (r *run) print(summary any, line string, ok bool) error {
 	log := r.options.Out
 	if r.options.JSON {
@@ -208,7 +210,7 @@ func (r *run) print(summary any, line string, ok bool) error {
 	return nil
 }
 
-// clean removes what the run has left in a database that was given.
+// clean deletes the run's tasks from a database that the user supplied.
 func (r *run) clean(ctx context.Context) error {
 	if r.options.DatabaseURL == "" {
 		return nil

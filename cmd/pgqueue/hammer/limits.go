@@ -20,29 +20,29 @@ const (
 	mostCapacity  = 5
 	leaseOfLimits = 2 * time.Second
 	reapEvery     = 500 * time.Millisecond
-	emptyEvery    = 10 // times as long
+	emptyEvery    = 10 // prune after every tenth reap
 	disturbEvery  = 100 * time.Millisecond
-	// When nothing has started for so long, what is left will never run.
+	// If no task has started for this long, the remaining tasks count as stuck.
 	stuckAfter = 20 * time.Second
 )
 
 // limits is a run in which sessions claim tasks with resource keys.
 type limits struct {
 	*run
-	// A look and a change of limits exclude each other, so that a look knows since when each counts.
+	// changing makes checks and limit changes mutually exclusive, so that a check knows since when each limit has applied.
 	changing sync.RWMutex
 	scopes   map[string]scope
-	// Backends of the claiming sessions, to be killed.
+	// backends holds the PIDs of the claiming sessions, for disturb to kill.
 	backends []atomic.Uint32
 	pending  atomic.Int64
-	// Keys of so many pending tasks that they get no more, or in the end all tasks would be theirs.
+	// crowded holds the keys with a large backlog. They get no new tasks, or they would eventually own the whole backlog.
 	crowded atomic.Pointer[map[string]bool]
 	sweeps  atomic.Int64
 	seen    seen
 	totals  limitsSummary
 }
 
-// scope is what is declared of a key. Tasks that started before since may be too many.
+// scope holds a key's declared limits. Tasks that started before since may legitimately exceed them.
 type scope struct {
 	capacity    int
 	since       time.Time
@@ -64,8 +64,8 @@ type limitsSummary struct {
 	Swept         int     `json:"woken_by_sweep"`
 	Above         int     `json:"above_capacity"`
 	AboveRate     int     `json:"above_rate"`
-	Judged        int     `json:"judged_waits"`         // looks at a task that could run
-	LongestWait   float64 `json:"longest_wait_seconds"` // of a task that could have run
+	Judged        int     `json:"judged_waits"`         // observations of a waiting task that could have run
+	LongestWait   float64 `json:"longest_wait_seconds"` // longest wait of such a task
 	WaitedTooLong int     `json:"waited_too_long"`
 	Deadlocks     int     `json:"deadlocks"`
 	Errors        int     `json:"errors"`
@@ -86,7 +86,7 @@ func (l *limits) count(f func(*limitsSummary)) {
 	f(&l.totals)
 }
 
-// beat lets all loose, and then lets the sessions finish what is left.
+// beat runs the load and the disturbances, and then lets the sessions finish the remaining tasks.
 func (l *limits) beat(ctx context.Context) error {
 	l.scopes, l.seen = map[string]scope{}, seen{last: map[string]time.Time{}, withRate: map[start]time.Time{}}
 	l.crowded.Store(&map[string]bool{})
@@ -143,7 +143,7 @@ func (l *limits) beat(ctx context.Context) error {
 	return nil
 }
 
-// drain waits until no task is left.
+// drain reopens all hot keys and waits until no task is pending.
 func (l *limits) drain(ctx context.Context) {
 	for n := range l.options.Keys {
 		if err := l.open(ctx, hotKey(n)); err != nil {
@@ -182,7 +182,7 @@ func (l *limits) closeFor(ctx context.Context, key string, d time.Duration) erro
 	})
 }
 
-// open lets tasks with the key run again, whatever was declared.
+// open reopens a key and gives it the largest capacity, so that its tasks can run.
 func (l *limits) open(ctx context.Context, key string) error {
 	if err := l.closeFor(ctx, key, -time.Second); err != nil {
 		return err
@@ -199,7 +199,7 @@ func (l *limits) change(ctx context.Context, key string, f func(*scope) error) e
 		s.since, err = l.clock(ctx)
 	}
 	if err != nil {
-		s.since = time.Now().Add(time.Hour) // nobody knows whether it counts, and since when
+		s.since = time.Now().Add(time.Hour) // the change may or may not have committed, so stop checking this key
 	}
 	l.scopes[key] = s
 	return err
@@ -224,7 +224,7 @@ func (l *limits) reap(ctx context.Context) error {
 	return nil
 }
 
-// sweep does what one Go worker does for all.
+// sweep calls wake_step in a loop, as a Go worker does for its namespace.
 func (l *limits) sweep(ctx context.Context) error {
 	for {
 		var wait time.Duration
@@ -253,7 +253,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// clean takes back what was declared too.
+// clean also removes the declared limits.
 func (l *limits) clean(ctx context.Context) error {
 	errs := []error{l.run.clean(ctx)}
 	for key := range l.scopes {

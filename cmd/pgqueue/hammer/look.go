@@ -31,15 +31,15 @@ var (
 
 const (
 	lookPause = 10 * time.Millisecond
-	// The waiting tasks are looked at less often: they are many.
+	// Waiting tasks are checked less often, because there are many.
 	fullLookPause = 200 * time.Millisecond
-	// The sweep finds a task that could run within this time. On a slow machine it may take longer, but not this many rounds: claims that meet
-	// at a key may put the task back a few times.
+	// wake_step must find a runnable task within mostWait. On a slow machine that may take longer, but not more than mostSweeps calls:
+	// claims that contend for a key may block the task again a few times.
 	mostWait   = 2 * time.Second
 	mostSweeps = 5
-	// Once a task with several keys has been due for so long, a place is kept for it.
+	// Once a task with several keys has been due for this long, the queue reserves a slot for it.
 	firstAfter = time.Minute
-	// No check looks back further.
+	// No check needs starts older than this.
 	forgetAfter = 10 * time.Second
 )
 
@@ -55,20 +55,20 @@ type pendingTask struct {
 	Keys        []string
 }
 
-// start names one start of a task.
+// start identifies one run of a task, by its ID and lease number.
 type start struct {
 	task   uuid.UUID
 	number int
 }
 
-// wait is a task that waits although it could run.
+// wait tracks a task that is waiting although it could run.
 type wait struct {
 	since    time.Time
-	sweeps   int64 // that had ended then
+	sweeps   int64 // wake_step calls completed at that time
 	reported bool
 }
 
-// seen is what is known of the starts at resource keys. Old ones are forgotten.
+// seen records the recent starts and waits for each resource key. Old entries are dropped.
 type seen struct {
 	last     map[string]time.Time
 	holders  map[string][]uuid.UUID
@@ -76,7 +76,7 @@ type seen struct {
 	waiting  map[uuid.UUID]wait
 }
 
-// watchLimits looks at snapshots of the queue while all are at it.
+// watchLimits checks snapshots of the queue while the load runs.
 func (l *limits) watchLimits(ctx context.Context) error {
 	var last time.Time
 	for {
@@ -132,7 +132,7 @@ func (l *limits) look(ctx context.Context, full bool) error {
 	return nil
 }
 
-// startsWith says which tasks run with a key, under which lease number and since when.
+// startsWith describes the running tasks of a key, with their lease numbers and start times.
 func startsWith(tasks []pendingTask, key string) []string {
 	var starts []string
 	for _, t := range tasks {
@@ -156,7 +156,7 @@ func (l *limits) countPending(tasks []pendingTask) {
 	l.crowded.Store(&crowded)
 }
 
-// scopeOf: the caller holds changing.
+// scopeOf returns a key's limits. It requires l.changing.
 func (l *limits) scopeOf(key string) scope {
 	if s, declared := l.scopes[key]; declared {
 		return s
@@ -164,7 +164,8 @@ func (l *limits) scopeOf(key string) scope {
 	return scope{capacity: 1}
 }
 
-// lookAtWaiting finds tasks that wait although all their keys have had room for long, even after the tasks that come before them.
+// lookAtWaiting finds tasks that keep waiting although all their keys have had free capacity for a long time, even after allowing for the
+// tasks ahead of them.
 func (l *limits) lookAtWaiting(tasks []pendingTask, running map[string]int) {
 	ahead, kept, waiting := map[string]int{}, map[string]int{}, map[uuid.UUID]wait{}
 	for _, t := range tasks {
@@ -173,7 +174,7 @@ func (l *limits) lookAtWaiting(tasks []pendingTask, running map[string]int) {
 		}
 		room := t.WaitsFor != ""
 		for _, k := range t.Keys {
-			// Whether there is room under a rate can't be seen here.
+			// A snapshot does not show whether the rate limit allows a start, so skip that key.
 			room = room && k != rateKey && l.scopeOf(k).capacity-running[k] > ahead[k]+kept[k]
 		}
 		if room {
@@ -184,14 +185,15 @@ func (l *limits) lookAtWaiting(tasks []pendingTask, running map[string]int) {
 			case t.WaitsFor == "" || waits.Parse(&t.WaitsFor).Key == k:
 				ahead[k]++
 			case t.Now.Sub(t.RunAfter) > firstAfter:
-				kept[k] = 1 // it waits for another key
+				kept[k] = 1 // it waits for another key, and has reserved a slot of this one
 			}
 		}
 	}
 	l.seen.waiting = waiting
 }
 
-// waited judges a task that could run now: it could since the last look, unless something has changed at its keys.
+// waited checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or change
+// at one of its keys.
 func (l *limits) waited(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since
@@ -221,7 +223,7 @@ func (l *limits) waited(t pendingTask) wait {
 	return w
 }
 
-// noteHolders finds keys at which tasks have started since the last full look, also such as began and ended in between.
+// noteHolders records the keys at which tasks have started since the last full check, including tasks that have already finished.
 func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	if len(tasks) == 0 {
 		return nil
@@ -244,7 +246,7 @@ func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	return err
 }
 
-// note keeps the last start at each key, and all starts at the one that has a rate.
+// note records the latest start for each key, and every start for the rate-limited key.
 func (l *limits) note(s start, at time.Time, keys []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -258,7 +260,7 @@ func (l *limits) note(s start, at time.Time, keys []string) {
 	}
 }
 
-// checkRate looks for too many starts at the key that has a rate, and forgets what is old.
+// checkRate reports starts that exceed the rate limit, and drops old records.
 func (l *limits) checkRate() {
 	l.mu.Lock()
 	times := slices.SortedFunc(maps.Values(l.seen.withRate), time.Time.Compare)

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// run is a run under way.
+// run holds the state of a running stress test.
 type run struct {
 	options   Options
 	pool      *pgxpool.Pool
@@ -27,13 +27,13 @@ type run struct {
 	summary  summary
 	problems []string
 	found    int
-	// Tasks by the key that they were created or found with.
+	// The key with which each task was created, or returned as a duplicate.
 	created, reused map[pgqueue.TaskID]string
-	// held has the tasks that workers are at, by their payload, which is the key: what is pending without a doubt, by other eyes
-	// than the gate's.
+	// held maps each key, which is also the payload, to the task that a worker is running. It is evidence of a pending task that does not
+	// depend on the enqueue code under test.
 	held sync.Map
-	stop func() // ends the enqueues
-	// batches that were begun
+	stop func() // stops the producers
+	// batches counts the batches started.
 	batches atomic.Int64
 }
 
@@ -53,7 +53,7 @@ func (r *run) violation(format string, args ...any) {
 	r.problem("violation: "+format, args...)
 }
 
-// fail counts an error that must not be.
+// fail records an unexpected error.
 func (r *run) fail(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +69,7 @@ func (r *run) fail(err error) {
 	r.problem("error: %v", err)
 }
 
-// run lets all sessions loose, and looks at what is left when they are done and the workers have settled everything.
+// run starts all sessions, and checks the result once they are done and the workers have finished every task.
 func (r *run) run(ctx context.Context) error {
 	if r.options.Batches {
 		if err := r.client.Register(ctx, declared); err != nil {
@@ -119,7 +119,7 @@ func (r *run) run(ctx context.Context) error {
 	return r.reconcile(ctx)
 }
 
-// connect gives each session that enqueues one by one its connection, before their time begins.
+// connect opens a connection for each session that enqueues singly, so that connecting does not count toward the test's duration.
 func (r *run) connect(ctx context.Context) ([]*pgxpool.Conn, error) {
 	if r.options.Batches {
 		return nil, nil
@@ -141,7 +141,7 @@ func (r *run) connect(ctx context.Context) ([]*pgxpool.Conn, error) {
 	return connections, err
 }
 
-// watch looks for broken rows while all are at it.
+// watch periodically checks the database's invariants while the load runs.
 func (r *run) watch(ctx context.Context) {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -155,7 +155,7 @@ func (r *run) watch(ctx context.Context) {
 	}
 }
 
-// ledger is what one session was told.
+// ledger records the receipts of one session.
 type ledger struct {
 	batches, calls, createdCount, reusedCount, refused int
 	created, reused                                    map[pgqueue.TaskID]string
@@ -189,7 +189,7 @@ func (r *run) add(l *ledger) {
 	maps.Copy(r.reused, l.reused)
 }
 
-// reconcile compares the answers with each other, and their number with that of the tasks.
+// reconcile checks the receipts against each other, and their number against the stored tasks.
 func (r *run) reconcile(ctx context.Context) error {
 	for id, key := range r.reused {
 		if made, known := r.created[id]; !known {
@@ -215,10 +215,10 @@ func (r *run) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// produce enqueues one key after the other, one at least. Every call must answer with one row that has an id.
+// produce enqueues random keys until ctx ends, and at least one. Every call must return exactly one row with a task ID.
 func (r *run) produce(ctx context.Context, conn *pgxpool.Conn, l *ledger) {
 	defer conn.Release()
-	// The last call may outlive the time.
+	// Do not cancel the last call when time is up, because its outcome would be unknown.
 	calling := context.WithoutCancel(ctx)
 	for first := true; first || ctx.Err() == nil; first = false {
 		key := r.anyKey()

@@ -17,11 +17,12 @@ import (
 
 func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Keys)) }
 
-// declared is a type whose batches take the exact path, because its keys are not known beforehand.
+// declared is a type whose batches take the sequential path, because its keys are not known beforehand.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
-// produceBatches enqueues batches of all keys: every other session from the last on, and by turns with active keys alone, with
-// window keys beside some of them or in their place, and of a declared type. After each it enqueues single tasks with both keys.
+// produceBatches enqueues batches of all keys, in reverse order in every other session to provoke deadlocks. The batches rotate between
+// active keys only, window keys in addition to or instead of some of them, and a declared type. After each batch it enqueues single tasks
+// with both keys.
 func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	for round := range r.options.Rounds {
 		if ctx.Err() != nil {
@@ -53,14 +54,14 @@ func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	}
 }
 
-// windowOf is a window key that requests with and without an active key share. Every few batches it is another, for all sessions at once, so
-// that several want one that nobody has.
+// windowOf returns a window key that requests with and without an active key share. It changes every four batches for all sessions
+// together, so that several of them race for an unused key.
 func (r *run) windowOf(key string) string { return fmt.Sprint(key, " window ", r.batches.Load()/4) }
 
 func (r *run) outcome(o pgqueue.Outcome, key string, l *ledger) {
 	switch {
 	case errors.Is(o.Err, pgqueue.ErrCompositionConflict), errors.Is(o.Err, pgqueue.ErrConflict):
-		l.refused++ // the window of an earlier task beside the next holder of the active key, or of a request without one
+		l.refused++ // expected: the window key belongs to an earlier holder of the active key, or to a request without one
 	case o.Err != nil:
 		r.fail(fmt.Errorf("key %s: %w", key, o.Err))
 	case o.TaskID == uuid.Nil:
@@ -85,7 +86,7 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// The active key beside it is at the other end of this batch, and single enqueues have both.
+			// The matching active key is at the other end of this batch, and single enqueues take both keys.
 			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
@@ -97,8 +98,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 	return requests, keys
 }
 
-// work settles tasks in all the ways, until over is done; then it settles what is left. Failed tasks leave their keys as stale rows,
-// completed ones free them.
+// work finishes tasks with random outcomes until over ends, and then finishes those that remain. Failed tasks leave stale key rows behind,
+// while completed ones free them.
 func (r *run) work(ctx, over context.Context, number int) {
 	lease, err := gen.OpenLease(ctx, r.pool, gen.OpenLeaseParams{Worker: fmt.Sprint("hammer ", number), Length: length(leaseLength), Namespace: &r.namespace})
 	if err != nil {
@@ -143,7 +144,7 @@ func quote(key string) json.RawMessage {
 	return text
 }
 
-// hold notes that a worker has a task of the key. It is no lock of ours: another one at the same time is what must not be.
+// hold records that a worker is running a task for its key. It does not lock: a second task for the same key is a violation to report.
 func (r *run) hold(task gen.ClaimedTask) {
 	key := string(task.Payload)
 	if other, held := r.held.Swap(key, task.ID); held {
@@ -173,7 +174,7 @@ func (r *run) settle(ctx context.Context, task gen.ClaimedTask) error {
 	return err
 }
 
-// empty deletes what is settled, so that the checks stay quick, and stale keys with it.
+// empty prunes finished tasks and their stale keys, which keeps the checks fast.
 func (r *run) empty(ctx context.Context) error {
 	for {
 		pruned, err := gen.Prune(ctx, r.pool, gen.PruneParams{Retention: length(0), FailedRetention: length(0), Namespace: &r.namespace})

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// A session ends when its browser has not been heard of for idleTime, and after longestSession in any case.
+// A session ends after idleTime without a request, and after longestSession in any case.
 const (
 	idleTime       = time.Hour
 	longestSession = 12 * time.Hour
 )
 
-// sessions are those who have signed in, by the secret in their cookie. They are in memory alone, so none outlives the server.
+// sessions holds the signed-in sessions, by the secret in their cookie. They are kept only in memory, so a restart ends them all.
 type sessions struct {
 	mu   sync.Mutex
 	open map[string]session
@@ -37,7 +37,7 @@ func (s *sessions) begin() string {
 	return secret
 }
 
-// use tells whether there is such a session, and notes that it is not idle.
+// use reports whether a session is valid, and resets its idle time.
 func (s *sessions) use(secret string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,15 +55,15 @@ func (s *sessions) end(secret string) {
 	delete(s.open, secret)
 }
 
-// sessionCookie is the cookie of a request's session, without its secret. Its name has the port: the browser sends it to all ports of the host, and
-// another pgqueue ui there needs one of its own.
+// sessionCookie returns the session cookie for a request's host, without a value. Its name includes the port, because browsers send a
+// cookie to all ports of a host, and another pgqueue ui there needs its own.
 func sessionCookie(r *http.Request) *http.Cookie {
 	c := &http.Cookie{Name: "pgqueue", Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
 	if _, port, err := net.SplitHostPort(r.Host); err == nil {
 		c.Name += "-" + port
 	}
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		c.Name, c.Secure = "__Host-"+c.Name, true // browsers take such a name from this very host only
+		c.Name, c.Secure = "__Host-"+c.Name, true // browsers accept this prefix only from the exact host
 	}
 	return c
 }

@@ -24,13 +24,13 @@ var form string
 
 var page = template.Must(template.New("").Parse(form))
 
-// Guard asks for a token, in a form or as a bearer. Who gave it in the form has a session from then on. Without a token it lets through those who name this machine by
-// an address of its own.
+// Guard requires the token, either in the sign-in form, which starts a session, or as a bearer token. If token is empty, it allows only
+// requests for a loopback host.
 func Guard(next http.Handler, token string) http.Handler {
 	if token == "" {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !ownAddress(r.Host) {
-				// A site that lets its own name point to this machine (DNS rebinding) could read what we answer.
+				// Otherwise a site that points its own name at this machine (DNS rebinding) could read the responses.
 				http.Error(w, "Without a token, the web UI is served only on localhost and addresses such as 127.0.0.1.", http.StatusMisdirectedRequest)
 				return
 			}
@@ -54,7 +54,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		cookie.Value = sent.Value
 	}
 	switch {
-	case strings.HasPrefix(r.URL.Path, "/static/"): // the form needs its looks, which are no secret
+	case strings.HasPrefix(r.URL.Path, "/static/"): // the sign-in form needs the stylesheet, and assets are not secret
 		g.next.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == "/"+OutPath:
 		g.sessions.end(cookie.Value)
@@ -73,7 +73,7 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// ask shows the form.
+// ask serves the sign-in form.
 func ask(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
@@ -83,14 +83,14 @@ func ask(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("WWW-Authenticate", "Bearer")
 	if r.Header.Get("Sec-Fetch-Site") == "cross-site" {
-		// A strict cookie does not come with a link from another site, a message for instance. It does when the page loads itself again.
+		// Browsers omit a SameSite=Strict cookie when following a link from another site. Reloading the page sends it.
 		h.Set("Refresh", "0")
 	}
 	w.WriteHeader(http.StatusUnauthorized)
-	_ = page.Execute(w, r.PostForm.Has("token")) // an error here is a browser that has gone away
+	_ = page.Execute(w, r.PostForm.Has("token")) // a write error means that the browser has disconnected
 }
 
-// ownAddress tells whether a browser's address bar names this machine itself.
+// ownAddress reports whether a Host header is localhost or a loopback address.
 func ownAddress(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -99,7 +99,7 @@ func ownAddress(host string) bool {
 	return strings.EqualFold(host, "localhost") || err == nil && address.IsLoopback()
 }
 
-// equal takes the same time wherever the texts begin to differ, and whatever their lengths are.
+// equal compares in constant time. Hashing first also hides the lengths.
 func equal(a, b string) bool {
 	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1
