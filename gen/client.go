@@ -24,10 +24,10 @@ type DB interface {
 type args struct {
 	text    strings.Builder
 	values  []any
-	longest int // the length of the longest array: most functions that take arrays return a row for each element
+	longest int // length of the longest array, to preallocate the result: most functions that take arrays return a row per element
 }
 
-// add passes an argument. The cast tells the server its type in the modes in which pgx does not ask for it.
+// add appends a named argument. The cast gives the server its type in the query modes in which pgx does not describe the statement first.
 func (a *args) add(name, cast string, value any) {
 	if len(a.values) > 0 {
 		a.text.WriteString(", ")
@@ -48,8 +48,8 @@ func optionalSlice[S ~[]E, E any](a *args, name, cast string, value S) {
 	}
 }
 
-// encode makes a value that pgx sends alike whether or not it knows the type of the parameter. Without the type it would send
-// JSON and UUIDs as bytea.
+// encode converts a value to a form that pgx sends the same way whether or not it knows the parameter's type. Without the type, it would
+// send JSON and UUIDs as bytea.
 func (a *args) encode(value any) any {
 	switch v := value.(type) {
 	case uuid.UUID:
@@ -97,7 +97,8 @@ func Interval(d time.Duration) string {
 	return fmt.Sprintf("%s%02d:%02d:%02d.%06d", sign, s/3600, s/60%60, s%60, us%1_000_000)
 }
 
-// intervals returns a function that appends intervals. It formats a run of equal ones once: the items of a batch usually share their options.
+// intervals returns a function that appends intervals. It formats a run of equal ones once: the items of a batch usually share their
+// options.
 func intervals() func([]byte, time.Duration) []byte {
 	var last time.Duration
 	var formatted string
@@ -109,7 +110,7 @@ func intervals() func([]byte, time.Duration) []byte {
 	}
 }
 
-// array is the text of an SQL array.
+// array formats a slice as an SQL array literal. add appends one element.
 func array[T any](a *args, in []T, add func(text []byte, v T) []byte) string {
 	a.longest = max(a.longest, len(in))
 	text := append(make([]byte, 0, 2+24*len(in)), '{')
@@ -122,7 +123,7 @@ func array[T any](a *args, in []T, add func(text []byte, v T) []byte) string {
 	return string(append(text, '}'))
 }
 
-// orNull adds NULL for nil.
+// orNull wraps an element formatter so that it appends NULL for nil.
 func orNull[T any](add func([]byte, T) []byte) func([]byte, *T) []byte {
 	return func(text []byte, v *T) []byte {
 		if v == nil {
@@ -145,7 +146,7 @@ func quoted[T ~string | ~[]byte](text []byte, s T) []byte {
 	return append(text, '"')
 }
 
-// label is the value of an enum that may be null: then it is empty.
+// label scans a nullable enum, with the empty string for NULL.
 type label string
 
 func (l *label) ScanText(v pgtype.Text) error {
@@ -153,7 +154,7 @@ func (l *label) ScanText(v pgtype.Text) error {
 	return nil
 }
 
-// Scan is for database/sql.
+// Scan implements sql.Scanner, for database/sql.
 func (l *label) Scan(source any) error {
 	var text pgtype.Text
 	if err := text.Scan(source); err != nil {
@@ -162,7 +163,7 @@ func (l *label) Scan(source any) error {
 	return l.ScanText(text)
 }
 
-// nullUUID reads a UUID that may be null. Given a **uuid.UUID, pgx would go over a string.
+// nullUUID scans a nullable UUID. Given a **uuid.UUID, pgx would convert it through a string, which is slower.
 type nullUUID struct{ target **uuid.UUID }
 
 func (n nullUUID) ScanUUID(v pgtype.UUID) error {
@@ -173,7 +174,7 @@ func (n nullUUID) ScanUUID(v pgtype.UUID) error {
 	return nil
 }
 
-// Scan is for database/sql.
+// Scan implements sql.Scanner, for database/sql.
 func (n nullUUID) Scan(source any) error {
 	var id uuid.NullUUID
 	if err := id.Scan(source); err != nil {
@@ -183,7 +184,7 @@ func (n nullUUID) Scan(source any) error {
 }
 
 func query(ctx context.Context, db DB, columns, function string, a *args) pgx.Rows {
-	// The rows carry the error.
+	// The caller gets the error from rows.Err.
 	rows, _ := db.Query(ctx, "select "+columns+" from "+function+"("+a.text.String()+") as r", a.values...)
 	return rows
 }
@@ -196,7 +197,7 @@ func many[T any](ctx context.Context, db DB, columns, function string, a *args, 
 	return pgx.AppendRows(make([]T, 0, a.longest), query(ctx, db, columns, function, a), scan(targets))
 }
 
-// scan reads every row into the same place, and returns a copy.
+// scan reads every row into one variable and returns a copy, so the scan targets are built only once.
 func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	place := new(T)
 	into := targets(place)
@@ -207,7 +208,7 @@ func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	}
 }
 
-// value is the target of a function that returns no row type.
+// value returns the scan target for a function with a scalar result.
 func value[T any](v *T) []any { return []any{v} }
 
 func exec(ctx context.Context, db DB, function string, a *args) error {

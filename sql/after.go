@@ -100,7 +100,7 @@ func (m migrator) repair(ctx context.Context, s afterStep) error {
 	for {
 		var next *string
 		err := m.transact(ctx, func(tx pgx.Tx) error {
-			// Shorter than deadlock_timeout, so that the repair gives way in a deadlock and the application's call does not.
+			// Shorter than deadlock_timeout, so that in a deadlock the repair fails and is retried, and the application's call succeeds.
 			if _, err := tx.Exec(ctx, "set local lock_timeout = '500ms'"); err != nil {
 				return err
 			}

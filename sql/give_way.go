@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lockTimeout is how long a change of the schema waits for a lock, and with it every call that comes to the same table meanwhile. It is
-	// longer than the server's deadlock_timeout, after which the server ends an autovacuum that is in the way.
+	// lockTimeout is how long a schema change waits for a lock, and so how long it can block other calls on the same table. It is longer
+	// than the default deadlock_timeout, after which the server cancels an autovacuum that blocks the change.
 	lockTimeout = "1500ms"
 
 	firstRest, longestRest = time.Second, time.Minute
@@ -22,8 +22,8 @@ const (
 	lockNotAvailable, deadlockDetected = "55P03", "40P01"
 )
 
-// giveWay tries to change the schema until nobody keeps it from the locks that this takes. After each try in vain the queue has a rest, which ends
-// early when those who were in the way are gone. notify is told who they are; nil logs it.
+// giveWay retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but only until
+// the blocking sessions are gone. It reports those sessions to notify, or to slog if notify is nil.
 func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
 	notify = orLog(ctx, notify)
 	blocked := ""
@@ -58,7 +58,8 @@ func orLog(ctx context.Context, notify func(text string)) func(text string) {
 	return func(text string) { slog.WarnContext(ctx, "pgqueue: "+text) }
 }
 
-// inTheWay takes a moment. It returns "" when nobody is.
+// inTheWay describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none. It takes
+// that long, which also paces the polling in giveWay.
 func inTheWay(ctx context.Context, conn *pgx.Conn) (who string, err error) {
 	query, err := script{}.render("in the way")
 	if err != nil {

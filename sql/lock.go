@@ -33,7 +33,7 @@ type locker interface {
 // lock makes this the only migrator. It polls, because a statement that waits holds a snapshot, which would deadlock with a
 // "create index concurrently" of the lock's holder.
 func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock func() error, err error) {
-	// A pooler gives its clients a process ID of its own.
+	// Detect a pooler: it gives its clients a process ID that is not the backend's.
 	var pid uint32
 	if err := conn.QueryRow(ctx, "select pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
 		return nil, fmt.Errorf("check the connection: %w", err)

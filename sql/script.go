@@ -25,16 +25,16 @@ var scripts = template.Must(template.New("").Funcs(template.FuncMap{
 //go:embed released.txt
 var released string
 
-// script is what the templates in script/ are filled with.
+// script is the data for the templates in script/.
 type script struct {
 	Version    int
-	From       int // the version that an upgrade begins with
+	From       int // the version that an upgrade starts from
 	Migrations string
 	Signatures []signature
 	After      []afterStep
 }
 
-// Number is that of the first pending migration.
+// Number returns the number of the first pending migration.
 func (s script) Number() int { return s.From + 1 }
 
 // Marked reports whether the catalog of this version records the version: see script/version.sql.
@@ -125,7 +125,7 @@ func files(loaded []migration, releases []int) (map[string]string, error) {
 	return files, nil
 }
 
-// releases returns the schema versions of the releases that released.txt notes.
+// releases returns the schema versions of the releases listed in released.txt.
 func releases(text string) []int {
 	var versions []int
 	for line := range strings.Lines(text) {
@@ -140,7 +140,7 @@ func releases(text string) []int {
 // releaseMark begins the line of released.txt that ends a release.
 const releaseMark = "release"
 
-// functionNames are those of the files, in order, with commas.
+// functionNames returns the names of all functions, taken from their files, sorted and separated by commas.
 func functionNames() (string, error) {
 	var names []string
 	files, err := fs.Glob(functions.Files, "*/*.sql")

@@ -9,7 +9,7 @@ import (
 // signature is the part of a function that "create or replace" cannot change.
 type signature struct {
 	Name      string
-	Arguments []argument // with the columns of "returns table"
+	Arguments []argument // including the columns of "returns table"
 	Defaults  int
 	Result    string // "" if it follows from the arguments
 	Set       bool

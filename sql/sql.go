@@ -23,12 +23,12 @@ const (
 	// VersionTable is the table that records the latest applied migration.
 	VersionTable = "pgqueue.schema_migration"
 
-	// functionsHere stands in a migration where it installs the functions.
+	// functionsHere is the placeholder that marks where a migration installs the functions.
 	functionsHere = "{{ .functions }}"
 
 	minimumServer = 140000
-	// pinned begins a migration: it must not depend on the search path of whoever migrates, nor wait long for a lock.
-	// It shares a line with the first statement, so that line numbers stay those of the file.
+	// pinned starts every migration, so that it neither depends on the caller's search path nor waits long for a lock. It shares a line
+	// with the first statement, so that line numbers in errors match the file.
 	pinned = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
 )
 
@@ -38,14 +38,14 @@ var ErrSchemaTooNew = errors.New("PQ010 schema too new")
 type migration struct {
 	name   string
 	source string
-	text   string // as it runs
-	// functions is their text in the migration that installs them, "" in all others.
+	text   string // the rendered SQL that is executed
+	// functions is the SQL of all functions in the migration that installs them, and "" in the others.
 	functions string
 	after     []afterStep
 }
 
-// load renders the migrations. Only the newest one installs the functions: an older one would install today's
-// functions over tables that a later migration makes.
+// load renders the migrations. Only the newest one installs the functions, because the current functions need the tables that later
+// migrations create.
 func load() ([]migration, error) {
 	code, err := migrate.LoadCodePackage(functions.Files)
 	if err != nil {
@@ -101,12 +101,12 @@ func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)
 	return migrateTo(ctx, conn, loaded, notify)
 }
 
-// server is what a migration needs to know of the server.
+// server holds the server properties that decide whether a migration can run.
 type server struct {
 	number            int
 	version, encoding string
 	standby           bool
-	extension         bool // pgqueue is installed as one
+	extension         bool // pgqueue is installed as an extension
 }
 
 func checkServer(ctx context.Context, conn *pgx.Conn) error {
@@ -135,7 +135,7 @@ func (s server) check() error {
 	return nil
 }
 
-// createSchema leaves a schema that is there alone: its owner need not be allowed to create schemas.
+// createSchema creates the schema only if it is missing, because the owner of an existing one may lack the privilege to create schemas.
 func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	var exists, empty bool
 	err := conn.QueryRow(ctx, `select pg_catalog.to_regnamespace('pgqueue') is not null, pg_catalog.to_regclass($1) is null`, VersionTable).Scan(&exists, &empty)
@@ -152,7 +152,7 @@ func createSchema(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkOwner refuses to make objects of another owner than those that are there: the functions could not call each other.
+// checkOwner rejects a role other than the schema's owner, because functions with different owners could not call each other.
 func checkOwner(ctx context.Context, conn *pgx.Conn) error {
 	var owner, user string
 	err := conn.QueryRow(ctx, `select pg_catalog.pg_get_userbyid(n.nspowner)::pg_catalog.text, current_user::pg_catalog.text

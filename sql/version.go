@@ -12,9 +12,9 @@ import (
 // firstMarkedVersion is the first schema whose catalog records its version: see script/version.sql.
 const firstMarkedVersion = 14
 
-// state is what a database has installed.
+// state describes the schema that is installed in a database.
 type state struct {
-	// version is that of the tables, or 0 if there are none.
+	// version is the schema version of the tables, or 0 if there are none.
 	version int
 	// recorded has the rows of the version table, and compatibilityRows counts those of schema_compatibility. Both are read only if
 	// the role may.

@@ -7,12 +7,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// catalog is what the server knows about schema pgqueue. Types are as format_type names them, qualified with their schema.
+// catalog holds the objects of schema pgqueue, as read from the system catalogs. Type names are schema-qualified, as format_type prints
+// them.
 type catalog struct {
 	enums     []enumRow
 	relations []relationRow
 	functions []functionRow
-	keywords  []string // those that an identifier cannot be without quotes
+	keywords  []string // keywords that must be quoted when used as identifiers
 }
 
 type enumRow struct {
@@ -49,7 +50,7 @@ type functionRow struct {
 	Set           bool
 }
 
-// The order is by bytes, so that it depends neither on the server's collation nor on its version.
+// The queries sort by bytes, so that the output depends on neither the server's collation nor its version.
 const (
 	enumsQuery = `
 select t.typname::text as name, coalesce(obj_description(t.oid, 'pg_type'), '') as comment,
@@ -86,7 +87,7 @@ order by p.proname::text collate "C", p.oid`
 
 func readCatalog(ctx context.Context, conn *pgx.Conn) (catalog, error) {
 	var c catalog
-	// format_type leaves out the schema of what the search_path finds.
+	// format_type omits the schema of types on the search_path, so clear it.
 	if _, err := conn.Exec(ctx, "set search_path = ''"); err != nil {
 		return c, err
 	}

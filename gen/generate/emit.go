@@ -117,7 +117,7 @@ func (e emitter) structType(s structType) {
 	e.linef("func %s(r *%s) []any {\nreturn []any{\n%s,\n}\n}", targetsOf(s.name), s.name, strings.Join(fill(targets), "\n"))
 }
 
-// target is where a column is read to. It spares pgx the way over a string for UUIDs.
+// target returns the expression that a column is scanned into. For UUIDs, it avoids pgx's conversion through a string.
 func target(field string, t goType) string {
 	if t.empty {
 		return "(*label)(&" + field + ")"
@@ -133,7 +133,7 @@ func target(field string, t goType) string {
 	return "&" + field
 }
 
-// fill puts items on lines, as many as go in, with commas between them.
+// fill joins items with commas, with as many on each line as fit.
 func fill(items []string) []string {
 	filled := []string{items[0]}
 	for _, item := range items[1:] {

@@ -1,4 +1,5 @@
-// Command generate writes the Go client of the SQL functions and gen/schema.sql, both from a database that it migrates itself. See package gen.
+// Command generate writes the Go client of the SQL functions and gen/schema.sql, both from a database that it migrates itself. See package
+// gen.
 package main
 
 import (
@@ -74,7 +75,7 @@ func update(out string, source []byte, check bool) error {
 
 var moduleLine = regexp.MustCompile(`(?m)^module github\.com/pgqueue/pgqueue$`)
 
-// moduleRoot finds the module from the working directory upward, so that go generate works in any folder of it.
+// moduleRoot searches upward from the working directory for the module's root, so that go generate works in any of its directories.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -93,7 +94,7 @@ func moduleRoot() (string, error) {
 	}
 }
 
-// difference shows the first line that is not the same; empty for equal texts.
+// difference describes the first line that differs, or returns "" for equal texts.
 func difference(committed, generated []byte) string {
 	if bytes.Equal(committed, generated) {
 		return ""

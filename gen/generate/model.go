@@ -9,7 +9,7 @@ import (
 
 const schema = "pgqueue."
 
-// model is the client in terms of Go.
+// model describes the Go client to generate.
 type model struct {
 	enums     []enum
 	structs   []structType
@@ -54,12 +54,12 @@ type result struct {
 	set  bool
 }
 
-// goType is a Go type and what it takes to pass it to and from SQL.
+// goType is a Go type, with its SQL cast and its representation of NULL.
 type goType struct {
 	name    string
 	cast    string
-	pointer bool // a null is nil
-	empty   bool // a null is the empty string
+	pointer bool // NULL is nil
+	empty   bool // NULL is the empty string
 }
 
 func (t goType) String() string {
@@ -90,8 +90,8 @@ var arrayElements = []string{"text", "integer", "smallint", "uuid", "jsonb", "bo
 type builder struct {
 	model
 	catalog catalog
-	enumFor map[string]string // SQL name, Go name
-	taken   map[string]string // Go name, what has it
+	enumFor map[string]string // Go names by SQL name
+	taken   map[string]string // the SQL object that uses each Go name
 }
 
 func build(c catalog) (model, error) {
@@ -113,7 +113,7 @@ func build(c catalog) (model, error) {
 	return b.model, nil
 }
 
-// take reserves a Go name: two things of SQL can come to the same one, overloaded functions for instance.
+// take reserves a Go name. Two SQL objects, such as overloaded functions, can map to the same one.
 func (b *builder) take(name, sql string) error {
 	if other, ok := b.taken[name]; ok {
 		return fmt.Errorf("%s and %s would both be %s in Go", other, sql, name)
@@ -196,7 +196,7 @@ func (b *builder) resultOf(f functionRow) (result, error) {
 	return result{kind: resultValue, typ: t, set: f.Set}, err
 }
 
-// structFor makes the struct of a row type when the first function asks for it.
+// structFor returns the struct name for a row type, and adds the struct on first use.
 func (b *builder) structFor(relation string) (string, error) {
 	name := camel(relation)
 	if slices.ContainsFunc(b.structs, func(s structType) bool { return s.sql == schema+relation }) {
@@ -252,7 +252,7 @@ func (b *builder) typeOf(sql string, nullable bool) (goType, error) {
 
 var neverNullLine = regexp.MustCompile(`(?s)^(?:(.*)\n)?Never null: ([^\n]*)\.$`)
 
-// neverNull splits the line that names the columns without nulls off a comment.
+// neverNull splits the "Never null:" line off a comment, and returns the columns that it lists.
 func neverNull(comment string) (doc string, columns []string) {
 	match := neverNullLine.FindStringSubmatch(strings.TrimSpace(comment))
 	if match == nil {

@@ -13,10 +13,10 @@ import (
 	"syscall"
 )
 
-// account is who runs the server programs. PostgreSQL refuses to run as root.
+// account is the OS user that runs the server binaries. PostgreSQL does not run as root.
 type account struct {
 	uid, gid int
-	other    bool // not us: we are root and have to change
+	other    bool // this process is root and must switch to the account
 }
 
 func serverAccount() (account, error) {
@@ -40,7 +40,7 @@ func serverAccount() (account, error) {
 	return account{}, fmt.Errorf("PostgreSQL does not run as root and there is no account for it: %w", failed)
 }
 
-// accountOf keeps to the owner of an existing data folder, whichever account is the first choice by now.
+// accountOf returns the owner of an existing data directory, even if serverAccount would now choose another account.
 func accountOf(data string) (account, error) {
 	who, err := serverAccount()
 	if err != nil || !who.other {
@@ -66,7 +66,7 @@ func (a account) credential() *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid)}
 }
 
-// mkdir makes a folder that only the account may enter; one that exists must be exactly that already.
+// mkdir creates a directory that only the account can access. An existing one must already have that owner and mode.
 func (a account) mkdir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if err == nil {
@@ -86,7 +86,7 @@ func (a account) mkdir(dir string) error {
 		return fmt.Errorf("%s is not a folder", dir)
 	}
 	if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != a.uid {
-		if owner == 0 && a.other { // we were killed between making and giving away
+		if owner == 0 && a.other { // an earlier run was killed between mkdir and chown
 			return os.Lchown(dir, a.uid, a.gid)
 		}
 		return fmt.Errorf("%s belongs to user %d, not to user %d", dir, owner, a.uid)
@@ -97,7 +97,8 @@ func (a account) mkdir(dir string) error {
 	return nil
 }
 
-// canEnter tells whether the account may walk to the folder. For ourselves the next system call tells.
+// canEnter checks that the account can traverse the path to dir. For our own account it checks nothing, because the next system call
+// reports the error.
 func (a account) canEnter(dir string) error {
 	if !a.other {
 		return nil

@@ -15,7 +15,7 @@ import (
 // DirEnv names the environment variable that overrides the development server's directory.
 const DirEnv = "PGQUEUE_DEV_DIR"
 
-// superuser is the role that initdb creates and that all URLs name.
+// superuser is the role that initdb creates and that all URLs use.
 const superuser = "postgres"
 
 // Options configure a server. The zero value is ready to use.
@@ -50,10 +50,10 @@ func (m StopMode) String() string {
 	return "fast"
 }
 
-// The port is always part of the URL, because PGPORT of the environment would fill the gap.
+// socketURL always includes the port, because clients would otherwise use PGPORT from the environment.
 func socketURL(folder string, port int) string {
 	query := url.Values{"host": {folder}, "port": {strconv.Itoa(port)}, "user": {superuser}}
-	// Neither pgx nor libpq reads a plus as a space.
+	// Neither pgx nor libpq decodes a plus sign as a space.
 	return "postgres:///" + superuser + "?" + strings.ReplaceAll(query.Encode(), "+", "%20")
 }
 

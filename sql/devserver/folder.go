@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// temporaryBase picks a folder that leaves room for the socket's path and that the server's account may enter.
+// temporaryBase picks a directory that the server's account can enter and whose path is short enough for a socket.
 func temporaryBase(wanted string, who account) (string, error) {
 	candidates := []string{wanted}
 	if wanted == "" {
@@ -53,7 +53,7 @@ func socketPath(folder string, port int) string {
 	return filepath.Join(folder, ".s.PGSQL."+strconv.Itoa(port))
 }
 
-// socketProblem says why clients could not reach a socket in the folder, "" when they can.
+// socketProblem returns why clients could not reach a socket in the directory, or "" if they can.
 func socketProblem(folder string, port int) string {
 	switch {
 	case len(socketPath(folder, port)) > maxSocketPath:
@@ -64,8 +64,8 @@ func socketProblem(folder string, port int) string {
 	return ""
 }
 
-// lockFolder marks the folder as ours for as long as we live. The lock is taken before the file has its name, so that
-// no sweep finds it free.
+// lockFolder marks a directory as in use until this process exits. It locks the file before renaming it into place, so that sweep never
+// finds it unlocked.
 func lockFolder(dir string) (*os.File, error) {
 	name := filepath.Join(dir, lockName)
 	file, err := openLock(name + ".new")
@@ -81,7 +81,7 @@ func lockFolder(dir string) (*os.File, error) {
 	return file, nil
 }
 
-// sweep removes the folders of our user whose process was killed: their lock is free.
+// sweep removes this user's temporary directories whose process was killed, which shows in their lock being free.
 func sweep(base string) error {
 	dirs, err := filepath.Glob(filepath.Join(base, folderPrefix+"*"))
 	if err != nil {
@@ -94,7 +94,7 @@ func sweep(base string) error {
 		}
 		info, err := os.Lstat(dir)
 		if err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
-			continue // gone by now, or not ours
+			continue // already removed, or another user's
 		}
 		failed = errors.Join(failed, sweepOne(dir))
 	}
@@ -104,14 +104,14 @@ func sweep(base string) error {
 func sweepOne(dir string) error {
 	file, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // just being made, or somebody else's
+		return nil // still being created, or not one of ours
 	}
 	if err != nil {
 		return err
 	}
 	free, err := tryLock(file, syscall.LOCK_EX)
 	if free {
-		// A server that is still going down may add a file while we remove.
+		// Retry, because a server that is still shutting down may create a file during the removal.
 		for try := 0; try < 20; try++ {
 			if err = os.RemoveAll(dir); err == nil {
 				break
@@ -127,7 +127,8 @@ type pidFile struct {
 	ready bool
 }
 
-// readPidFile reads what the postmaster tells about itself; a file that is missing or half written tells nothing yet.
+// readPidFile parses postmaster.pid, which has the PID on line 1 and the status on line 8. A missing or incomplete file gives the zero
+// value.
 func readPidFile(data string) pidFile {
 	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid"))
 	if err != nil {
@@ -141,7 +142,7 @@ func readPidFile(data string) pidFile {
 	return pidFile{pid: pid, ready: string(bytes.TrimSpace(lines[7])) == "ready"}
 }
 
-// configText writes settings in the form of postgresql.conf.
+// configText formats settings for postgresql.conf.
 func configText(settings map[string]string) (string, error) {
 	var text strings.Builder
 	for _, name := range sortedNames(settings) {
@@ -173,5 +174,5 @@ func checkSetting(name, value string) error {
 	return nil
 }
 
-// quoteListItem quotes one element of a setting that is a list, like the folders of the sockets.
+// quoteListItem quotes one element of a list setting, such as unix_socket_directories.
 func quoteListItem(item string) string { return `"` + strings.ReplaceAll(item, `"`, `""`) + `"` }

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A lock file belongs to an open file, not to a process: two handles of one process exclude each other like two
-// processes do, and the kernel frees it however the process ends. Programs that we start do not inherit it.
+// openLock opens a file for flock. Such a lock belongs to the open file, not the process: two handles in one process exclude each other,
+// and the kernel releases the lock however the process exits. Child processes do not inherit it.
 func openLock(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	devPort      = 5432 // only part of the socket's name
+	devPort      = 5432 // only names the socket file; no TCP port is opened
 	startTimeout = 60 * time.Second
 )
 
@@ -38,7 +38,7 @@ type Handle struct {
 	closeErr    error
 }
 
-// development is the server of one folder:
+// development is the persistent server in one directory, which contains:
 //
 //	decide   exclusive lock: held while somebody starts or stops the server, or makes its data
 //	users    shared lock: held by every handle; who can make it exclusive is the last one
@@ -55,8 +55,8 @@ func (d development) data() string    { return filepath.Join(d.dir, "data") }
 func (d development) logDir() string  { return filepath.Join(d.dir, "log") }
 func (d development) logFile() string { return filepath.Join(d.data(), logFromData) }
 
-// logFromData is relative: pg_ctl, which runs in the data folder, puts the paths that it is given between double
-// quotes of a shell, and that is not enough for every name of a folder.
+// logFromData is relative to the data directory, where pg_ctl runs. pg_ctl passes paths to a shell in double quotes, which is not safe for
+// every directory name.
 const logFromData = "../log/postgres.log"
 
 // Open attaches to the development server, creating or starting it if needed. Closing the last handle stops the
@@ -122,7 +122,8 @@ func (h *Handle) leave(ctx context.Context) error {
 	})
 }
 
-// cacheDir is the folder for what we keep. Root's lies outside of root's home, where the server's account may not go.
+// cacheDir returns the directory for downloads and data. For root it is outside the home directory, which the server's account cannot
+// enter.
 func cacheDir() (string, error) {
 	if os.Geteuid() == 0 {
 		return "/var/cache/pgqueue", nil
@@ -131,7 +132,7 @@ func cacheDir() (string, error) {
 	return filepath.Join(cache, "pgqueue"), err
 }
 
-// prepare makes the folders.
+// prepare creates the server's directories.
 func prepare(programs Programs, root string) (development, error) {
 	d := development{programs: programs}
 	if root == "" {
@@ -169,8 +170,8 @@ func prepare(programs Programs, root string) (development, error) {
 	return d, nil
 }
 
-// makePassage makes a folder of ours that the account passes through; data, socket and log in it are closed to others.
-// It gets its name when its mode is right, because others may be making it too.
+// makePassage creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside it
+// are private. It is renamed into place only once its mode is set, because other processes may be creating it concurrently.
 func makePassage(dir string, who account) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -190,13 +191,13 @@ func makePassage(dir string, who account) error {
 		return errors.Join(err, os.Remove(fresh))
 	}
 	err = os.Rename(fresh, dir)
-	if errors.Is(err, fs.ErrExist) { // somebody was faster and has begun to use it
+	if errors.Is(err, fs.ErrExist) { // another process created it first and is already using it
 		return os.Remove(fresh)
 	}
 	return err
 }
 
-// deciding runs one starter or stopper at a time.
+// deciding runs work under the lock that serializes starting and stopping the server.
 func (d development) deciding(ctx context.Context, work func() error) (err error) {
 	lock, err := openLock(filepath.Join(d.dir, "decide"))
 	if err != nil {
@@ -209,7 +210,7 @@ func (d development) deciding(ctx context.Context, work func() error) (err error
 	return work()
 }
 
-// ensureData runs initdb beside the final folder and renames, so that a folder named data is always complete.
+// ensureData runs initdb in a temporary directory and renames that, so that a directory named data is always complete.
 func (d development) ensureData(ctx context.Context) error {
 	if _, err := os.Lstat(d.data()); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -238,7 +239,7 @@ func (d development) ensureData(ctx context.Context) error {
 	return os.Rename(fresh, d.data())
 }
 
-// ensureRunning reuses a server that answers, waits for one that is on its way up or down, and starts one otherwise.
+// ensureRunning reuses a server that accepts connections, waits for one that is starting or stopping, and otherwise starts one.
 func (d development) ensureRunning(ctx context.Context, settings map[string]string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, errors.New("it is not responding and has not exited"))
 	defer cancel()
@@ -263,8 +264,8 @@ func (d development) ensureRunning(ctx context.Context, settings map[string]stri
 		if err != nil {
 			return err
 		}
-		// A process id that another process has by now looks alive and never opens the socket. The server
-		// itself can tell better than pg_ctl status, so let it try.
+		// If the PID has been reused by another process, the server seems alive but never opens its socket. The server detects a stale PID
+		// file better than pg_ctl status does, so try to start it anyway.
 		if !alive || time.Since(deaf) > 10*time.Second {
 			return d.start(ctx, settings)
 		}
@@ -306,7 +307,7 @@ func (d development) stop(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("stop server: %w\n%s", err, out)
 	}
-	return os.Remove(d.socket) // empty now, and not always in our folder
+	return os.Remove(d.socket) // it is empty now, and may be outside the server's directory
 }
 
 func (d development) alive(ctx context.Context) (bool, error) {
@@ -329,5 +330,5 @@ func (d development) pgctl(ctx context.Context, action string, args ...string) (
 	return strings.TrimSpace(string(out)), err
 }
 
-// quoteWord quotes for the shell through which pg_ctl starts the server.
+// quoteWord quotes a word for the shell that pg_ctl uses to start the server.
 func quoteWord(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }

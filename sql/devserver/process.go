@@ -20,8 +20,8 @@ type process struct {
 	err  error // set before done is closed
 }
 
-// startProcess starts and waits on a goroutine that keeps its thread: the parent death signal fires when the thread
-// that started the child ends, and Go ends idle threads at will.
+// startProcess starts and waits for cmd on a goroutine that is locked to its thread. The parent-death signal fires when the thread that
+// started the child exits, and Go may otherwise end that thread.
 func startProcess(cmd *exec.Cmd) (*process, error) {
 	p := &process{cmd: cmd, done: make(chan struct{})}
 	started := make(chan error, 1)
@@ -50,7 +50,7 @@ func (p *process) running() bool {
 	}
 }
 
-// signal may find the process gone already; that is what was wanted.
+// signal sends a signal. A process that has already exited is not an error, since the callers want to stop it.
 func (p *process) signal(sig syscall.Signal) error {
 	err := p.cmd.Process.Signal(sig)
 	if errors.Is(err, os.ErrProcessDone) {
@@ -59,7 +59,7 @@ func (p *process) signal(sig syscall.Signal) error {
 	return err
 }
 
-// stop sends the signal of the mode and, when that does not help in time or ctx ends, harder ones.
+// stop sends the shutdown mode's signal, and escalates to SIGQUIT and SIGKILL if the server does not exit in time or ctx ends.
 func (p *process) stop(ctx context.Context, mode StopMode) error {
 	type attempt struct {
 		signal   syscall.Signal
@@ -78,7 +78,7 @@ func (p *process) stop(ctx context.Context, mode StopMode) error {
 		}
 		cancelled := ctx.Done()
 		if i > 0 {
-			cancelled = nil // the harder ways are worth their few seconds also for a caller in a hurry
+			cancelled = nil // the forced shutdowns are quick, so wait for them even if ctx has ended
 		}
 		timer := time.NewTimer(a.patience)
 		select {
@@ -94,8 +94,8 @@ func (p *process) stop(ctx context.Context, mode StopMode) error {
 	return nil
 }
 
-// command prepares a server program: as the unprivileged account, in a folder that it may enter, in a process group
-// of its own so that Ctrl-C in the terminal is for us only.
+// command prepares a server binary to run as the unprivileged account, in a directory that it can enter. It gets its own process group, so
+// that Ctrl-C in the terminal reaches only this process.
 func command(ctx context.Context, who account, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
@@ -105,7 +105,7 @@ func command(ctx context.Context, who account, dir, program string, args ...stri
 	return cmd
 }
 
-// serverEnv drops what would change the server behind our back: PGPORT, PGDATA, the locale.
+// serverEnv removes the variables that would change the server's behavior, such as PGPORT, PGDATA and the locale.
 func serverEnv(environ []string) []string {
 	kept := make([]string, 0, len(environ)+1)
 	for _, entry := range environ {
@@ -118,7 +118,7 @@ func serverEnv(environ []string) []string {
 	return append(kept, "LC_ALL=C")
 }
 
-// initdb fills an empty folder that belongs to who.
+// initdb creates a cluster in an empty directory that belongs to who.
 func initdb(ctx context.Context, p Programs, who account, data string, extra ...string) error {
 	args := []string{"-D", data, "-U", superuser, "-A", "trust", "-E", "UTF8", "--locale=C"}
 	cmd := command(ctx, who, data, p.Path("initdb"), append(args, extra...)...)
@@ -139,7 +139,7 @@ func initdb(ctx context.Context, p Programs, who account, data string, extra ...
 	return nil
 }
 
-// logTail makes the end of a log readable in an error.
+// logTail returns the last 30 lines of a server log, for an error message.
 func logTail(file string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {

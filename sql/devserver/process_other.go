@@ -4,6 +4,6 @@ package devserver
 
 import "syscall"
 
-// dieWithUs does nothing here: these systems have no such signal. A server left behind by a killed process ends at
-// most a minute after the next StartTemporary has removed its folder, because it looks for its pid file that often.
+// dieWithUs does nothing, because these systems have no parent-death signal. A server left behind by a killed process checks its PID file
+// every minute, so it exits within a minute after the next StartTemporary removes its directory.
 func dieWithUs(*syscall.SysProcAttr, syscall.Signal) {}

@@ -92,7 +92,7 @@ func (s search) find(ctx context.Context) (Programs, error) {
 	}
 	missing.Looked = append(missing.Looked, "$PGBIN (not set)", "PATH: "+s.path)
 	for _, dir := range filepath.SplitList(s.path) {
-		// PATH often has links to a folder that holds more than the link's own.
+		// PATH often has only symlinks to some of the binaries, so resolve the real directory.
 		initdb, err := filepath.EvalSymlinks(filepath.Join(dir, "initdb"))
 		if err != nil {
 			continue
@@ -134,7 +134,7 @@ func (s search) find(ctx context.Context) (Programs, error) {
 
 var versionPattern = regexp.MustCompile(`\) ((\d+)\S*)`)
 
-// inspect asks the programs themselves for their version: a folder's name may not tell it.
+// inspect gets the version from the postgres binary, because the directory's name may not contain it.
 func inspect(dir string) (Programs, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 const (
 	folderPrefix = "pgqueue-"
 	lockName     = "lock"
-	// maxSocketPath is what the smallest sockaddr_un (macOS) takes, less the closing zero; Linux takes 107.
+	// maxSocketPath is the longest socket path on macOS, without the terminating NUL. Linux allows 107.
 	maxSocketPath = 103
 	portTries     = 5
 )
@@ -79,7 +79,7 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 	if s.lock, err = lockFolder(s.dir); err != nil {
 		return err
 	}
-	if s.who.other { // the account passes through; what is inside is closed to others
+	if s.who.other { // the account must traverse it; the subdirectories are private
 		if err := os.Chmod(s.dir, 0o711); err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 	if err := initdb(ctx, s.programs, s.who, s.dataDir(), "--no-sync"); err != nil {
 		return err
 	}
-	// GMT is the one time zone that needs no file of the machine.
+	// GMT is the only time zone that needs no time zone file.
 	all := map[string]string{
 		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "timezone": "GMT", "log_timezone": "GMT",
 	}
@@ -108,12 +108,12 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 	if err != nil {
 		return err
 	}
-	// A file of ours in front of the server's own, so that ALTER SYSTEM still has the last word.
+	// Use a separate file that includes the server's own, so that ALTER SYSTEM still overrides these settings.
 	text = "include 'data/postgresql.conf'\n" + text
 	if err := os.WriteFile(s.configFile(), []byte(text), 0o644); err != nil {
 		return err
 	}
-	if s.who.other { // whatever the umask is
+	if s.who.other { // the account must read it, regardless of the umask
 		if err := os.Chmod(s.configFile(), 0o644); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 			}
 		}
 		err = s.Start(ctx)
-		// Somebody else may take the port between our look and the server's start.
+		// Another process may take the port between freePort and the server's start.
 		if err == nil || !s.tcp || try == portTries || !strings.Contains(err.Error(), "Address already in use") {
 			break
 		}

@@ -11,7 +11,7 @@ var errUnsupported = errors.New("the development server needs a Unix system; set
 
 func fetch(context.Context) (Programs, error) { return Programs{}, errUnsupported }
 
-// Server exists here only so that callers compile.
+// Server exists on this system only so that callers compile.
 type Server struct{ URL, TCPURL string }
 
 // StartTemporary always fails on this system.
@@ -20,7 +20,7 @@ func StartTemporary(context.Context, Options) (*Server, error) { return nil, err
 // PID returns 0.
 func (s *Server) PID() int { return 0 }
 
-// LogFile returns nothing.
+// LogFile returns "".
 func (s *Server) LogFile() string { return "" }
 
 // Start always fails on this system.
@@ -35,7 +35,7 @@ func (s *Server) Restart(context.Context, StopMode) error { return errUnsupporte
 // Stop always fails on this system.
 func (s *Server) Stop(context.Context) error { return errUnsupported }
 
-// Handle exists here only so that callers compile.
+// Handle exists on this system only so that callers compile.
 type Handle struct{ URL, DataDir, LogFile string }
 
 // Open always fails on this system.
