@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// task is a task with its payload read.
+// task is a task row with its payload decoded.
 type task struct {
 	taskRow
 
@@ -33,7 +33,7 @@ type taskRow struct {
 	FinishedAt   time.Time
 }
 
-// settling is a write to a settled task, or one that settled it.
+// settling is an audit record of a write that finished a task, or that changed a finished one.
 type settling struct {
 	TaskID      uuid.UUID
 	FromStatus  string
@@ -53,7 +53,7 @@ type windowRow struct {
 	TaskID    uuid.UUID
 }
 
-// evidence is all there is to compare: the database, the producers' ledger and the workers' journals.
+// evidence holds everything that a check compares: the database's rows, the producers' ledger and the workers' journals.
 type evidence struct {
 	tasks    map[uuid.UUID]*task
 	settled  map[uuid.UUID][]settling
@@ -63,21 +63,21 @@ type evidence struct {
 	faults   []fault
 	ledger   *ledger
 
-	lockWaits int // of over a second, in the server's log
+	lockWaits int // waits of over a second, according to the server log
 	problems  []string
 }
 
-// verdict is what was found out by comparing.
+// verdict is the result of a check.
 type verdict struct {
 	counts
 
 	tasks                               int
 	successful, failed, lost, discarded int
 	settledOnce, ownOutcomeOnLost       int
-	unseen                              int // tasks whose producer never got their answer, and had no window key to ask again with
+	unseen                              int // tasks whose producer got no receipt, and had no window key to find them again
 	executions, doubles, atOnce         int
 	lockWaits                           int
-	explained                           map[string]int // double executions by the fault behind them
+	explained                           map[string]int // repeated executions, by the fault that explains them
 	problems                            []string
 }
 
@@ -85,7 +85,7 @@ func (e *evidence) problem(format string, args ...any) {
 	e.problems = append(e.problems, fmt.Sprintf(format, args...))
 }
 
-// check compares everything while no producer is at work and no task is pending.
+// check compares all evidence. No producer may be running and no task pending.
 func (c *conductor) check(ctx context.Context) error {
 	e, err := c.collect(ctx)
 	if err != nil {
@@ -164,7 +164,7 @@ func (c *conductor) collect(ctx context.Context) (*evidence, error) {
 	return e, err
 }
 
-// judge does all comparisons.
+// judge runs all comparisons.
 func (e *evidence) judge() verdict {
 	e.ledger.mu.Lock()
 	defer e.ledger.mu.Unlock()
@@ -239,7 +239,8 @@ func (e *evidence) judgeBooks(v *verdict) {
 	}
 }
 
-// judgeSettled looks that a task was settled exactly once. The one thing that may follow is the outcome of a LOST task's own execution.
+// judgeSettled checks that a task finished exactly once. The only write allowed afterwards is the late outcome of a LOST task's own
+// execution.
 func (e *evidence) judgeSettled(t *task, v *verdict) {
 	log := e.settled[t.ID]
 	switch t.Status {
@@ -299,7 +300,7 @@ func (e *evidence) judgeOutcome(t *task, executions []*execution) {
 	}
 }
 
-// judgeActiveKeys looks that no two tasks of one active key were pending at the same time.
+// judgeActiveKeys checks that no two tasks with the same active key were pending at the same time.
 func (e *evidence) judgeActiveKeys() {
 	byKey := make(map[string][]*task)
 	for _, t := range e.tasks {
@@ -318,7 +319,8 @@ func (e *evidence) judgeActiveKeys() {
 	}
 }
 
-// readServerLog finds what must never be in a server's log, whatever happens to it.
+// readServerLog reports errors that no fault can excuse: deadlocks, internal errors, corruption, unique violations, panics and failed
+// maintenance.
 func (e *evidence) readServerLog(text string) {
 	e.lockWaits += strings.Count(text, " still waiting for ")
 	for line := range strings.Lines(text) {

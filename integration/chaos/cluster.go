@@ -20,26 +20,26 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// durable makes what was committed survive, and puts the SQLSTATE and waits for locks into the log.
+// durable holds server settings that make commits survive a crash, and that log SQLSTATEs and lock waits.
 var durable = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 	"wal_level": "replica", "wal_keep_size": "256MB", "wal_retrieve_retry_interval": "200ms",
 	"log_lock_waits": "on", "log_line_prefix": "%m [%p] %a %e ", "max_connections": "150", "shared_buffers": "256MB",
 }
 
-// cluster is the server, and for a while its standby.
+// cluster is the primary server and, during a failover phase, its standby.
 type cluster struct {
 	programs devserver.Programs
 	settings map[string]string
-	logs     []string // of servers that are gone
+	logs     []string // logs of servers that have been removed
 
 	mu      sync.Mutex
 	primary *devserver.Server
 	standby *devserver.Server
-	pool    *pgxpool.Pool // to the primary, past all proxies
+	pool    *pgxpool.Pool // connects to the primary directly, bypassing the proxies
 }
 
-// startCluster starts a migrated server, with settings beside the usual ones and more SQL, if any.
+// startCluster starts and migrates a server. settings are added to durable, and more is optional SQL to run afterwards.
 func startCluster(ctx context.Context, settings map[string]string, more string) (*cluster, error) {
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *cluster) server(ctx context.Context) (*devserver.Server, error) {
 	return devserver.StartTemporary(ctx, devserver.Options{Programs: c.programs, TCP: true, Settings: c.settings})
 }
 
-// admin is a pool to whichever server is the primary. Its users live with errors while there is none.
+// admin returns a pool for the current primary. Callers must tolerate errors while there is none.
 func (c *cluster) admin() *pgxpool.Pool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +133,7 @@ func dataDirectory(ctx context.Context, url string) (string, error) {
 	return data, errors.Join(err, conn.Close(ctx))
 }
 
-// baseBackup fills the data folder of a server that is down, as the account that owns the folder.
+// baseBackup replaces the data directory of a stopped server with a copy of the primary. It runs as the directory's owner.
 func (c *cluster) baseBackup(ctx context.Context, data string) error {
 	entries, err := os.ReadDir(data)
 	if err != nil {
@@ -173,7 +173,7 @@ func (c *cluster) await(ctx context.Context, what, count string) error {
 	return fmt.Errorf("waited %s for %s", patience, what)
 }
 
-// failOver stops the primary without a checkpoint and promotes the standby. The proxies are the caller's to turn.
+// failOver stops the primary without a checkpoint and promotes the standby. The caller must repoint the proxies.
 func (c *cluster) failOver(ctx context.Context) error {
 	if err := c.primary.Halt(ctx, devserver.Immediate); err != nil {
 		return err
@@ -199,7 +199,7 @@ func (c *cluster) failOver(ctx context.Context) error {
 	return old.Stop(ctx)
 }
 
-// log returns what all servers have logged.
+// log returns the logs of all servers, including removed ones.
 func (c *cluster) log() ([]string, error) {
 	text, err := os.ReadFile(c.primary.LogFile())
 	return append(c.logs[:len(c.logs):len(c.logs)], string(text)), err

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cutter is a producer whose connection is lost at its COMMIT, each time on the side of it that was chosen, so that what its retry
-// must be answered is known: REUSED with the task of the lost answer, or CREATED when the COMMIT never came through.
+// cutter is a producer that loses its connection just before or just after the server receives its COMMIT. So the correct result of its
+// retry is known: REUSED with the original task if only the reply was lost, or CREATED if the COMMIT never arrived.
 type cutter struct {
 	producer
 
@@ -48,8 +48,8 @@ func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// loseCommit enqueues in a transaction and loses the COMMIT on its way to the server, or the answer to it. sent is false when the
-// connection was lost before that, and lost when the answer came in spite of all.
+// loseCommit enqueues in a transaction and drops either the COMMIT or its reply. sent is false if the connection failed before the COMMIT,
+// and lost is false if the reply arrived anyway.
 func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first uuid.UUID, sent, lost bool, err error) {
 	calling, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

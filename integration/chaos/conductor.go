@@ -24,18 +24,18 @@ const (
 	workers   = 6
 	producers = 6
 	cutters   = 2
-	// patience is how long nothing may move before the suite gives up.
+	// patience is how long the suite waits without progress before it gives up.
 	patience = 60 * time.Second
 )
 
-// round is what one round does.
+// round configures one pass through all phases.
 type round struct {
 	out   io.Writer
-	seed  uint64 // of the schedules of faults and requests
+	seed  uint64 // seeds the random faults and requests
 	plans []plan
 	keep  bool
 
-	// To see that the suite finds what is broken: settings of the server, and SQL that is run on the migrated database.
+	// Server settings, and SQL to run after migrating. Tests use them to break the queue and verify that the suite notices.
 	settings map[string]string
 	sabotage string
 }
@@ -52,13 +52,13 @@ type conductor struct {
 	slots     []*slot
 	producers []*producer
 	cutters   []*cutter
-	victims   []string // proxies for network faults
+	victims   []string // names of the proxies that network faults may hit
 	ledger    *ledger
 	faults    faultLog
 	pending   atomic.Int64
 
 	restarts    map[devserver.StopMode]int
-	synchronous int // tasks that were committed on two servers
+	synchronous int // tasks created while the standby was synchronous
 	checks      int
 	last        verdict
 
@@ -66,7 +66,7 @@ type conductor struct {
 	findings []string
 }
 
-// run runs a whole round. An error is the end of it before its time; what was found is in the summary either way.
+// run runs a whole round. An error means that it ended early. The summary has the findings either way.
 func (r round) run(ctx context.Context) (s summary, err error) {
 	c := &conductor{
 		round: r, began: time.Now(), proxies: newProxies(), ledger: newLedger(), restarts: make(map[devserver.StopMode]int),
@@ -109,7 +109,7 @@ func (r round) run(ctx context.Context) (s summary, err error) {
 	return c.summarize(), err
 }
 
-// cause is why the context ended, where that is behind the error.
+// cause returns the context's cause if the context has ended, since err is then only a consequence.
 func cause(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -177,7 +177,8 @@ func (c *conductor) newProducer(ctx context.Context, name string, source *reques
 	}, err
 }
 
-// heartbeat writes to the server all the time, past all proxies. What it notes is the server not answering for no reason of ours.
+// heartbeat writes to the server continuously, bypassing the proxies. It records a stall when the server is slow to respond, which can
+// happen without any injected fault.
 func (c *conductor) heartbeat(ctx context.Context) {
 	for last := time.Now(); sleep(ctx, 100*time.Millisecond); {
 		beating, cancel := context.WithTimeout(ctx, patience)
@@ -192,14 +193,14 @@ func (c *conductor) heartbeat(ctx context.Context) {
 	}
 }
 
-// watchConnecting notes a stall when a new session is slow to get its first result. On a busy machine that happens long before an
+// watchConnecting records a stall when a new session is slow to get its first result. On a busy machine that happens long before an
 // established session is slow, and a new worker's first heartbeat depends on it.
 func (c *conductor) watchConnecting(ctx context.Context) {
 	for sleep(ctx, 500*time.Millisecond) {
 		begun := time.Now()
 		conn, err := pgx.ConnectConfig(ctx, c.cluster.admin().Config().ConnConfig)
 		if err != nil {
-			continue // the server is down, which is a fault of its own
+			continue // the server is down, which is recorded as a separate fault
 		}
 		_, err = conn.Exec(ctx, firstCallSQL)
 		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(begun) > stallTicks {
@@ -216,7 +217,7 @@ func (c *conductor) watchPending(ctx context.Context) {
 	}
 }
 
-// drainWorkers ends all workers as an operator would.
+// drainWorkers shuts down all workers gracefully.
 func (c *conductor) drainWorkers() error {
 	failed := make([]error, len(c.slots))
 	var all sync.WaitGroup

@@ -21,7 +21,7 @@ func (x *execution) String() string {
 	return text + " to " + x.end.Format("15:04:05.000") + ", " + x.how
 }
 
-// byTask are all executions of each task, by lease number.
+// byTask returns the executions of each task, ordered by lease number.
 func (e *evidence) byTask() map[uuid.UUID][]*execution {
 	all := make(map[uuid.UUID][]*execution, len(e.tasks))
 	for _, x := range e.notes.executions {
@@ -33,8 +33,8 @@ func (e *evidence) byTask() map[uuid.UUID][]*execution {
 	return all
 }
 
-// judgeExecutions looks that no lease number was run twice, and that there is a fault behind every execution that was not the task's
-// last one and did not end as its handler wanted.
+// judgeExecutions checks that no lease number ran twice, and that a fault explains every execution that neither finished its task nor ended
+// as its handler intended.
 func (e *evidence) judgeExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	for id, executions := range all {
 		t := e.tasks[id]
@@ -72,8 +72,7 @@ func (e *evidence) judgeExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	}
 }
 
-// regular tells whether an execution is one that the queue promises: the one that settled the task, or one that ended as its handler
-// wanted, with another to follow.
+// regular reports whether an execution needs no fault to explain it: it finished the task, or its intended failure or snooze was stored.
 func (e *evidence) regular(t *task, x *execution) bool {
 	switch {
 	case x.lease == t.LeaseNumber && (t.Status == "SUCCESSFUL" || t.Status == "FAILED"):
@@ -93,7 +92,7 @@ func (e *evidence) endOf(t *task) time.Time {
 	return t.CreatedAt
 }
 
-// livedUntil is the end of an execution, or of its process.
+// livedUntil returns when an execution ended, or when its process was killed.
 func (e *evidence) livedUntil(x *execution) time.Time {
 	if !x.end.IsZero() {
 		return x.end
@@ -106,14 +105,14 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 	return x.begin
 }
 
-// byWeight are the kinds of faults in the order in which they are taken as the reason, where several are possible: those that hit one
-// process first. Brief stops and CPU overload excuse nothing, unless they cause a stall that is measured.
+// byWeight ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops and
+// CPU overload explain nothing, unless they cause a measured stall.
 var byWeight = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
 
-// behind names the fault that made an execution worthless: one that hit its worker at some time from the last renewal that the
-// execution can count on until the next one began.
+// behind returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease length
+// before the execution began and until.
 func (e *evidence) behind(x *execution, until time.Time) string {
 	best := len(byWeight)
 	for _, f := range e.faults {

@@ -27,8 +27,7 @@ const (
 	faultStall     = "machine or server stalled (not injected)"
 )
 
-// fault is something that was done to the system. Its scope is a process (w3.2), a slot with all its processes (w3), or empty for
-// everybody.
+// fault is an injected fault or an observed stall. Its scope is one process (w3.2), all processes of a slot (w3), or empty for everything.
 type fault struct {
 	kind, scope string
 	from, to    time.Time
@@ -38,7 +37,7 @@ func (f fault) hits(process string) bool {
 	return f.scope == "" || f.scope == process || strings.HasPrefix(process, f.scope+".")
 }
 
-// overlaps tells whether the fault, or what it left behind for the length of a lease, was there between from and to.
+// overlaps reports whether the fault was in effect between from and to. Its effects last for one lease length after it ends.
 func (f fault) overlaps(from, to time.Time) bool {
 	return !f.from.After(to) && !f.to.Add(lease).Before(from)
 }
@@ -60,12 +59,11 @@ func (l *faultLog) all() []fault {
 	return slices.Clone(l.faults)
 }
 
-// schedule spreads n faults over a phase at random times, and does them one after the other; what comes late is done late, never
-// left out.
+// schedule injects n faults sequentially, at random times within a phase. An overdue fault runs late and is never skipped.
 func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length time.Duration, n int, do func(random *rand.Rand) error) error {
 	at := make([]time.Duration, n)
 	for i := range at {
-		// One in each part of the time, so that they do not bunch.
+		// One fault in each of n equal intervals, so that they do not cluster.
 		at[i] = time.Duration((float64(i) + random.Float64()) / float64(n) * float64(length))
 	}
 	for _, d := range at {
@@ -79,7 +77,7 @@ func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length ti
 	return nil
 }
 
-// pick waits for a slot that no other fault is at, and reserves it.
+// pick waits for a slot without an active fault, and reserves it.
 func (c *conductor) pick(random *rand.Rand) *slot {
 	for {
 		if s := c.slots[random.IntN(len(c.slots))]; s.take() {
@@ -119,12 +117,12 @@ func (c *conductor) suspend(random *rand.Rand, kind string, meanwhile func(proce
 	return nil
 }
 
-// stopWorker stops a worker process past its lease, and until the others have taken over everything that it held.
+// stopWorker suspends a worker process until its lease has expired and all its tasks have been reclaimed.
 func (c *conductor) stopWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultStop, func(process string) {
 		sleep(ctx, lease+time.Duration(500+random.IntN(1500))*time.Millisecond)
 		for waiting := time.Now(); ; {
-			held, err := list[string](ctx, c.cluster.admin(), heldSQL, process) // it fails while the server is down
+			held, err := list[string](ctx, c.cluster.admin(), heldSQL, process) // fails while the server is down
 			if err == nil && len(held) == 0 || !sleep(ctx, 100*time.Millisecond) {
 				return
 			}
@@ -168,7 +166,7 @@ type backend struct {
 	Name string
 }
 
-// terminate ends a backend of a worker or a producer.
+// terminate terminates a random backend of a worker or producer.
 func (c *conductor) terminate(ctx context.Context, random *rand.Rand) error {
 	for ctx.Err() == nil {
 		admin := c.cluster.admin()
@@ -183,7 +181,7 @@ func (c *conductor) terminate(ctx context.Context, random *rand.Rand) error {
 				return nil
 			}
 		}
-		// The server may be away just now.
+		// The server may be down, so try again.
 		sleep(ctx, 100*time.Millisecond)
 	}
 	return nil

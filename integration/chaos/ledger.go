@@ -10,33 +10,33 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// counts are what the producers saw.
+// counts are the results that the producers saw.
 type counts struct {
 	offered, created, reused, refused   int
-	active, window, both                int // of reused
-	conflicts, composition              int // of refused
+	active, window, both                int // breakdown of reused
+	conflicts, composition              int // breakdown of refused
 	unanswered, maybe, races, recovered int
 }
 
-// windowNote is what producers know of a window key.
+// windowNote holds the results that producers saw for one window key.
 type windowNote struct {
-	task    uuid.UUID // of all answers; they must agree
+	task    uuid.UUID // the task that all replies must name
 	created int
-	maybe   int // calls that may have gone through although nobody got the answer
+	maybe   int // calls that got no reply but may have committed
 }
 
-// tryKey names one call with an active key alone, where each call may make a task of its own.
+// tryKey identifies one call of a request without a window key. Each such call may create its own task.
 type tryKey struct{ request, try int }
 
-// ledger keeps what producers saw. It is outside the database, as their own books would be.
+// ledger records the producers' results outside the database, so that it is independent evidence.
 type ledger struct {
 	mu sync.Mutex
 	counts
 	windows  map[string]*windowNote
-	tries    map[tryKey]uuid.UUID // the zero id: nobody got the answer
+	tries    map[tryKey]uuid.UUID // uuid.Nil if the call got no reply
 	created  map[uuid.UUID]int
 	answered map[uuid.UUID]struct{}
-	holders  map[uuid.UUID]string // active key that found the task
+	holders  map[uuid.UUID]string // the active key that matched each task
 	problems []string
 }
 
@@ -59,7 +59,7 @@ func (l *ledger) read() counts {
 	return l.counts
 }
 
-// tasks is how many tasks producers know that they made.
+// tasks returns how many tasks the producers know they created.
 func (l *ledger) tasks() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +79,7 @@ func (l *ledger) problem(format string, args ...any) {
 	l.problems = append(l.problems, fmt.Sprintf(format, args...))
 }
 
-// noAnswer records calls that ended without an answer. maybe: they may have been committed.
+// noAnswer records calls that got no reply. maybe means that they may have committed.
 func (l *ledger) noAnswer(requests []*request, maybe bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,7 +97,7 @@ func (l *ledger) noAnswer(requests []*request, maybe bool) {
 	}
 }
 
-// answer records the answer to a request. It is false when the request must be sent again.
+// answer records a request's outcome. It returns false if the request must be sent again.
 func (l *ledger) answer(r *request, o pgqueue.Outcome) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,7 +157,7 @@ func (l *ledger) answer(r *request, o pgqueue.Outcome) bool {
 	return true
 }
 
-// seen notes which task stands for a window key.
+// seen records the task that a window key returned, and reports a problem if that has changed.
 func (l *ledger) seen(r *request, task uuid.UUID) {
 	if r.work.Window == "" {
 		return

@@ -1,7 +1,7 @@
-// Command chaos runs worker processes and producers on PostgreSQL servers of its own, and takes away one thing after the other:
-// workers are killed and stopped, the CPU overloaded, backends terminated, servers restarted without a checkpoint, connections cut, delayed and
-// blackholed before and after COMMIT, and the primary lost to a standby. In between, what producers and workers noted outside the
-// database is compared with what is in it: no task lost, none settled twice, and no execution too many that no fault explains.
+// Command chaos runs workers and producers on temporary PostgreSQL servers and injects faults. It kills and suspends workers, overloads the
+// CPU, terminates backends, restarts servers without a checkpoint, cuts, delays and blackholes connections before and after COMMIT, and
+// fails over to a standby. After each phase it compares the database with what producers and workers recorded outside it: no task may be
+// lost or finish twice, and a fault must explain every extra execution.
 package main
 
 import (
@@ -66,7 +66,7 @@ func parse(args []string) (options, error) {
 	return o, nil
 }
 
-// errFound is the error of a run that found something.
+// errFound is returned if a run has findings.
 var errFound = errors.New("something was found, see above")
 
 func run(ctx context.Context, args []string) error {

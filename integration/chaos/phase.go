@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// plan is what a phase does. The numbers are met however slow the machine is; the length is what they are spread over.
+// plan lists the tasks and faults of a phase. They are spread over length, but the counts are always reached, however slow the machine is.
 type plan struct {
 	name                       string
 	tasks                      int
@@ -22,8 +22,8 @@ type plan struct {
 	cutCommits, failover       bool
 }
 
-// No backend is terminated around a failover: one that ends while it waits for the standby has committed all the same, others see
-// what the standby may not have, and then a promotion takes back what was seen. That is PostgreSQL's, and nothing to look for here.
+// No backend is terminated during the failover phase. A backend that is terminated while it waits for the standby has already committed
+// locally, so other sessions can see data that a promotion then loses. That is PostgreSQL's behavior, not a fault of the queue.
 var plans = []plan{
 	{name: "kills and stops", tasks: 10200, length: 15 * time.Second, kills: 10, stops: 5},
 	{name: "overload", tasks: 5000, length: 12 * time.Second, stops: 2, pauses: 30, overloads: 3},
@@ -33,18 +33,18 @@ var plans = []plan{
 	{name: "failover", tasks: 10200, length: 16 * time.Second, kills: 6, stops: 2, failover: true},
 }
 
-// phase paces the producers while the faults of a plan are done.
+// phase paces the producers while the faults of a plan are injected.
 type phase struct {
 	plan
 
 	begin   time.Time
-	before  int // tasks there were
+	before  int // tasks created before this phase
 	tasks   func() int
 	pending func() int
-	faulted chan struct{} // closed when all faults are done
+	faulted chan struct{} // closed when all faults have been injected
 }
 
-// goesOn tells whether there is anything left to do.
+// goesOn reports whether the phase still has faults to inject or tasks to create.
 func (ph *phase) goesOn(ctx context.Context) bool {
 	select {
 	case <-ph.faulted:
@@ -54,12 +54,12 @@ func (ph *phase) goesOn(ctx context.Context) bool {
 	}
 }
 
-// allow waits until a producer may go on, so that the tasks are spread over the phase. It is false at the end.
+// allow blocks until a producer may enqueue again, which spreads the tasks over the phase. It returns false when the phase is over.
 func (ph *phase) allow(ctx context.Context) bool {
 	for ph.goesOn(ctx) {
 		due := float64(ph.plan.tasks) * float64(time.Since(ph.begin)) / float64(ph.length)
 		if over := float64(ph.plan.tasks); due > over {
-			due = over + (due-over)/4 // a trickle for what faults are left
+			due = over + (due-over)/4 // past the planned end, continue at 25% of the rate for the remaining faults
 		}
 		made := ph.tasks() - ph.before
 		if float64(made) < due && ph.pending() < maxPending {
@@ -70,7 +70,7 @@ func (ph *phase) allow(ctx context.Context) bool {
 	return false
 }
 
-// runPhase lets producers produce while the faults of the plan are injected, waits until all tasks are settled, and checks.
+// runPhase runs the producers while it injects the plan's faults, waits until all tasks have finished, and checks the result.
 func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
 	fmt.Fprintf(c.out, "%s  phase %d: %s\n", c.elapsed(), number+1, p.name)
 	ph := &phase{
@@ -105,7 +105,7 @@ func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
 		restarts++
 		return c.restart(ctx, restarts)
 	})
-	for stream := range uint64(2) { // faults of the network take long, so two of them at a time
+	for stream := range uint64(2) { // network faults are slow, so run two at a time
 		inject(5+stream, p.network, func(_ context.Context, random *rand.Rand) error { return c.networkFault(random) })
 	}
 	if p.failover {
@@ -131,8 +131,8 @@ func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
 	return c.check(ctx)
 }
 
-// restart takes the server down under load, and up again: without a checkpoint, every second time after all leases have ended, and
-// every third time as an operator would.
+// restart restarts the server under load. Every third restart is a clean shutdown. The others skip the checkpoint, and the even-numbered
+// ones among them stay down until all leases have expired.
 func (c *conductor) restart(ctx context.Context, number int) error {
 	mode, down := devserver.Immediate, time.Duration(0)
 	if number%3 == 0 {
@@ -154,7 +154,7 @@ func (c *conductor) restart(ctx context.Context, number int) error {
 	return nil
 }
 
-// failOver makes a synchronous standby, lets commits wait for it for a while, and then loses the primary.
+// failOver adds a synchronous standby, lets it replicate for a while, and then stops the primary and promotes the standby.
 func (c *conductor) failOver(ctx context.Context) error {
 	if err := c.cluster.makeStandby(ctx); err != nil {
 		return fmt.Errorf("make a standby: %w", err)
@@ -178,7 +178,7 @@ func (c *conductor) failOver(ctx context.Context) error {
 	return nil
 }
 
-// drain waits until no task is pending. It gives up when nothing moves any more.
+// drain waits until no task is pending. It gives up after patience without progress.
 func (c *conductor) drain(ctx context.Context) error {
 	last, moved := -1, time.Now()
 	for quiet := 0; quiet < 3; {
@@ -206,7 +206,7 @@ func (c *conductor) drain(ctx context.Context) error {
 	return nil
 }
 
-// group runs functions until all are done, or one fails and ends the context of all.
+// group runs functions concurrently. The first error cancels the context of all of them.
 type group struct {
 	ctx  context.Context
 	fail context.CancelCauseFunc

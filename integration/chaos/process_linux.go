@@ -2,7 +2,7 @@ package main
 
 import "syscall"
 
-// dieWithUs puts workers into a group of their own and makes the kernel kill them with the suite, stopped ones too.
+// dieWithUs puts a worker in its own process group, and makes the kernel kill it when the suite exits, even if it is suspended.
 func dieWithUs() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -4,5 +4,5 @@ package main
 
 import "syscall"
 
-// dieWithUs puts workers into a group of their own. They end with the suite because their standard input does.
+// dieWithUs puts a worker in its own process group. It exits with the suite because its stdin closes.
 func dieWithUs() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

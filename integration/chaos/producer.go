@@ -23,7 +23,7 @@ const (
 	maxPending  = 4000
 )
 
-// request is one thing that a producer wants to have enqueued, once.
+// request is one logical enqueue, which a producer retries until it gets a reply.
 type request struct {
 	work        work
 	maxAttempts int
@@ -41,12 +41,12 @@ func (r *request) make() (pgqueue.Request, error) {
 	return q, err
 }
 
-// requests makes the requests of all producers.
+// requests generates the requests of all producers.
 type requests struct {
 	last atomic.Int64
 
 	mu     sync.Mutex
-	recent []*request // with window keys, to be delivered again
+	recent []*request // requests with window keys, for redelivery
 }
 
 const recent = 2000
@@ -74,7 +74,7 @@ func (q *requests) next(random *rand.Rand) *request {
 	return r
 }
 
-// fresh makes a request without keys: what its handler will do.
+// fresh returns a new request without keys, with random handler behavior.
 func (q *requests) fresh(random *rand.Rand) *request {
 	r := &request{work: work{Request: int(q.last.Add(1)), Milliseconds: random.IntN(4)}, maxAttempts: 10}
 	switch n := random.IntN(1000); {
@@ -92,7 +92,7 @@ func (q *requests) fresh(random *rand.Rand) *request {
 		r.work.Failures, r.maxAttempts = 2, 2
 	case n < 65:
 		r.work.Snooze = true
-	case n < 85: // cannot be given to another worker when its own is lost
+	case n < 85: // a single attempt, so the task is LOST if its worker dies
 		r.work.Milliseconds, r.maxAttempts, r.work.Deaf = 300+random.IntN(2500), 1, random.IntN(2) == 0
 	}
 	return r
@@ -108,7 +108,7 @@ func (q *requests) remember(r *request) {
 	}
 }
 
-// again returns a request that some producer made before, now and then with another content.
+// again returns a copy of a recent request, in 10% of cases with a changed payload.
 func (q *requests) again(random *rand.Rand) *request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -120,7 +120,7 @@ func (q *requests) again(random *rand.Rand) *request {
 	return &r
 }
 
-// producer delivers requests, and each until it has an answer.
+// producer sends requests, and retries each until it gets a reply.
 type producer struct {
 	name   string
 	client *pgqueue.Client
@@ -130,7 +130,7 @@ type producer struct {
 	random *rand.Rand
 }
 
-// produce delivers until the phase is over.
+// produce sends single requests and batches until the phase is over.
 func (p *producer) produce(ctx context.Context, ph *phase) error {
 	for ph.allow(ctx) {
 		size := 1
@@ -148,7 +148,7 @@ func (p *producer) produce(ctx context.Context, ph *phase) error {
 	return nil
 }
 
-// deliver sends requests again and again until all are answered, and returns the last answers. An error ends the run.
+// deliver retries requests until each has a reply, and returns the outcomes of the last call. An error ends the run.
 func (p *producer) deliver(ctx context.Context, open []*request) (answers []pgqueue.Outcome, err error) {
 	p.ledger.offer(len(open))
 	for len(open) > 0 {
@@ -172,8 +172,8 @@ func (p *producer) deliver(ctx context.Context, open []*request) (answers []pgqu
 	return answers, nil
 }
 
-// later is the request for its next try. Under a window key it is the same; with an active key alone the payload tells the tries
-// apart, because each of them may have made a task.
+// later returns the request for its next try. With a window key it is unchanged. Otherwise each try may create a task, so the payload
+// numbers the tries.
 func (p *producer) later(r *request) *request {
 	if r.work.Window != "" {
 		return r
@@ -183,7 +183,7 @@ func (p *producer) later(r *request) *request {
 	return &next
 }
 
-// send makes one call. An error is the end of a call without an answer; maybe tells that it may have been committed.
+// send makes one call. An error means that it got no reply, and maybe then reports whether it may have committed.
 func (p *producer) send(ctx context.Context, batch []*request) (answers []pgqueue.Outcome, maybe bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -227,10 +227,10 @@ func (p *producer) sendTx(ctx context.Context, call pgqueue.Request) (receipt pg
 func rollback(ctx context.Context, tx pgx.Tx) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()
-	_ = tx.Rollback(ctx) // a connection that fails here is closed, which rolls back too
+	_ = tx.Rollback(ctx) // if this fails, the connection is closed, which also rolls back
 }
 
-// mayHaveBeenCommitted is false only where the call cannot have reached the server, or the server has refused it.
+// mayHaveBeenCommitted is false only if the call cannot have reached the server, or the server rejected it.
 func mayHaveBeenCommitted(err error) bool {
 	var connecting *pgconn.ConnectError
 	var server *pgconn.PgError

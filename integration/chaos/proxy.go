@@ -16,14 +16,14 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// proxies stand between each producer or worker slot and the server.
+// proxies holds one TCP proxy per producer and worker slot, for injecting network faults.
 type proxies struct {
 	api  *toxiproxy.ApiServer
 	all  map[string]*toxiproxy.Proxy
 	list []*toxiproxy.Proxy
 
 	mu   sync.Mutex
-	busy map[string]bool // a fault is under way
+	busy map[string]bool // a fault is in progress
 }
 
 func newProxies() *proxies {
@@ -33,10 +33,10 @@ func newProxies() *proxies {
 	}
 }
 
-// add starts a proxy and returns the URL of the server behind it.
+// add starts a proxy and returns the database URL that goes through it.
 func (p *proxies) add(name, upstream string) (string, error) {
 	for range 100 {
-		// Below the ports that the system gives to clients, so that nobody takes it while a failover has the proxy closed.
+		// Stay below the ephemeral port range, so that no client socket takes the port while a failover has the proxy closed.
 		listen := net.JoinHostPort("127.0.0.1", strconv.Itoa(20000+rand.IntN(12000)))
 		proxy := toxiproxy.NewProxy(p.api, name, listen, upstream)
 		if err := proxy.Start(); err != nil {
@@ -49,7 +49,7 @@ func (p *proxies) add(name, upstream string) (string, error) {
 	return "", errors.New("no free port for a proxy")
 }
 
-// take picks one of the names that no other fault is at, and reserves it.
+// take reserves one of the named proxies that has no active fault.
 func (p *proxies) take(random *rand.Rand, names []string) *toxiproxy.Proxy {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +67,7 @@ func (p *proxies) free(name string) {
 	delete(p.busy, name)
 }
 
-// repoint sends all that connects from now on to another server, and cuts what is connected.
+// repoint closes all connections and directs new ones to another server.
 func (p *proxies) repoint(upstream string) error {
 	for _, proxy := range p.list {
 		proxy.Stop()
@@ -97,7 +97,7 @@ const (
 	downstream = "downstream" // from the server to the client
 )
 
-// trouble is a toxic, in toxiproxy's words.
+// trouble adds a fault to a proxy. Toxiproxy calls it a toxic.
 func trouble(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove func() error, err error) {
 	toxic, err := proxy.Toxics.AddToxicJson(strings.NewReader(fmt.Sprintf(
 		`{"type": %q, "name": "%s_%s", "stream": %q, "attributes": {%s}}`, kind, kind, direction, direction, attributes)))
@@ -107,8 +107,8 @@ func trouble(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove
 	return func() error { return proxy.Toxics.RemoveToxic(context.Background(), toxic.Name) }, nil
 }
 
-// blackhole lets nothing through in one direction. Requests that do not reach the server are lost before their COMMIT, answers that
-// do not reach the client after it. Removing it closes the connections.
+// blackhole drops all data in one direction. Upstream, a call is lost before its COMMIT; downstream, its reply is lost after the COMMIT.
+// Removing it closes the connections.
 func blackhole(proxy *toxiproxy.Proxy, direction string) (remove func() error, err error) {
 	return trouble(proxy, "timeout", direction, `"timeout": 0`)
 }
@@ -121,7 +121,7 @@ func delay(proxy *toxiproxy.Proxy, direction string, milliseconds int) (remove f
 	return trouble(proxy, "latency", direction, fmt.Sprintf(`"latency": %d, "jitter": %d`, milliseconds, milliseconds/2))
 }
 
-// networkFault does something to the connections of one producer or worker slot.
+// networkFault cuts, delays or blackholes the connections of one producer or worker slot.
 func (c *conductor) networkFault(random *rand.Rand) error {
 	proxy := c.proxies.take(random, c.victims)
 	defer c.proxies.free(proxy.Name)

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// How an execution ended, as its worker noted it.
+// How an execution ended, as recorded in its worker's journal.
 const (
 	endedOK     = "ok"
 	endedFail   = "fail"
@@ -22,8 +22,9 @@ const (
 	endedBroken = "broken" // its context ended
 )
 
-// journal is what a worker process notes outside the database, one write(2) for each line, so that nothing is lost when the process
-// is killed. Lines: B time task lease-number, E time task lease-number how, T from to (the process did not run in between).
+// journal is a worker process's log of its executions, kept outside the database. Each line is one write(2), so none is lost if the process
+// is killed. The lines are "B time task lease-number" for a beginning, "E time task lease-number how" for an end, and "T from to" for a
+// time in which the process did not run.
 type journal struct {
 	mu   sync.Mutex
 	file *os.File
@@ -62,7 +63,7 @@ type execution struct {
 	lease   int
 	process string
 	begin   time.Time
-	end     time.Time // zero when the process did not live to note it
+	end     time.Time // zero if the process died first
 	how     string
 }
 
@@ -71,7 +72,7 @@ type execKey struct {
 	lease int
 }
 
-// notes are the journals of all workers.
+// notes holds the parsed journals of all workers.
 type notes struct {
 	executions []*execution
 	stalls     []fault
@@ -101,7 +102,7 @@ func (n *notes) read(process string, text []byte) error {
 	for len(text) > 0 {
 		line, rest, whole := bytes.Cut(text, []byte("\n"))
 		if !whole {
-			break // being written
+			break // the last line is still being written
 		}
 		text = rest
 		f := strings.Fields(string(line))

@@ -11,10 +11,10 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// summary is what was done and found, in one round or in all.
+// summary counts the faults and findings of one round, or of all.
 type summary struct {
 	seconds float64
-	broken  bool // a round ended before its time
+	broken  bool // a round ended early
 	verdict
 
 	faults              map[string]int
@@ -50,7 +50,7 @@ func (c *conductor) summarize() summary {
 	return s
 }
 
-// add sums up rounds.
+// add merges another round's summary into s.
 func (s *summary) add(o summary) {
 	s.seconds += o.seconds
 	s.immediate += o.immediate
@@ -86,7 +86,7 @@ func (s *summary) add(o summary) {
 // mostShown is how many findings are printed.
 const mostShown = 40
 
-// write prints the table and the last line.
+// write prints the table, the findings and a one-line summary.
 func (s summary) write(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(what string, n any, format string, args ...any) {
@@ -124,7 +124,7 @@ func (s summary) write(out io.Writer) {
 	row("waits for locks", s.lockWaits, "of over a second; the server's log names the sessions")
 	row("checks", s.checks, "of everything, with check_invariants()")
 	row("findings", len(s.findings), "")
-	_ = t.Flush() // to a terminal or a pipe
+	_ = t.Flush() // a failed write to the output cannot be reported
 	for i, f := range s.findings {
 		if i == mostShown {
 			fmt.Fprintf(out, "  and %d more\n", len(s.findings)-i)

@@ -1,6 +1,6 @@
-// Package interleave runs the steps of several database sessions in given orders, in the way of PostgreSQL's own
-// isolation tester. An order says which step must block and which later step frees it. Blocking is read from the
-// server's lock table, never guessed from time: a test passes as fast as the server allows.
+// Package interleave runs the steps of several database sessions in given orders, like PostgreSQL's isolation tester. An order states which
+// step must block and which later step unblocks it. Blocking is read from the server's lock table and never inferred from timing, so tests
+// need no sleeps.
 //
 //	interleave.Run(t, interleave.Spec{
 //		Setup:    []string{"create table public.t (id int primary key)"},
@@ -30,10 +30,10 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// Isolation is a transaction isolation level, as SQL writes it.
+// Isolation is a transaction isolation level, spelled as in SQL.
 type Isolation string
 
-// The levels. The empty one leaves the database's default.
+// The isolation levels. Default keeps the database's setting.
 const (
 	Default        Isolation = ""
 	ReadCommitted  Isolation = "read committed"
@@ -41,7 +41,7 @@ const (
 	Serializable   Isolation = "serializable"
 )
 
-// AllLevels is for Spec.Isolations.
+// AllLevels lists every isolation level, for Spec.Isolations.
 var AllLevels = []Isolation{ReadCommitted, RepeatableRead, Serializable}
 
 // Spec is a set of sessions and the orders to run their steps in. Each order runs in a database of its own.
@@ -52,15 +52,15 @@ type Spec struct {
 	Sessions []Session
 	// Orders to run; each is a subtest.
 	Orders []Order
-	// Isolations run all orders once for each level, which sessions without a level of their own take.
+	// Isolations runs all orders once per level. Sessions without their own level use that one.
 	Isolations []Isolation
-	// Database tunes the databases.
+	// Database holds the options for each order's database.
 	Database []pgtest.Option
-	// After runs after the last step of every order, before the After of the order.
+	// After runs after the last step of every order, before that order's own After.
 	After func(t testing.TB, state *State)
 }
 
-// Session is one connection and the steps it can do.
+// Session is one connection and its steps.
 type Session struct {
 	Name string
 	// Isolation becomes default_transaction_isolation of the session.
@@ -72,7 +72,7 @@ type Session struct {
 	Steps []Step
 }
 
-// Step is a statement, or a function for what needs more than one.
+// Step is one statement, or a function if it needs several.
 type Step struct {
 	Name string // unique in the whole Spec
 	SQL  string
@@ -83,36 +83,35 @@ type Step struct {
 
 // Order is one interleaving.
 type Order struct {
-	// Name of the subtest; empty takes the names of the steps.
+	// Name is the subtest's name. It defaults to the names of the steps.
 	Name  string
 	Steps []At
 	// After runs when all steps are done.
 	After func(t testing.TB, state *State)
 }
 
-// At is a step at its place in an order, with what must come of it there.
+// At is a step's position in an order, with its expected result there.
 type At struct {
 	Step string
-	// Blocks means that the step must wait for a lock. A later place names it in Unblocks; its result is checked then.
+	// Blocks means that the step must wait for a lock. Its result is checked when a later step names it in Unblocks.
 	Blocks bool
-	// Unblocks names the blocked steps that must end because of this one.
+	// Unblocks names the blocked steps that must finish because of this one.
 	Unblocks []string
 	// Error is the SQLSTATE that the step must fail with; empty means success.
 	Error string
 	// ErrorAt replaces Error at some levels; an empty string there means success.
 	ErrorAt map[Isolation]string
-	// Rows are the rows that SQL must return, columns in text form with "|" between, NULL as "NULL". Nil checks nothing.
+	// Rows are the rows that SQL must return, as text with "|" between columns and "NULL" for NULL. Nil checks nothing.
 	Rows []string
 	// RowsAt replaces Rows at some levels.
 	RowsAt map[Isolation][]string
 	// Tag is the command tag that SQL must end with, like "UPDATE 0". Empty checks nothing.
 	Tag string
-	// Patience bounds a wait for a lock that ends by itself, as by lock_timeout, in a step that is not meant to block.
-	// Zero means pgtest.Patience.
+	// Patience limits a lock wait that should end by itself, as through lock_timeout, in a step without Blocks. Zero means pgtest.Patience.
 	Patience time.Duration
 }
 
-// Result is what came of a step.
+// Result is the outcome of a step.
 type Result struct {
 	Rows     []string
 	Tag      string
@@ -120,7 +119,7 @@ type Result struct {
 	SQLState string
 }
 
-// State is what After functions see.
+// State is passed to the After functions.
 type State struct {
 	DB *pgtest.DB
 	// Conn is a connection outside of the sessions.
@@ -166,7 +165,7 @@ func (o Order) name() string {
 	return strings.Join(names, ", ")
 }
 
-// check finds mistakes in the data itself, which would otherwise look like the server's.
+// check validates the spec, so that a mistake in a test is not taken for server behavior.
 func (s Spec) check() error {
 	known := map[string]string{}
 	for _, session := range s.Sessions {
@@ -192,7 +191,7 @@ func (s Spec) check() error {
 }
 
 func (o Order) check(sessionOf map[string]string) error {
-	done, blocked := map[string]bool{}, map[string]string{} // blocked: session to step
+	done, blocked := map[string]bool{}, map[string]string{} // blocked maps a session to its blocked step
 	for _, at := range o.Steps {
 		session, known := sessionOf[at.Step]
 		switch {

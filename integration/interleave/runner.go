@@ -17,7 +17,7 @@ import (
 
 const lookEvery = 2 * time.Millisecond
 
-// runner is one order under way.
+// runner executes one order.
 type runner struct {
 	t       testing.TB
 	ctx     context.Context
@@ -46,7 +46,7 @@ func RunOrder(t testing.TB, spec Spec, order Order, level Isolation) {
 			Isolation: level, Results: map[string]Result{},
 		},
 	}
-	// Also on failure no step may outlive the test: cancelled, it gives its result.
+	// No step may outlive the test, even after a failure, so cancel the blocked ones and wait for them.
 	defer func() {
 		cancel()
 		for _, p := range r.pending {
@@ -110,7 +110,7 @@ func (r *runner) step(at At) {
 		i := slices.IndexFunc(r.pending, func(p *pending) bool { return p.at.Step == name })
 		r.awaitFreed(r.pending[i], at.Step)
 	}
-	// The others must still wait: a lock that is gone wakes its waiter at once.
+	// The other steps must still be blocked. A released lock wakes its waiter immediately, so this check is not premature.
 	for _, other := range slices.Clone(r.pending) {
 		if other != p {
 			r.awaitBlocked(other)
@@ -122,7 +122,7 @@ func (r *runner) start(at At) *pending {
 	p := &pending{at: at, conn: r.conns[at.Step], result: make(chan Result, 1)}
 	step := r.steps[at.Step]
 	go func() {
-		// Whatever happens in Do, Goexit of a t.FailNow included, the step ends with a result.
+		// Always send a result, even if Do calls t.FailNow, which exits the goroutine.
 		result := Result{Err: errors.New("the step ended without returning")}
 		defer func() { p.result <- result }()
 		result = perform(r.ctx, p.conn, step)
@@ -144,7 +144,7 @@ func perform(ctx context.Context, conn *pgx.Conn, step Step) Result {
 	return result
 }
 
-// query takes the rows as the text that the server writes, so that no type needs to be known here.
+// query reads rows in the server's text format, so that it works for every type.
 func query(ctx context.Context, conn *pgx.Conn, step Step) ([]string, string, error) {
 	rows, err := conn.Query(ctx, step.SQL, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, step.Args...)...)
 	if err != nil {
@@ -185,8 +185,8 @@ func (r *runner) awaitBlocked(p *pending) {
 	}
 }
 
-// awaitDone returns when the step has ended. A wait for a lock is given some patience: nobody else moves meanwhile, so
-// only the server can end it, as the deadlock detector and lock_timeout do.
+// awaitDone waits until the step has finished. It tolerates a lock wait for a limited time: no other step runs meanwhile, so only the
+// server can end it, through the deadlock detector or lock_timeout.
 func (r *runner) awaitDone(p *pending) {
 	r.t.Helper()
 	patience := p.at.Patience
@@ -216,7 +216,7 @@ func (r *runner) awaitDone(p *pending) {
 	}
 }
 
-// awaitFreed returns when a blocked step has ended because of another.
+// awaitFreed waits for a blocked step to finish after the step named by has unblocked it.
 func (r *runner) awaitFreed(p *pending, by string) {
 	r.t.Helper()
 	timer := time.NewTimer(pgtest.Patience)
@@ -244,7 +244,7 @@ func (r *runner) forget(p *pending) {
 	r.pending = slices.DeleteFunc(r.pending, func(other *pending) bool { return other == p })
 }
 
-// finish compares a result with what the order says. A difference ends the test: later steps would only add noise.
+// finish compares a result with the order's expectation. A mismatch is fatal, because later steps would only add noise.
 func (r *runner) finish(p *pending, result Result) {
 	r.t.Helper()
 	r.forget(p)

@@ -1,5 +1,5 @@
-// Package mutation breaks the queue's functions on purpose, one small slip at a time, to see that the tests notice. The slips are
-// made in the test databases only: nothing here touches a file.
+// Package mutation introduces deliberate bugs into the queue's functions, one at a time, to verify that the tests detect them. It changes
+// only the test databases, never a file.
 package mutation
 
 import (
@@ -14,17 +14,17 @@ import (
 // Env names the mutation that a test binary applies to its databases.
 const Env = "PGQUEUE_TEST_MUTATION"
 
-// Edit replaces a fragment in the definition of a function, as pg_get_functiondef gives it.
+// Edit replaces a fragment of a function's definition, as printed by pg_get_functiondef.
 type Edit struct {
 	Function string
 	Old, New string
 }
 
-// Mutation is one slip.
+// Mutation is one deliberate bug.
 type Mutation struct {
 	Name  string
 	Edits []Edit
-	// Tests that should notice, as a pattern for go test -run.
+	// Tests is a go test -run pattern for the tests that should detect it.
 	Tests string
 }
 
@@ -42,7 +42,7 @@ func FromEnv(ctx context.Context, conn *pgx.Conn) error {
 	return fmt.Errorf("%s: there is no mutation %q", Env, name)
 }
 
-// ApplyError tells that a mutation does not fit the functions any more.
+// ApplyError starts the error message for a mutation that no longer matches the functions.
 const ApplyError = "mutation not applied"
 
 func (m Mutation) apply(ctx context.Context, conn *pgx.Conn) error {

@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// blockedOnNode is what Look asks where the rows are on other nodes. There a process is known by the number of its session on the coordinator: that of
-// the node, followed by ten digits for the process id.
+// blockedOnNode is Look's query on Citus, where lock waits happen on other nodes. They are reported by the global PID of the coordinator's
+// session: the node ID followed by ten digits of process ID.
 const blockedOnNode = `
 	select true, coalesce(b.pids <> '{}', false), b.pids, coalesce(a.state, '')
 	from pg_catalog.pg_stat_activity a
@@ -34,11 +34,11 @@ func OnNode(node gen.NodeAddress) ConnOption {
 	}
 }
 
-// citusNodes are the URLs of the workers of the cluster that a database of its coordinator knows.
+// citusNodes returns the URLs of the worker nodes that are registered in a coordinator's database.
 func citusNodes(ctx context.Context, coordinator string) ([]string, error) {
 	address, err := url.Parse(coordinator)
 	if err != nil {
-		return nil, errors.New("it is no URL") // without its text, which may hold a password
+		return nil, errors.New("it is no URL") // omits the URL, which may contain a password
 	}
 	conn, err := pgx.Connect(ctx, coordinator)
 	if err != nil {
@@ -59,7 +59,7 @@ func citusNodes(ctx context.Context, coordinator string) ([]string, error) {
 	return nodes, errors.Join(err, conn.Close(ctx))
 }
 
-// onCitus makes a cluster of the template databases on all nodes, and spreads over it what migrate makes.
+// onCitus wraps migrate so that it first joins the template databases of all nodes into a cluster, and afterwards distributes the tables.
 func onCitus(nodes []string, migrate func(context.Context, *pgx.Conn) error) func(context.Context, *pgx.Conn) error {
 	if migrate == nil {
 		migrate = sql.Migrate

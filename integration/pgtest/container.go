@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// dataMount is where no version of the image has a volume.
+	// dataMount is a path at which no version of the image declares a volume.
 	dataMount = "/pgqueue-test"
 	port      = "5432/tcp"
 
@@ -36,12 +36,12 @@ const (
 	ryukEnv = "TESTCONTAINERS_RYUK_DISABLED"
 )
 
-// docker is a daemon that has answered.
+// docker is a client of a daemon that has responded.
 type docker struct{ *client.Client }
 
 func connectDocker(ctx context.Context) (d docker, err error) {
 	log.SetDefault(log.NewNoopLogger())
-	// Ryuk is one more image to pull, and tether does its job.
+	// Ryuk would be another image to pull, and tether already removes the container.
 	if os.Getenv(ryukEnv) == "" {
 		if err := os.Setenv(ryukEnv, "true"); err != nil {
 			return docker{}, err
@@ -143,7 +143,7 @@ func serverCommand() []string {
 	return command
 }
 
-// publishedAt returns the host at which published ports are found. If that is this machine, the binding keeps them on loopback.
+// publishedAt returns the host that has the published ports. If that is this machine, the binding keeps them on loopback.
 func publishedAt(ctx context.Context) (host string, binding network.PortBinding, err error) {
 	provider, err := testcontainers.NewDockerProvider()
 	if err != nil {
@@ -156,7 +156,8 @@ func publishedAt(ctx context.Context) (host string, binding network.PortBinding,
 	return host, binding, errors.Join(err, provider.Close())
 }
 
-// tether stops the container when the returned connection closes. The operating system closes it if the tests panic, time out or are killed.
+// tether stops the container when the returned connection closes. The operating system closes it if the tests panic, time out or are
+// killed.
 func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult, error) {
 	watchdog, err := d.ExecCreate(ctx, id, client.ExecCreateOptions{
 		AttachStdin: true, AttachStdout: true,

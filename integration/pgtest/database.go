@@ -15,25 +15,25 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// DB is a database of one test. It goes when the test ends, with all sessions on it.
+// DB is one test's database. It is dropped when the test ends, and its sessions are terminated.
 type DB struct {
 	Name    string
 	address *url.URL
 }
 
-// Option tunes a database.
+// Option configures a database.
 type Option struct{ isolation string }
 
-// WithIsolation sets default_transaction_isolation for all sessions on the database; it wins over PGQUEUE_TEST_ISOLATION.
+// WithIsolation sets default_transaction_isolation for all sessions on the database. It overrides PGQUEUE_TEST_ISOLATION.
 func WithIsolation(level string) Option { return Option{isolation: level} }
 
-// New makes a database with the schema of Options.Migrate.
+// New creates a database with the schema of Options.Migrate.
 func New(t testing.TB, options ...Option) *DB {
 	t.Helper()
 	return tune(t, pgqueuetest.URL(t), options)
 }
 
-// Empty makes a database with nothing in it, for tests of the migrations themselves.
+// Empty creates an empty database, for tests of the migrations themselves.
 func Empty(t testing.TB) *DB {
 	t.Helper()
 	return tune(t, pgqueuetest.EmptyURL(t), nil)
@@ -70,11 +70,11 @@ func parse(t testing.TB, address string) *url.URL {
 	return parsed
 }
 
-// URL names the database for any client. The parameters are pairs of name and value, added to the query part.
+// URL returns the database's connection URL. parameters are name and value pairs to add to its query string.
 func (db *DB) URL(parameters ...string) string { return withParameters(*db.address, parameters...) }
 
 func withParameters(address url.URL, parameters ...string) string {
-	// In these URLs a plus is a plus, unlike in the forms of the web that net/url has in mind.
+	// In a connection URL a plus sign is literal, but net/url would decode it as a space.
 	address.RawQuery = strings.ReplaceAll(address.RawQuery, "+", "%2B")
 	query := address.Query()
 	for i := 0; i+1 < len(parameters); i += 2 {
@@ -84,26 +84,26 @@ func withParameters(address url.URL, parameters ...string) string {
 	return address.String()
 }
 
-// ConnOption tunes the connections of Pool and Conn.
+// ConnOption configures the connections of Pool and Conn.
 type ConnOption func(*pgxpool.Config)
 
-// MaxConns bounds a pool.
+// MaxConns sets a pool's size.
 func MaxConns(n int32) ConnOption { return func(c *pgxpool.Config) { c.MaxConns = n } }
 
-// RuntimeParam sets a server setting for the session at its start, like application_name.
+// RuntimeParam sets a session setting at connection time, such as application_name.
 func RuntimeParam(name, value string) ConnOption {
 	return func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams[name] = value }
 }
 
-// ExecMode sets pgx's default_query_exec_mode; it wins over PGQUEUE_TEST_EXEC_MODE.
+// ExecMode sets pgx's default_query_exec_mode. It overrides PGQUEUE_TEST_EXEC_MODE.
 func ExecMode(mode pgx.QueryExecMode) ConnOption {
 	return func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode }
 }
 
-// Configure changes what the other options do not reach. For Conn only ConnConfig counts.
+// Configure changes settings that have no option of their own. Conn uses only ConnConfig.
 func Configure(change func(*pgxpool.Config)) ConnOption { return change }
 
-// The search_path is empty, so that code that depends on one fails in the tests.
+// config sets an empty search_path, so that code that depends on one fails in the tests.
 func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool.Config {
 	t.Helper()
 	var parameters []string
@@ -132,13 +132,13 @@ func (db *DB) config(t testing.TB, pooler string, options []ConnOption) *pgxpool
 	return config
 }
 
-// Pool opens a pool that is closed when the test ends. It goes through the pooler where there is one.
+// Pool opens a pool that is closed when the test ends. It goes through the pooler if one is configured.
 func (db *DB) Pool(t testing.TB, options ...ConnOption) *pgxpool.Pool {
 	t.Helper()
 	return db.open(t, os.Getenv(PoolerURLEnv), options)
 }
 
-// DirectPool is a Pool on the server itself, for roles that log in: the pooler is one user to the server, whoever asks.
+// DirectPool is like Pool but bypasses the pooler, which logs every client in as the same role. Use it to log in as another role.
 func (db *DB) DirectPool(t testing.TB, options ...ConnOption) *pgxpool.Pool {
 	t.Helper()
 	return db.open(t, "", options)
@@ -157,7 +157,7 @@ func (db *DB) open(t testing.TB, pooler string, options []ConnOption) *pgxpool.P
 	return pool
 }
 
-// Conn opens one connection that is closed when the test ends, always to the server itself: who asks for one wants a session.
+// Conn opens a connection that is closed when the test ends. It bypasses the pooler, because callers rely on having one session.
 func (db *DB) Conn(t testing.TB, options ...ConnOption) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.ConnectConfig(t.Context(), db.config(t, "", options).ConnConfig)

@@ -2,7 +2,7 @@ package pgtest
 
 import "testing"
 
-// Failed runs at the end of every failed test that has a database of this package, to tell more about it. TestMain sets it.
+// Failed is called at the end of every failed test that has a database from this package, to log diagnostics. TestMain sets it.
 var Failed = func(testing.TB) {}
 
 func watch(t testing.TB) {

@@ -1,4 +1,4 @@
-// Package pgtest is package pgqueuetest for the tests of this repository, with more servers and settings to run them on.
+// Package pgtest extends package pgqueuetest for this repository's tests, with more kinds of servers and settings.
 //
 // Each test binary prints which server it uses. That is the first of these:
 //
@@ -32,7 +32,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// The variables of the environment that pgtest reads, besides that of pgqueuetest.
+// The environment variables that pgtest reads, in addition to pgqueuetest.ServerEnv.
 const (
 	ImageEnv     = "PGQUEUE_TEST_IMAGE"
 	IsolationEnv = "PGQUEUE_TEST_ISOLATION"
@@ -41,20 +41,20 @@ const (
 	CitusURLEnv  = "PGQUEUE_TEST_CITUS_URL"
 )
 
-// What must happen is given so much time before a test says that it does not. Long limits cost nothing while all is well, and a busy
-// machine takes seconds for what an idle one does in milliseconds.
+// Timeouts for events that a test expects. They are long because they cost nothing in a passing test, and a busy machine can take seconds
+// for what an idle one does in milliseconds.
 const (
-	// Patience is for what takes milliseconds on an idle machine.
+	// Patience is the timeout for anything that takes milliseconds on an idle machine.
 	Patience = time.Minute
 	// StatementTimeout is a statement_timeout for sessions that nothing else would end.
 	StatementTimeout = "5min"
 )
 
-// Options belong to a test binary.
+// Options configure a test binary.
 type Options struct {
 	// Migrate prepares the database that New copies; see pgqueuetest.Options.
 	Migrate func(ctx context.Context, conn *pgx.Conn) error
-	// After runs when the tests are over and the server is gone; an error fails the run. A place for goleak.Find.
+	// After runs once the tests have finished and the server is stopped, for example to call goleak.Find. An error fails the run.
 	After func() error
 }
 

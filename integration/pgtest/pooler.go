@@ -10,7 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// poolerSettings are what the pooler sets on each of its connections. It would refuse a session that brings them, or any other.
+// poolerSettings are the settings that the pooler applies to its server connections. It rejects a client that sends these or any others at
+// startup.
 var poolerSettings = map[string]string{
 	"search_path": "", "default_transaction_isolation": "read committed", "statement_timeout": StatementTimeout,
 }

@@ -45,7 +45,7 @@ func chooseServer(ctx context.Context) (server, error) {
 		}
 		return s, nil
 	}
-	// Even beside a container, tests run psql and start servers of their own. One error here stands for one in each of them.
+	// Tests need local binaries even with a container, to run psql and start their own servers. Fail once here rather than in each of them.
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
 		return server{}, err
@@ -72,7 +72,8 @@ func startCitus(ctx context.Context) (server, error) {
 	return server{name: "a Citus cluster from " + cluster.BinEnv, url: c.URL(), citus: true, stop: func() error { return c.Stop(ctx) }}, nil
 }
 
-// announce names the server. Without -v, go test hides the output of a package that passes, so an automatic choice also goes to the terminal.
+// announce names the server. Without -v, go test hides the output of a package that passes, so an automatic choice also goes to the
+// terminal.
 func (s server) announce() error {
 	line := "pgtest: using " + s.name
 	fmt.Fprintln(os.Stderr, line)

@@ -19,18 +19,18 @@ type Querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// Backend is one look at a session of the server.
+// Backend is a snapshot of a server session's state.
 type Backend struct {
 	Exists    bool
-	Blocked   bool     // waits for a lock that another session holds or wants first
+	Blocked   bool     // waits for a lock that another session holds or is queued for
 	BlockedBy []uint32 // process ids
 	State     string   // as in pg_stat_activity
 }
 
-// Idle means that the session waits for its client, in a transaction or not.
+// Idle reports whether the session is waiting for its client, inside or outside a transaction.
 func (b Backend) Idle() bool { return strings.HasPrefix(b.State, "idle") }
 
-// Look reads the state of a session. The view is frozen within a transaction, so each look thaws it first.
+// Look reads a session's state. It first clears the statistics snapshot, which would otherwise stay fixed within a transaction.
 func Look(ctx context.Context, q Querier, pid uint32) (Backend, error) {
 	rows, err := q.Query(ctx, "select pg_catalog.pg_stat_clear_snapshot()::text", pgx.QueryExecModeExec)
 	if err != nil {
@@ -64,8 +64,7 @@ func Look(ctx context.Context, q Querier, pid uint32) (Backend, error) {
 	return found, err
 }
 
-// WaitBlocked waits until the session waits for a lock. It fails the test, with a picture of all sessions of that
-// database, when this takes longer than Patience.
+// WaitBlocked waits until the session waits for a lock. After Patience, it fails the test and lists all sessions.
 func WaitBlocked(t testing.TB, q Querier, pid uint32) {
 	t.Helper()
 	waitBlocked(t, q, pid, Patience)
@@ -76,7 +75,7 @@ func waitBlocked(t testing.TB, q Querier, pid uint32, limit time.Duration) {
 	waitFor(t, q, pid, limit, "wait for a lock", func(b Backend) bool { return b.Blocked })
 }
 
-// WaitIdle waits until the session has nothing to do, in a transaction or not. It fails like WaitBlocked.
+// WaitIdle waits until the session is idle, inside or outside a transaction. It fails like WaitBlocked.
 func WaitIdle(t testing.TB, q Querier, pid uint32) {
 	t.Helper()
 	waitFor(t, q, pid, Patience, "become idle", Backend.Idle)
@@ -84,7 +83,7 @@ func WaitIdle(t testing.TB, q Querier, pid uint32) {
 
 func waitFor(t testing.TB, q Querier, pid uint32, limit time.Duration, what string, reached func(Backend) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit+Patience) // for the last look and the picture
+	ctx, cancel := context.WithTimeout(t.Context(), limit+Patience) // extra time for the last poll and the session list
 	defer cancel()
 	for deadline := time.Now().Add(limit); ; time.Sleep(waitStep) {
 		found, err := Look(ctx, q, pid)
@@ -100,7 +99,7 @@ func waitFor(t testing.TB, q Querier, pid uint32, limit time.Duration, what stri
 	}
 }
 
-// Activity is a picture of the other client sessions, for messages.
+// Activity lists the other client sessions, for failure messages.
 func Activity(ctx context.Context, q Querier) string {
 	rows, err := q.Query(ctx, `select format('pid %s %s %s, %s, waits for %s, blocked by %s: %s', pid, datname, application_name,
 			coalesce(state, '-'), coalesce(wait_event_type || '/' || wait_event, '-'),

@@ -1,4 +1,4 @@
-// Command check makes each slip of package mutation in turn and runs the tests that should notice. It fails when one does not.
+// Command check applies each mutation in turn and runs the tests that should detect it. It fails if a mutation survives.
 //
 //	go run ./integration/mutation/check [NAME...]
 package main
@@ -51,7 +51,7 @@ func run(ctx context.Context, names []string) (err error) {
 	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-o", tests, "./integration").CombinedOutput(); err != nil {
 		return fmt.Errorf("build the tests: %w\n%s", err, out)
 	}
-	// Tests that fail anyway would notice everything.
+	// Run the tests without a mutation first: a test that always fails would seem to detect every mutation.
 	var patterns []string
 	for _, m := range chosen {
 		patterns = append(patterns, m.Tests)
@@ -78,7 +78,7 @@ func choose(names []string) ([]mutation.Mutation, error) {
 	return chosen, nil
 }
 
-// judge prints a line for each mutation, in their order.
+// judge tests the mutations concurrently, and prints one line for each, in order.
 func judge(ctx context.Context, tests string, chosen []mutation.Mutation) error {
 	results := make([]chan result, len(chosen))
 	slots := make(chan struct{}, atOnce)
@@ -130,14 +130,14 @@ func (r result) problem() error {
 
 var (
 	started = regexp.MustCompile(`(?m)^=== RUN   (Test\w+)$`)
-	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // the second in the list of a timeout
+	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // the second form matches the tests listed after a timeout
 )
 
 func runTests(ctx context.Context, tests, name, pattern string) result {
 	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", patience)
 	cmd.Dir = "integration"
 	cmd.Env = append(os.Environ(), mutation.Env+"="+name)
-	// The tests stop their server when they are asked to, and not when they are killed.
+	// Interrupt rather than kill, so that the tests stop their server.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = time.Minute
 	var output bytes.Buffer
