@@ -53,7 +53,7 @@ func main() {
 	}
 }
 
-// sources lists the Go files below dir that end up in a program.
+// sources lists the Go files below dir, except tests and test support code.
 func sources(dir string) ([]string, error) {
 	var paths []string
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -70,8 +70,7 @@ func sources(dir string) ([]string, error) {
 	return paths, err
 }
 
-// check returns the SQL in one file, and the markers that mark nothing. The file
-// is read when src is nil.
+// check reports unmarked SQL in one file, and markers on lines without SQL. It reads the file if src is nil.
 func check(path string, src any) ([]string, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, path, src, parser.ParseComments)
@@ -134,8 +133,8 @@ func abbreviate(text string) string {
 	return strconv.Quote(text)
 }
 
-// Keywords count in all lower or all upper case. With a capital first letter
-// they open an English sentence ("Select a queue").
+// statements matches the start of SQL statements. Keywords count only in all lower or all upper case, because a capitalized one starts an
+// English sentence ("Select a queue").
 var statements = func() []*regexp.Regexp {
 	const name = `["\w]+(?:\.["\w]+)*`
 	lower := []string{
@@ -183,8 +182,7 @@ var (
 	clause      = regexp.MustCompile(`(?i)(?:=>|::|\b(?:from|where|set|values|limit|returning|any|and|order by)\b)`)
 )
 
-// isSQL tells whether a string opens like an SQL statement, or is a fragment of
-// one with numbered parameters.
+// isSQL reports whether a string starts like an SQL statement, or is a fragment of one with numbered parameters.
 func isSQL(text string) bool {
 	if placeholder.MatchString(text) && clause.MatchString(text) {
 		return true
