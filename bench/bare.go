@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Bare SQL is the limit: the fewest tables, indexes and statements that do the work, and none of the guarantees.
+// bareSchema is the baseline that no queue can beat: the fewest tables, indexes and statements that do the work, with none of the
+// guarantees.
 const bareSchema = `
 create schema bare;
 create table bare.plain (id bigint generated always as identity primary key, payload jsonb not null);
@@ -43,10 +44,10 @@ const (
 
 func bareSystem() system { return bareWith("bare", 1, bareKeyed) }
 
-// bareLoopsSystem takes turns on two connections, each with half of the tasks.
+// bareLoopsSystem runs two claim loops on two connections, each with half of the concurrency.
 func bareLoopsSystem() system { return bareWith("bare on 2 connections", 2, bareKeyed) }
 
-// bareInsertSystem has no unique index to look at.
+// bareInsertSystem inserts without a key, so it has no uniqueness check.
 func bareInsertSystem() system { return bareWith("bare insert", 1, barePlain) }
 
 func bareWith(name string, loops int, insert string) system {
@@ -155,7 +156,8 @@ type bareStatements struct {
 	poll            time.Duration
 }
 
-// bareLoop claims, handles all at once, completes, and starts over. It waits for a notification when there is nothing.
+// bareLoop repeatedly claims a batch, runs its handlers concurrently and completes it. When the queue is empty, it waits for a
+// notification.
 func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig, most int, sql bareStatements, scan pgx.RowToFunc[bareTask[K]]) error {
 	unbroken := context.WithoutCancel(ctx)
 	conn, err := pool.Acquire(unbroken)
@@ -167,7 +169,7 @@ func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig,
 		return err
 	}
 	for ctx.Err() == nil {
-		rows, _ := conn.Query(unbroken, sql.claim, most) // its error comes with the rows
+		rows, _ := conn.Query(unbroken, sql.claim, most) // CollectRows returns the error
 		tasks, err := pgx.CollectRows(rows, scan)
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ const (
 	bareHeldComplete = "delete from bare.held where key = any($1)"
 )
 
-// bareHeldSystem frees a key when its task is done, by deleting the row: one table for both.
+// bareHeldSystem keeps tasks and keys in one table, and frees a key by deleting its row when the task finishes.
 func bareHeldSystem() system {
 	return system{
 		name: "bare, keys freed", install: installBare, tables: named("bare.held", "bare.task"),

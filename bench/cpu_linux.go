@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// tick is the unit of CPU times in /proc, the same on all architectures that Go knows.
+// tick is the unit of CPU times in /proc (USER_HZ), which is the same on all architectures that Go supports.
 const tick = 10 * time.Millisecond
 
-// serverCPU reads the CPU time of a server's processes: the postmaster, its living children, and those that ended.
+// serverCPU reads the CPU time of a server's processes: the postmaster, its running children and those that have exited.
 type serverCPU struct{ postmaster int }
 
 func (s serverCPU) known() bool { return s.postmaster != 0 }
@@ -26,11 +26,11 @@ func cpuOf(postmaster int) (serverCPU, error) {
 	return s, err
 }
 
-// cpuOfParent finds the postmaster as the parent of a session's process, which must be one of PostgreSQL here too.
+// cpuOfParent finds the postmaster as the parent of a backend process. That PID must belong to PostgreSQL on this machine too.
 func cpuOfParent(backend int) (serverCPU, error) {
 	stat, err := readStat(backend)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && stat.name != "postgres" {
-		return serverCPU{}, nil // the server's processes are not in sight
+		return serverCPU{}, nil // the server runs on another machine or in another PID namespace
 	}
 	if err != nil {
 		return serverCPU{}, err
@@ -38,7 +38,7 @@ func cpuOfParent(backend int) (serverCPU, error) {
 	return cpuOf(stat.parent)
 }
 
-// used looks again when a child was reaped meanwhile: it is then among neither the living nor the ended.
+// used returns the total CPU time. It reads again if a child was reaped meanwhile, which would be counted neither as running nor as exited.
 func (s serverCPU) used() (time.Duration, error) {
 	if !s.known() {
 		return 0, nil
@@ -72,7 +72,7 @@ func (s serverCPU) living() (total time.Duration, err error) {
 		switch {
 		case err == nil:
 			total += exact
-		case gone(err): // not on this kernel, or ended since
+		case gone(err): // this kernel has no schedstat, or the process has just exited
 			total += stat.cpu
 		default:
 			return 0, err
@@ -81,7 +81,7 @@ func (s serverCPU) living() (total time.Duration, err error) {
 	return total, nil
 }
 
-// gone tells that a process ended while it was looked at.
+// gone reports whether an error means that the process exited while it was being read.
 func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) }
 
 type procStat struct {
@@ -95,7 +95,7 @@ func readStat(pid int) (procStat, error) {
 	if err != nil {
 		return procStat{}, err
 	}
-	// The name is in parentheses, and may hold some itself.
+	// The name is in parentheses, and may itself contain some.
 	from, to := bytes.IndexByte(text, '('), bytes.LastIndexByte(text, ')')
 	if from < 0 || to < from {
 		return procStat{}, fmt.Errorf("/proc/%d/stat is not as expected", pid)
@@ -106,6 +106,7 @@ func readStat(pid int) (procStat, error) {
 		return procStat{}, fmt.Errorf("/proc/%d/stat has only %d fields", pid, len(fields))
 	}
 	var numbers [5]int64
+	// These are ppid, utime, stime, cutime and cstime, counted from the field after the name; see proc(5).
 	for i, field := range []int{1, 11, 12, 13, 14} {
 		if numbers[i], err = strconv.ParseInt(fields[field], 10, 64); err != nil {
 			return procStat{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)
@@ -117,7 +118,7 @@ func readStat(pid int) (procStat, error) {
 	return s, nil
 }
 
-// readSchedstat is finer than ticks.
+// readSchedstat returns a process's CPU time in nanoseconds, which is more precise than ticks.
 func readSchedstat(pid int) (time.Duration, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid))
 	if err != nil {

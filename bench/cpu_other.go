@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// serverCPU knows nothing on this system.
+// serverCPU is not implemented on this system.
 type serverCPU struct{}
 
 func (serverCPU) known() bool                  { return false }
@@ -15,7 +15,7 @@ func (serverCPU) used() (time.Duration, error) { return 0, nil }
 func cpuOf(int) (serverCPU, error)             { return serverCPU{}, nil }
 func cpuOfParent(int) (serverCPU, error)       { return serverCPU{}, nil }
 
-// memory is what Go's runtime took from the system: near to resident memory, and to its peak.
+// memory approximates the resident memory and its peak by what the Go runtime has obtained from the system.
 func memory() (now, peak int64, err error) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -14,7 +14,7 @@ import (
 func dbosSystem(queued bool) stepSystem {
 	s := system{
 		name: "DBOS, without a queue", module: "github.com/dbos-inc/dbos-transact-golang",
-		install: func(context.Context, *pgx.Conn) error { return nil }, // it migrates when it starts
+		install: func(context.Context, *pgx.Conn) error { return nil }, // DBOS migrates when it starts
 	}
 	if queued {
 		s.name = "DBOS, tuned queue"

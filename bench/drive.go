@@ -10,13 +10,13 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// tally counts tasks that were sent, and those that were made of them.
+// tally counts the requests sent, and the tasks that they created.
 type tally struct{ sent, created int }
 
-// call enqueues once, for one or many tasks.
+// call makes one enqueue call, for one task or many.
 type call func(ctx context.Context, random *rand.Rand) (tally, error)
 
-// drive calls from several goroutines until the time is over. It returns when the last call has ended.
+// drive calls f in a loop from several goroutines for the given time. It returns when the last call has finished.
 func drive(ctx context.Context, callers int, length time.Duration, seed uint64, f call) (tally, time.Duration, error) {
 	var sent, created atomic.Int64
 	began := time.Now()
@@ -40,15 +40,15 @@ func drive(ctx context.Context, callers int, length time.Duration, seed uint64, 
 	return tally{int(sent.Load()), int(created.Load())}, time.Since(began), err
 }
 
-// enqueueCell enqueues for a time, and checks that the database holds what was made.
+// enqueueCell measures enqueues for a fixed time, and checks that the database holds the created tasks.
 type enqueueCell struct {
 	system system
-	label  string // of the database
+	label  string // selects the database; see env.instance
 	producers
-	// prepare enqueues what is there before.
+	// prepare enqueues the tasks that must exist before the measurement.
 	prepare func(ctx context.Context, q queue) (created int, err error)
 	call    func(q queue) call
-	// created is how many of the tasks sent must be new.
+	// created returns how many of the requests sent must have created a task.
 	created func(sent int) int
 }
 

@@ -18,14 +18,14 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// localSettings of a server that this program starts. What is not here is as PostgreSQL ships it.
+// localSettings configure a server that the benchmark starts. All other settings have PostgreSQL's defaults.
 var localSettings = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 	"shared_buffers": "1GB", "max_wal_size": "8GB", "checkpoint_timeout": "30min",
 	"max_connections": "200", "log_min_messages": "error",
 }
 
-// env is the server and its databases: one for each system, so that none sees another's tables.
+// env is the server and its databases. Each system has its own, so that none sees another's tables.
 type env struct {
 	scale
 	selection
@@ -36,7 +36,7 @@ type env struct {
 	prefix    string
 	instances map[string]*instance
 	clusters  map[int][]*devserver.Server // W20, by number of worker nodes
-	node      func() bool                 // graphile-worker can run; the first call may have to fetch it
+	node      func() bool                 // reports whether graphile-worker can run; the first call may download it
 }
 
 func newEnv(ctx context.Context, o options) (_ *env, err error) {
@@ -55,7 +55,7 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 		address = e.local.URL
 	}
 	if e.base, err = url.Parse(address); err != nil || !strings.HasPrefix(e.base.Scheme, "postgres") {
-		return nil, errors.New("the database URL is not a postgres:// URL") // without its text, which may hold a password
+		return nil, errors.New("the database URL is not a postgres:// URL") // omits the URL, which may contain a password
 	}
 	if e.admin, err = pgx.Connect(ctx, address); err != nil {
 		return nil, err
@@ -80,12 +80,13 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	return e, err
 }
 
-// available leaves out what cannot run on this machine.
+// available drops the systems that cannot run on this machine.
 func (e *env) available(list []system) []system {
 	return slices.DeleteFunc(list, func(s system) bool { return s.module == graphileModule && !e.node() })
 }
 
-// findServer finds the processes of the server: those of our own, and those behind a socket in the file system.
+// findServer locates the server's processes for measuring CPU time. That works for a server that the benchmark started, or one on a Unix
+// socket.
 func (e *env) findServer(ctx context.Context) (serverCPU, error) {
 	if e.local != nil {
 		return cpuOf(e.local.PID())
@@ -122,7 +123,7 @@ func (e *env) close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// checkpoint leaves no write-back of earlier work to the next cell.
+// checkpoint flushes dirty pages, so that the next cell does not pay for earlier work.
 func (e *env) checkpoint(ctx context.Context) error {
 	_, err := e.admin.Exec(ctx, "checkpoint")
 	return err
@@ -132,11 +133,12 @@ func (e *env) checkpoint(ctx context.Context) error {
 type instance struct {
 	system
 	database, url string
-	filled        bool         // W9: its history is there
+	filled        bool         // W9: its history has been loaded
 	next          atomic.Int64 // W9: the number of the last new task
 }
 
-// instance makes the database at the first call. Workloads that keep their tables from round to round have their own label.
+// instance returns a system's database, and creates it on first use. Workloads that keep their tables between rounds pass a label to get a
+// separate one.
 func (e *env) instance(ctx context.Context, s system, label string) (*instance, error) {
 	name := s.name + label
 	if i := e.instances[name]; i != nil {
@@ -161,7 +163,7 @@ func (i *instance) admin(ctx context.Context, f func(context.Context, *pgx.Conn)
 	return errors.Join(f(ctx, conn), conn.Close(ctx))
 }
 
-// leave tidies up after a cell, so that autovacuum has nothing to do in the next one on its account.
+// leave cleans up after a cell, so that its dead rows cause no autovacuum during the next one.
 func (i *instance) leave(ctx context.Context, keep bool) error {
 	if keep {
 		return i.vacuum(ctx)
@@ -191,7 +193,7 @@ func (i *instance) vacuum(ctx context.Context) error {
 	})
 }
 
-// connect opens a queue on a pool whose connections are all open.
+// connect opens a queue on a pool with all its connections established, so that connecting is not measured.
 func (i *instance) connect(ctx context.Context, connections int) (*pgxpool.Pool, queue, error) {
 	pool, err := openPool(ctx, i.url, connections)
 	if err != nil {
@@ -229,7 +231,7 @@ func openPool(ctx context.Context, address string, connections int) (*pgxpool.Po
 	return pgxpool.NewWithConfig(ctx, config)
 }
 
-// serverInfo says on what the figures were measured.
+// serverInfo describes the server and machine that the figures were measured on.
 type serverInfo struct {
 	Version  string            `json:"version"`
 	Local    bool              `json:"started_by_bench"`
@@ -243,7 +245,7 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 	rows, _ := e.admin.Query(ctx, `select name, current_setting(name) from pg_settings where name = any($1)`, []string{
 		"fsync", "synchronous_commit", "full_page_writes", "wal_level", "wal_compression", "wal_sync_method", "data_checksums", "shared_buffers",
 		"max_wal_size", "checkpoint_timeout", "autovacuum", "autovacuum_naptime", "jit", "server_version", "max_connections",
-	}) // its error comes with the rows
+	}) // ForEachRow returns the error
 	var name, value string
 	_, err := pgx.ForEachRow(rows, []any{&name, &value}, func() error {
 		info.Settings[name] = value
@@ -254,7 +256,7 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 	return info, err
 }
 
-// pause waits, but not longer than ctx lives.
+// pause waits for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -21,19 +21,20 @@ import (
 const (
 	graphileModule  = "graphile-worker"
 	graphileVersion = "0.18.0"
-	// graphileTuned is what its makers use for their own figures: jobs are claimed by the hundred, and outcomes written in batches.
+	// graphileTuned is the configuration that graphile-worker's authors use for their own benchmarks: jobs are claimed in hundreds, and
+	// outcomes are written in batches.
 	graphileTuned = `{"worker": {"localQueue": {"size": 500}, "completeJobBatchDelay": 0, "failJobBatchDelay": 0}}`
 )
 
-// graphile-worker is a library for Node. Its worker runs there, and its client for batches. A call that enqueues one job is made from here, as its
-// SQL interface allows: the way to another process would count for too much.
+// graphile-worker is a Node library, so its worker and its batch client run in Node. Single enqueues use its SQL interface from this
+// process, because the hop to another process would distort their cost.
 //
 //go:embed graphile.mjs
 var graphileProgram []byte
 
 func graphileSystem() system { return graphileWith(graphileModule, "{}") }
 
-// graphileSQLSystem has this program call its functions for batches too, which costs less than its client does.
+// graphileSQLSystem also uses the SQL interface for batches, which costs less than the Node client.
 func graphileSQLSystem() system {
 	s := graphileWith(graphileModule+", SQL", "{}")
 	s.open = func(_ context.Context, pool *pgxpool.Pool) (queue, error) {
@@ -61,7 +62,7 @@ func graphileWith(name, preset string) system {
 	}
 }
 
-// installGraphile fetches the library once; it stays in the user's cache for later runs.
+// installGraphile downloads the library once, into the user's cache directory.
 func installGraphile(ctx context.Context) error {
 	folder, err := graphileFolder()
 	if err != nil {
@@ -88,7 +89,7 @@ func graphileFolder() (string, error) {
 	return filepath.Join(cache, "pgqueue-bench", graphileModule+"-"+graphileVersion), err
 }
 
-// graphileCommand is the program beside the library.
+// graphileCommand runs graphile.mjs in the directory where the library is installed.
 func graphileCommand(url string, args ...string) (*exec.Cmd, error) {
 	folder, err := graphileFolder()
 	cmd := exec.Command("node", append([]string{"graphile.mjs"}, args...)...)
@@ -128,7 +129,7 @@ type graphileJob struct {
 	RunAt      *time.Time `json:"run_at,omitempty"`
 }
 
-// graphileAdd is the query of its client, which reads all columns of the answer too.
+// graphileAdd is the query that graphile-worker's client sends. Like that client, it reads all result columns.
 const graphileAdd = `select * from graphile_worker.add_jobs(array(select json_populate_recordset(null::graphile_worker.job_spec, $1::json)), false)`
 
 func (q *graphileQueue) add(ctx context.Context, jobs []graphileJob) (created int, err error) {
@@ -136,7 +137,7 @@ func (q *graphileQueue) add(ctx context.Context, jobs []graphileJob) (created in
 	if err != nil {
 		return 0, err
 	}
-	rows, _ := q.pool.Query(ctx, graphileAdd, text) // its error comes with the rows
+	rows, _ := q.pool.Query(ctx, graphileAdd, text) // ForEachRow returns the error
 	defer rows.Close()
 	columns := make([]any, len(rows.FieldDescriptions()))
 	var revision int
@@ -209,7 +210,7 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 	return c, err
 }
 
-// work runs the library's own worker, which says how many handlers have begun.
+// work runs the library's own worker, which prints how many handlers have started.
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
 	if config.sample != nil {
@@ -228,7 +229,7 @@ func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = in.Close() })() // it stops at the end of its input
+	defer context.AfterFunc(ctx, func() { _ = in.Close() })() // it stops when its stdin closes
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
 		text, sampled := strings.CutPrefix(lines.Text(), "#")

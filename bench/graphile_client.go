@@ -11,12 +11,12 @@ import (
 	"sync"
 )
 
-// graphileClient is the client of graphile-worker in a process of its own. It ends with this program.
+// graphileClient is graphile-worker's client in a Node process, which exits with the benchmark.
 type graphileClient struct {
 	mu      sync.Mutex
 	in      io.Writer
 	calls   int
-	waiting map[int]chan int // how many jobs a call made
+	waiting map[int]chan int // by call number; receives how many jobs the call created
 	ended   chan struct{}
 }
 
@@ -25,7 +25,7 @@ var (
 	graphileClients   = make(map[string]*graphileClient) // cells of the same kind share one
 )
 
-// graphileClientOf starts the client at its first use.
+// graphileClientOf returns the shared client for a database and pool size, and starts it on first use.
 func graphileClientOf(url string, connections int32) (*graphileClient, error) {
 	graphileClientsMu.Lock()
 	defer graphileClientsMu.Unlock()
@@ -64,7 +64,7 @@ func (c *graphileClient) answer(line string) {
 	delete(c.waiting, call)
 }
 
-// enqueueMany lets the client make the jobs and enqueue them in one call.
+// enqueueMany has the Node client build the jobs and enqueue them in one call.
 func (c *graphileClient) enqueueMany(ctx context.Context, numbers []int) (created int, err error) {
 	done := make(chan int, 1)
 	c.mu.Lock()

@@ -98,7 +98,7 @@ func (q *gueQueue) work(ctx context.Context, config workConfig) error {
 		return nil
 	}}
 	pool, err := gue.NewWorkerPool(q.client, jobs, config.concurrency,
-		// Its default of 5 s and the order by priority, which no index of its schema serves, would make it look worse than it is.
+		// gue's defaults would understate its speed: it polls every 5 s, and orders by priority, which no index in its schema supports.
 		gue.WithPoolPollInterval(100*time.Millisecond), gue.WithPoolPollStrategy(gue.RunAtPollStrategy),
 		gue.WithPoolGracefulShutdown(nil))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// history is a database with many rows of the past.
+// history describes a database that is preloaded with many old rows.
 type history struct {
 	system system
 	label  string
@@ -32,7 +32,7 @@ func (e *env) fill(ctx context.Context, h history) error {
 	return i.vacuum(ctx)
 }
 
-// fillPgqueue settles one task that has both keys, and multiplies its rows.
+// fillPgqueue completes one task that has both keys, and then copies its rows.
 func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	pool, q, err := i.connect(ctx, workerConnections)
 	if err != nil {
@@ -68,10 +68,11 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// multiply copies the only row of a table, with other values for some of its columns.
+// multiply copies a table's only row many times. values has SQL expressions for the columns that differ.
 func multiply(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
+	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute
-		where attrelid = ('pgqueue.' || $1)::regclass and attnum > 0 and not attisdropped order by attnum`, table) // its error comes with the rows
+		where attrelid = ('pgqueue.' || $1)::regclass and attnum > 0 and not attisdropped order by attnum`, table)
 	columns, err := pgx.CollectRows(found, pgx.RowTo[string])
 	if err != nil {
 		return err
@@ -152,7 +153,7 @@ func (e *env) enqueueOnHistory(ctx context.Context, h history, round int, cold b
 	return s, i.settle(ctx)
 }
 
-// settle works off what is pending, so that it is not in the way of later cells.
+// settle runs all pending tasks, so that they do not affect later cells.
 func (i *instance) settle(ctx context.Context) error {
 	pool, q, err := i.connect(ctx, workerConnections)
 	if err != nil {

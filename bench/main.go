@@ -1,4 +1,4 @@
-// Command bench runs the same work on pgqueue, on other queues and on bare SQL, on one server, in turns.
+// Command bench runs the same workloads on pgqueue, other queues and bare SQL, alternating between them on one server.
 package main
 
 import (
@@ -163,7 +163,7 @@ func (r report) write(o options) error {
 	return err
 }
 
-// choose returns the workloads that a list names, in their own order.
+// choose returns the workloads in a comma-separated list, in their standard order.
 func choose(only string) ([]workload, error) {
 	all := workloads()
 	if only == "" {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// sample is one measured cell. Fields that could not be measured are nil.
+// sample is one measurement of a cell. Fields that could not be measured are nil.
 type sample struct {
 	Tasks        int                `json:"tasks"`
 	Seconds      float64            `json:"seconds"`
@@ -18,11 +18,11 @@ type sample struct {
 	ClientMicros float64            `json:"client_cpu_us_per_task"`
 	Extra        map[string]float64 `json:"extra,omitempty"`
 	Windows      []float64          `json:"windows_tasks_per_second,omitempty"`
-	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // of all tables, at the end of each window
+	Megabytes    []float64          `json:"windows_table_megabytes,omitempty"` // size of all tables at the end of each window
 	Timeline     []point            `json:"timeline,omitempty"`
 }
 
-// meter reads what the server and this process have used so far.
+// meter is a reading of the WAL position and of the CPU time of the server and this process.
 type meter struct {
 	at     time.Time
 	wal    int64
@@ -43,7 +43,7 @@ func (e *env) read(ctx context.Context) (m meter, err error) {
 	return m, err
 }
 
-// since makes a sample of what was used since an earlier reading.
+// since returns a sample of the resources used since an earlier reading.
 func (e *env) since(ctx context.Context, before meter, tasks int, took time.Duration) (sample, error) {
 	after, err := e.read(ctx)
 	if err != nil {

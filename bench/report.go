@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// report is all that a run measured.
+// report holds all results of a run.
 type report struct {
 	Started time.Time         `json:"started"`
 	Seconds float64           `json:"seconds"`
@@ -105,8 +105,8 @@ func (g group) table(b *strings.Builder) {
 	}
 }
 
-// counterpart is the name of the variant of another system that does the same as this one. Of several names of that system the last one counts that
-// the group has.
+// counterpart returns the variant of another system that does the same work as the named one. If the group has several of the listed
+// systems, the last one wins.
 func (g group) counterpart(name string, systems ...string) (found string) {
 	for _, system := range systems {
 		if g.samples(system) != nil {
@@ -122,7 +122,7 @@ func (g group) counterpart(name string, systems ...string) (found string) {
 	return found
 }
 
-// remarks are the figures that only some workloads have.
+// remarks formats the figures that only some workloads have.
 func (g group) remarks(v variant) string {
 	var list []string
 	say := func(format string, value float64) {

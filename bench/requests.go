@@ -30,11 +30,11 @@ var (
 	selectedOrder = pgqueue.Define("notify", pgqueue.TaskOptions[order]{Timeout: orderTimeout})
 )
 
-// requestKind is what pgqueue's enqueues with a key send.
+// requestKind describes the requests that pgqueue's keyed enqueues send.
 type requestKind struct {
 	task    *pgqueue.TaskType[order]
 	traced  bool
-	tenants int                                              // if set, tasks take turns among so many resource keys
+	tenants int                                              // if set, tasks rotate among this many resource keys
 	declare func(ctx context.Context, q *pgqueueQueue) error // nil for an undeclared type
 }
 

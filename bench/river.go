@@ -17,14 +17,15 @@ import (
 const riverMinCooldown = river.FetchCooldownMin
 
 type riverOptions struct {
-	cooldown time.Duration // of inserts, which notify once in this time, and of fetches
+	cooldown time.Duration // minimum time between insert notifications, and between fetches
 	window   time.Duration // if set, jobs are unique for this period instead of while pending
 	untraced bool          // unique jobs have no metadata
 }
 
 func riverSystem() system { return riverWith(peer, riverOptions{}) }
 
-// riverTunedSystem fetches as often as River allows: its default of 100 ms holds a worker of 100 to 1,000 jobs/s, and leaves jobs to the next poll.
+// riverTunedSystem fetches as often as River allows. Its default cooldown of 100 ms limits a worker of concurrency 100 to 1,000 jobs/s, and
+// leaves jobs for the next poll.
 func riverTunedSystem() system { return riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown}) }
 
 func riverWindowSystem() system { return riverWith(peer+windowKeys, riverOptions{window: orderWindow}) }
@@ -58,7 +59,7 @@ type riverArgs order
 
 func (riverArgs) Kind() string { return taskName }
 
-// riverUnique: unique while pending, as elsewhere here. River's default counts completed jobs too.
+// riverUnique makes jobs unique while they are pending, as in the other systems. River's default also counts completed jobs.
 var riverUnique = river.UniqueOpts{ByArgs: true, ByState: []rivertype.JobState{
 	rivertype.JobStateAvailable, rivertype.JobStatePending, rivertype.JobStateRetryable, rivertype.JobStateRunning, rivertype.JobStateScheduled,
 }}
@@ -70,7 +71,8 @@ type riverQueue struct {
 	client *river.Client[pgx.Tx]
 }
 
-// uniqueOpts is River's form of the headline request. It has no types to register, and its timeout, a minute by default, is set in the worker.
+// uniqueOpts is River's form of the headline request. It has no types to register, and its timeout, a minute by default, is set in the
+// worker.
 func (q *riverQueue) uniqueOpts() *river.InsertOpts {
 	opts := &river.InsertOpts{UniqueOpts: riverUnique}
 	if q.window > 0 {

@@ -17,7 +17,7 @@ func median(values []float64) float64 {
 	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
-// percentile of sorted values: the smallest that at least so many of a hundred do not exceed.
+// percentile returns the smallest of the sorted values that at least p percent of them do not exceed.
 func percentile(sorted []float64, p int) float64 {
 	if len(sorted) == 0 {
 		return math.NaN()
@@ -25,7 +25,7 @@ func percentile(sorted []float64, p int) float64 {
 	return sorted[max(0, (len(sorted)*p+99)/100-1)]
 }
 
-// measure picks one figure of a sample; NaN where there is none.
+// measure extracts one figure from a sample, or NaN if it has none.
 type measure func(s sample) float64
 
 func rate(s sample) float64   { return s.Rate }
@@ -48,7 +48,7 @@ func extra(name string) measure {
 	}
 }
 
-// lastWindow is the rate of the last tasks of a long run.
+// lastWindow returns the rate in the last window of a run.
 func lastWindow(s sample) float64 {
 	if len(s.Windows) == 0 {
 		return math.NaN()
@@ -73,7 +73,7 @@ func pick(samples []sample, m measure) []float64 {
 	return values
 }
 
-// ratio is the median of the ratios of each round, so that what drifts from round to round cancels out.
+// ratio returns the median of the per-round ratios, so that drift between rounds cancels out.
 func ratio(a, b []sample, m measure) float64 {
 	var ratios []float64
 	for i := range min(len(a), len(b)) {
@@ -84,7 +84,7 @@ func ratio(a, b []sample, m measure) float64 {
 	return median(ratios)
 }
 
-// samples returns those of a variant, nil if the group has none of that name.
+// samples returns a variant's samples, or nil if the group has no such variant.
 func (g group) samples(name string) []sample {
 	for _, v := range g.Variants {
 		if v.Name == name {

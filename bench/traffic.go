@@ -25,7 +25,7 @@ type traffic struct {
 	mu      sync.Mutex
 	sentAt  []time.Time // by batch
 	started int
-	waits   []float64 // ms, of the sampled tasks since the last point
+	waits   []float64 // waits of the sampled tasks since the last point, in ms
 }
 
 // point is one interval of a long run. Sizes are those at its end.
@@ -109,7 +109,7 @@ func (r *traffic) observe(e event) {
 		r.started += r.batch
 		select {
 		case r.progress <- struct{}{}:
-		default: // every producer has a signal waiting
+		default: // every producer already has a pending signal
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (r *traffic) readSizes(ctx context.Context, p *point) error {
 		where relkind = 'r' and relnamespace not in ('pg_catalog'::regnamespace, 'information_schema'::regnamespace)`).Scan(&p.TableMB)
 }
 
-// The figures of a point are NaN if it has none.
+// These return NaN if the point lacks the figure.
 func pagesOf(p point) float64 { return orNaN(p.Pages) }
 func p50Of(p point) float64   { return orNaN(p.P50) }
 func p99Of(p point) float64   { return orNaN(p.P99) }

@@ -16,12 +16,12 @@ import (
 
 const (
 	trafficConnections = 4
-	trafficPause       = 5 * time.Millisecond // between two enqueues of a connection: the server is busy, not full
+	trafficPause       = 5 * time.Millisecond // pause between a connection's enqueues, so that the server is busy but not saturated
 	pruners            = 2
 )
 
-// W10: what an enqueue takes while two pruners delete a long history. Both states are measured in one cell, one after the other on
-// the same history, so that their ratio is of one machine and one moment.
+// W10: enqueue latency while two pruners delete a long history. One cell measures it with and without pruning, back to back on the same
+// history, so that machine noise does not distort their ratio.
 func workload10() workload {
 	return workload{"W10", "enqueue beside two pruners", func(e *env) []group {
 		return []group{{
@@ -83,8 +83,8 @@ func (e *env) prune(ctx context.Context, round int) (s sample, err error) {
 	return s, i.leave(ctx, false)
 }
 
-// traffic enqueues new keys at a steady pace while f runs, and returns what each call took, in milliseconds and sorted. Any error,
-// a deadlock too, ends it.
+// traffic enqueues new keys at a steady pace while f runs, and returns the sorted latencies in milliseconds. Any error, including a
+// deadlock, ends it.
 func (e *env) traffic(ctx context.Context, q queue, next *atomic.Int64, f func(context.Context) error) ([]float64, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

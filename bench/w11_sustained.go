@@ -13,11 +13,11 @@ import (
 
 const (
 	lastingCallers = 64
-	lastingPending = 1000 // at most: the tables are to grow by what is kept, not by what waits
+	lastingPending = 1000 // backlog limit, so that the tables grow only by retained tasks
 )
 
-// W11: a service as the README has it, in one process, that goes on until its tables have no reason to grow any more: it keeps
-// tasks briefly, and nothing but its own worker deletes them.
+// W11: a single-process service as in the README, run until its tables should have stopped growing. The retention is short, and only its
+// own worker prunes.
 func workload11() workload {
 	return workload{"W11", "a service that goes on and on", func(e *env) []group {
 		if e.lasting == 0 {

@@ -20,12 +20,12 @@ const (
 	ratedKey = "one resource key with a rate of 20 a second and a backlog: starts"
 
 	oneKey     = "tenant:42"
-	keyRate    = 20                   // a second
-	keyWorkers = 2                    // each with a pool of its own, as two processes
+	keyRate    = 20                   // starts per second
+	keyWorkers = 2                    // each with its own pool, like separate processes
 	keyHold    = 5 * time.Millisecond // how long their handlers take
 )
 
-// W12: what resource keys cost, and how much of what their limits allow is used.
+// W12: the cost of resource keys, and how fully their limits are used.
 func workload12() workload {
 	return workload{"W12", "limits per resource key", func(e *env) []group {
 		cost := group{Name: fmt.Sprintf("W5 with resource keys, and beside %d tasks that wait for one", e.waiting), rounds: e.rounds}
@@ -54,7 +54,7 @@ func workload12() workload {
 	}}
 }
 
-// fillWaiting makes tasks wait for a resource key that another one holds for longer than any run.
+// fillWaiting blocks tasks on a resource key that another task holds for longer than any run lasts.
 func fillWaiting(ctx context.Context, i *instance, tasks int) error {
 	if tasks == 0 {
 		return nil
@@ -92,7 +92,7 @@ func loadOneKey(ctx context.Context, q queue, tasks int) error {
 	return q.load(ctx, tasks, false)
 }
 
-// passOn measures how soon the next task starts when one has ended.
+// passOn measures the delay between the end of one task and the start of the next with the same key.
 func (e *env) passOn(ctx context.Context) (sample, error) {
 	var handler sync.Mutex
 	var ended time.Time
@@ -115,10 +115,10 @@ func (e *env) passOn(ctx context.Context) (sample, error) {
 	})
 }
 
-// startAtRate measures how many tasks start, by the server's clock.
+// startAtRate measures the start rate under a rate limit, by the server's clock.
 func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	limits := fmt.Sprintf("rate => %d, per => '1 second'", keyRate)
-	// The last one may start so long after the first.
+	// With one extra task, the limit allows the last start exactly e.rated after the first.
 	return e.workOneKey(ctx, limits, int(keyRate*e.rated.Seconds())+1, func() {}, func(ctx context.Context, pool *pgxpool.Pool) (map[string]float64, error) {
 		var most, used float64
 		err := pool.QueryRow(ctx, `select max(w.starts), $1 / extract(epoch from max(w.started_at) - min(w.started_at))
@@ -130,7 +130,7 @@ func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	})
 }
 
-// workOneKey lets workers settle tasks that all have one resource key. look is called before the tables are emptied.
+// workOneKey runs workers on tasks that share one resource key. look collects extra figures before the tables are emptied.
 func (e *env) workOneKey(
 	ctx context.Context, limits string, tasks int, handle func(), look func(context.Context, *pgxpool.Pool) (map[string]float64, error),
 ) (s sample, err error) {
@@ -188,7 +188,7 @@ func (i *instance) leaveOneKey(ctx context.Context, q queue, want counts) error 
 	return i.leave(ctx, false)
 }
 
-// workUntil runs workers, each with a pool of its own, until they have settled so many tasks or the time limit has passed.
+// workUntil runs workers, each with its own pool, until they have finished the given number of tasks or the time limit has passed.
 func (i *instance) workUntil(ctx context.Context, tasks int, limit time.Duration, handle func()) error {
 	working, stop := context.WithTimeout(ctx, limit)
 	defer stop()

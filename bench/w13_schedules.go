@@ -19,7 +19,7 @@ const (
 	leapDay    = "0 0 29 2 *"
 )
 
-// W13: how soon schedules give their tasks, and what it takes to compute a time.
+// W13: how soon due schedules enqueue their tasks, and the cost of computing the next run time.
 func workload13() workload {
 	return workload{"W13", "schedules", func(e *env) []group {
 		due := func(schedules, workers int, killing bool) variant {
@@ -37,7 +37,8 @@ func workload13() workload {
 	}}
 }
 
-// runDue lets schedules be due at the same time, and looks how much later their tasks are there: each once, whatever happens to the workers.
+// runDue makes many schedules due at the same time, and measures how late their tasks are created. Each must be created exactly once, even
+// if workers are killed.
 func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {
@@ -113,7 +114,7 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 	return s, i.leave(ctx, false)
 }
 
-// lateness tells how long after its time a task was there, in seconds.
+// lateness returns how many seconds after their scheduled time the tasks were created.
 func lateness(ctx context.Context, pool *pgxpool.Pool, schedules int) (map[string]float64, error) {
 	var tasks, different int
 	var p99, most float64
@@ -125,7 +126,7 @@ func lateness(ctx context.Context, pool *pgxpool.Pool, schedules int) (map[strin
 	return map[string]float64{"p99_s": p99, "most_s": most}, err
 }
 
-// nextTicks computes times after moments of ten years.
+// nextTicks measures the cost of computing a schedule's next run time, for start times that span ten years.
 func (e *env) nextTicks(ctx context.Context, cron string) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {
@@ -158,9 +159,9 @@ func (e *env) nextTicks(ctx context.Context, cron string) (s sample, err error) 
 	return s, nil
 }
 
-// kill ends the process as a crash does.
+// kill simulates a crash of the process.
 func (w *workerProcess) kill() {
 	defer w.cancel()
-	// Both fail only when the process has ended already.
+	// Kill fails only if the process has already exited, and Wait reports the kill.
 	_ = errors.Join(w.cmd.Process.Kill(), w.cmd.Wait())
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// awaitHold is how long handlers take in W14, so that the tasks end over some time.
+// awaitHold is how long handlers take in W14, so that the tasks do not all finish together.
 const awaitHold = 100 * time.Millisecond
 
-// W14: how soon a client knows that a task has ended, when it awaits many.
+// W14: how soon a client that awaits many tasks learns that one has finished.
 func workload14() workload {
 	return workload{"W14", "awaited results", func(e *env) []group {
 		return []group{{
@@ -39,7 +39,7 @@ func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
 	if err := q.load(ctx, e.awaited, false); err != nil {
 		return s, err
 	}
-	rows, _ := pool.Query(ctx, "select id from pgqueue.task") // its error comes with the rows
+	rows, _ := pool.Query(ctx, "select id from pgqueue.task") // rows.Err returns the error
 	var ids []pgqueue.TaskID
 	for rows.Next() {
 		var id pgqueue.TaskID

@@ -21,7 +21,7 @@ const (
 	enders = 64
 )
 
-// W15: what it costs that another task waits for these.
+// W15: the extra cost of tasks that are members of a group.
 func workload15() workload {
 	return workload{"W15", "groups", func(e *env) []group {
 		work, end := group{Name: oneWorker, rounds: e.rounds}, group{Name: oneByOne, rounds: e.rounds}
@@ -35,7 +35,7 @@ func workload15() workload {
 	}}
 }
 
-// endSingly claims all tasks and then ends each with a call of its own, while somebody works on another queue.
+// endSingly claims all tasks and then completes each in its own call, while another session works on a different queue.
 func (e *env) endSingly(ctx context.Context, system system) (s sample, err error) {
 	i, err := e.instance(ctx, system, "")
 	if err != nil {
@@ -104,7 +104,7 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 	}
 	slices.Sort(besides)
 	s.Extra = map[string]float64{"p99_ms": percentile(besides, 99)}
-	// The task that waited for them is due now, or when workers have looked after groups next, once a second.
+	// The group's task is released immediately or by the next wake_step, which workers call once a second. Force that call now.
 	if _, err := pool.Exec(ctx, "update pgqueue.chore set due_at = now()"); err != nil {
 		return s, err
 	}
@@ -118,7 +118,7 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 	if len(tasks)+len(last) != e.members {
 		return s, errors.New("a task that waits was not released")
 	}
-	if _, err := q.count(ctx); err != nil { // looks for violations
+	if _, err := q.count(ctx); err != nil { // checks the invariants
 		return s, err
 	}
 	return s, i.leave(ctx, false)
@@ -131,7 +131,8 @@ type claimed struct {
 
 func claimAll(ctx context.Context, pool *pgxpool.Pool, lease string) (all []claimed, err error) {
 	for {
-		rows, _ := pool.Query(ctx, "select id::text, lease_number from pgqueue.claim($1, max_tasks => 1000)", lease) // its error comes with the rows
+		// CollectRows returns the error.
+		rows, _ := pool.Query(ctx, "select id::text, lease_number from pgqueue.claim($1, max_tasks => 1000)", lease)
 		some, err := pgx.CollectRows(rows, pgx.RowToStructByPos[claimed])
 		if err != nil || len(some) == 0 {
 			return all, err

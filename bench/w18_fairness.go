@@ -17,8 +17,8 @@ const (
 	behindBacklog = "one task behind another key's backlog"
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
-	// tasksPerKey applies to the variant with the most keys. It makes runs several archiving intervals long: in shorter ones, faster variants
-	// leave more of that work undone.
+	// tasksPerKey applies to the variant with the most keys. It makes runs several archiving intervals long: in shorter ones, faster
+	// variants leave more of that work undone.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000
@@ -141,7 +141,7 @@ func (e *env) shares(claimSize int) variant {
 	})
 }
 
-// behind measures the most claims of one task that it takes to start a newcomer's task.
+// behind measures the most single-task claims needed to start a new fairness key's task behind another key's backlog.
 func (e *env) behind(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

@@ -9,7 +9,7 @@ import (
 
 const newSingles = "new keys, "
 
-// W1: unique enqueue of new keys, one a call.
+// W1: unique enqueues of new keys, one per call.
 func workload1() workload {
 	return workload{"W1", "unique enqueue, new keys", func(e *env) []group {
 		var groups []group
@@ -17,7 +17,7 @@ func workload1() workload {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
-					continue // it differs little from bare
+					continue // it differs little from bare, so skip it to save time
 				}
 				g.Variants = append(g.Variants, e.enqueueVariant(newKeysCell(s, p)))
 			}
@@ -55,10 +55,10 @@ func all(sent int) int { return sent }
 
 func none(int) int { return 0 }
 
-// producers enqueue at the same time, and share a pool of connections.
+// producers is a number of concurrent callers and the size of the pool that they share.
 type producers struct{ callers, connections int }
 
-// crowd is many more callers than connections: the request handlers of a busy service.
+// crowd is a number of callers far above the number of connections, like the request handlers of a busy service.
 const crowd = 64
 
 func (p producers) String() string {
@@ -73,7 +73,7 @@ func (p producers) String() string {
 	return fmt.Sprintf("%d callers on %d connections", p.callers, p.connections)
 }
 
-// systems leaves out those that a crowd tells nothing new of: they only wait for connections.
+// systems omits rest if there are more callers than connections. Those systems would only wait for a connection, which shows nothing new.
 func (p producers) systems(first, second, third system, rest ...system) []system {
 	compared := []system{first, second, third}
 	if p.callers > p.connections {

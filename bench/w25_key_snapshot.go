@@ -32,7 +32,7 @@ func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error)
 		return s, err
 	}
 	defer pool.Close()
-	// Claims first find out that the backlog has to wait. That one-time cost is left out.
+	// The first claims mark the whole backlog as blocked. Keep that one-time cost out of the measurement.
 	if err := holdOneKey(ctx, pool); err != nil {
 		return s, err
 	}

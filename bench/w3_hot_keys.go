@@ -13,12 +13,12 @@ import (
 const (
 	hotKeys = 1000
 	zipf    = 1.1
-	// hotHold is what each handler takes: all workers free at most 1,000 keys a second, so that no system has many more tasks to
-	// make than another.
+	// hotHold is how long each handler takes. It limits the worker to freeing 1,000 keys per second, so that all systems create about as
+	// many tasks.
 	hotHold = 100 * time.Millisecond
 )
 
-// W3: hot keys, some much hotter than others, enqueued while a worker settles them.
+// W3: hot keys with a skewed distribution, enqueued while a worker finishes their tasks.
 func workload3() workload {
 	return workload{"W3", "hot keys with a worker", func(e *env) []group {
 		var groups []group
@@ -65,7 +65,7 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if err != nil {
 		return s, err
 	}
-	if err := i.vacuum(ctx); err != nil { // with the warm-up's tasks: a planner that saw empty tables is nobody's everyday
+	if err := i.vacuum(ctx); err != nil { // analyze with the warm-up's tasks, because statistics of empty tables are unrealistic
 		return s, w.abandon(err)
 	}
 	f := calls(q)
@@ -111,7 +111,7 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	return s, i.leave(ctx, false)
 }
 
-// hotCall picks keys by a table of their cumulated weights.
+// hotCall picks keys from a Zipf distribution, using a table of cumulative weights.
 func hotCall(q queue) call {
 	weights := make([]float64, hotKeys)
 	total := 0.0

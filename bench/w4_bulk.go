@@ -9,12 +9,12 @@ import (
 const (
 	bulk      = 1000
 	bulkHeld  = 20_000    // pending tasks that duplicates are taken from
-	bulkFirst = 1_000_000 // the number of the first new one
+	bulkFirst = 1_000_000 // the number of the first new key
 
 	newBatches = "1,000 new keys a call, "
 )
 
-// W4: bulk enqueue of 1,000 tasks a call.
+// W4: bulk enqueues of 1,000 tasks per call.
 func workload4() workload {
 	return workload{"W4", "bulk of 1,000", func(e *env) []group {
 		var groups []group
@@ -58,7 +58,7 @@ func prepareBulk(ctx context.Context, q queue) (int, error) {
 	return total, err
 }
 
-// bulkCall puts the duplicates first and in order: otherwise those systems that lock what they find would deadlock.
+// bulkCall puts the duplicates first and in order, because systems that lock existing rows would otherwise deadlock.
 func bulkCall(q queue, held int) call {
 	var next atomic.Int64
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {

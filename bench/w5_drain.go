@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// W5: tasks that do nothing, preloaded, settled by one worker process.
+// W5: one worker process runs a preloaded backlog of tasks that do nothing.
 func workload5() workload {
 	return workload{"W5", "work off a queue", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks, one worker of concurrency %d", e.tasks, workerConcurrency), rounds: e.rounds}

@@ -17,7 +17,7 @@ const (
 	alternating = "the same, alternating task by task with tuned River, 10 to 30 ms apart"
 )
 
-// W6: how long a task takes from the enqueue call to its handler when the worker is idle, and when tasks come in a trickle.
+// W6: the latency from the enqueue call to the handler, for an idle worker and for a slow, steady stream of tasks.
 func workload6() workload {
 	return workload{"W6", "pick-up latency", func(e *env) []group {
 		idle, steady := group{Name: idlePickUp, rounds: e.latencyRounds}, group{Name: trickle, rounds: e.latencyRounds}
@@ -39,7 +39,7 @@ func workload6() workload {
 	}}
 }
 
-// latency enqueues one task after the other. gap is the pause before each, after one that took so long to start.
+// latency enqueues tasks one at a time. gap returns the pause before each, given the latency of the previous one.
 func (e *env) latency(ctx context.Context, system system, gap func(took time.Duration) time.Duration) (sample, error) {
 	return e.latencyOf(ctx, gap, system)
 }

@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// W7: W5 with a long queue, half of it not due. "alone" is the same work without it.
+// W7: W5 with a long backlog, half of it not yet due. The "alone" variants do the same work without the backlog.
 func workload7() workload {
 	return workload{"W7", "W5 with a long queue", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks of %d pending, half of these not due", e.tasks, e.pending), rounds: e.slowRounds}
@@ -18,7 +18,7 @@ func workload7() workload {
 
 const alone = ", alone"
 
-// longSystems leaves out gue where time is short: its rate says enough in W5.
+// longSystems omits gue when there is a time budget, because W5 already shows its rate.
 func (e *env) longSystems() []system {
 	if e.budget > 0 {
 		return e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileTunedSystem(), bareSystem()})

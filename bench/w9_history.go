@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// W9: how the cost of an enqueue and of a claim grows with what the tables hold: settled tasks, keys and windows of each number.
-// Each level has a database of its own, so that the levels take turns.
+// W9: how the cost of an enqueue and of a claim grows with the number of finished tasks, keys and windows. Each size has its own database,
+// so that the rounds can alternate between sizes.
 func workload9() workload {
 	return workload{"W9", "growth with history", func(e *env) []group {
-		// After a checkpoint the first write to each page is logged whole. First without one since the tables were made, as in the
-		// long run on a busy server, then right after one: the worst case.
+		// After a checkpoint, the first write to each page logs the whole page. So measure first without a checkpoint since the tables were
+		// filled, like a busy server's long-term average, and then right after one, which is the worst case.
 		enqueues := group{Name: steadyEnqueue, rounds: e.slowRounds}
 		cold := group{Name: "unique enqueue, 1 connection, by history rows, right after a checkpoint", rounds: e.slowRounds}
 		claims := group{Name: "claim and complete by history rows", rounds: e.slowRounds}

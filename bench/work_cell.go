@@ -14,19 +14,20 @@ const (
 	warmTasks         = 1000
 )
 
-// workCell lets a worker process settle tasks that are there before it begins.
+// workCell measures a worker process on preloaded tasks.
 type workCell struct {
 	system system
-	label  string // of the database
-	tasks  int    // to measure
-	mark   int    // size of the windows
-	// backlog is what is pending, half of it not due: the worker stops after so many tasks of it. It is loaded once and kept.
+	label  string // selects the database; see env.instance
+	tasks  int    // how many tasks to measure
+	mark   int    // tasks per measurement window
+	// backlog, if set, is the number of pending tasks, half of them not yet due. The worker stops after the measured tasks. It is loaded
+	// once and kept.
 	backlog int
-	// keep leaves the tables as they are, with what they hold besides.
+	// keep leaves the existing rows in the tables instead of emptying them.
 	keep bool
-	// vacuum them all the same.
+	// vacuum vacuums the tables even with keep.
 	vacuum bool
-	// snapshot is held by another session from before the worker's first claim on.
+	// snapshot makes another session hold a snapshot from before the worker's first claim.
 	snapshot bool
 }
 
@@ -61,7 +62,7 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
-	byHandlers := c.backlog > 0 || c.keep // nobody sees fast enough from outside when just these are settled
+	byHandlers := c.backlog > 0 || c.keep // polling cannot detect quickly enough when exactly these tasks have finished
 	if !byHandlers {
 		if err := untilSettled(ctx, q); err != nil {
 			return s, w.abandon(err)
@@ -94,7 +95,7 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	return s, i.leave(ctx, byHandlers)
 }
 
-// readyWorker brings the tables into the cell's state, and a warm worker process with them.
+// readyWorker prepares the tables for a cell, and starts and warms up a worker process.
 func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell) (before counts, w *workerProcess, err error) {
 	if before, err = q.count(ctx); err != nil {
 		return before, nil, err
@@ -133,7 +134,7 @@ func (e *env) load(ctx context.Context, q queue, tasks int, half bool) error {
 	return q.load(ctx, tasks, half)
 }
 
-// loadCell loads what is to be measured, after the warm-up.
+// loadCell loads the tasks to measure, after the warm-up.
 func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (before counts, err error) {
 	if c.backlog == 0 {
 		if !c.keep {
@@ -187,7 +188,7 @@ func checkWork(ctx context.Context, q queue, c workCell, before counts, handled 
 	return nil
 }
 
-// holdSnapshot opens a REPEATABLE READ transaction beside the work, as a long report does.
+// holdSnapshot opens a REPEATABLE READ transaction in another session, as a long report would.
 func (i *instance) holdSnapshot(ctx context.Context) (release func() error, err error) {
 	conn, err := pgx.Connect(ctx, i.url)
 	if err != nil {

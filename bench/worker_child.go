@@ -11,32 +11,32 @@ import (
 	"time"
 )
 
-// workerEnv makes this program the worker process of a cell; it holds a workerSpec.
+// workerEnv holds a workerSpec as JSON. If it is set, this binary runs as a cell's worker process.
 const workerEnv = "PGQUEUE_BENCH_WORKER"
 
-// workerConnections is what each worker's pool may open at most.
+// workerConnections is the size of each worker's pool.
 const workerConnections = 20
 
 type workerSpec struct {
 	System      string        `json:"system"`
 	URL         string        `json:"url"`
 	Concurrency int           `json:"concurrency"`
-	Warm        int           `json:"warm"`         // tasks to handle, with a worker of their own, before it is ready
-	Mark        int           `json:"mark"`         // report the time at each so many tasks
+	Warm        int           `json:"warm"`         // warm-up tasks, which a separate worker runs before the process is ready
+	Mark        int           `json:"mark"`         // report the time after every this many tasks
 	Hold        time.Duration `json:"hold"`         // how long a handler takes
-	SampleEvery int           `json:"sample_every"` // if set, report the start of every so many tasks, by their number
+	SampleEvery int           `json:"sample_every"` // if set, report the start of tasks whose number is a multiple of this
 	Retention   time.Duration `json:"retention"`
-	Length      time.Duration `json:"length"` // of the cell, if it is known
+	Length      time.Duration `json:"length"` // the cell's duration, if known
 }
 
-// event is what the worker process says, a line of JSON each.
+// event is a message from the worker process, sent as one line of JSON.
 type event struct {
 	Event   string        `json:"event"`            // ready, mark, sample, end
-	Number  int           `json:"number,omitempty"` // of a sampled task
+	Number  int           `json:"number,omitempty"` // the sampled task's number
 	Tasks   int           `json:"tasks,omitempty"`
 	At      int64         `json:"at,omitempty"` // Unix time in nanoseconds
 	CPU     time.Duration `json:"cpu,omitempty"`
-	NodeCPU time.Duration `json:"node_cpu,omitempty"` // includes its start, so it suits only long runs
+	NodeCPU time.Duration `json:"node_cpu,omitempty"` // includes Node's startup, so it suits only long runs
 	Memory  int64         `json:"memory,omitempty"`
 	Peak    int64         `json:"peak,omitempty"`
 }
@@ -48,8 +48,8 @@ const (
 	eventEnd    = "end"
 )
 
-// workerMain handles the warm-up's tasks, says that it is ready, waits for a line, works until the next line (or the end of its
-// input, as when its parent is gone), and says what it took.
+// workerMain runs the warm-up tasks, reports that it is ready, and waits for a line on stdin. It then works until the next line or EOF,
+// which also covers a dead parent, and reports the resources that it used.
 func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) error {
 	var spec workerSpec
 	if err := json.Unmarshal([]byte(text), &spec); err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// workerProcess is this program again, as the worker of a cell.
+// workerProcess is a child process of this binary that runs a cell's worker.
 type workerProcess struct {
 	cmd    *exec.Cmd
 	in     io.WriteCloser
@@ -25,10 +25,10 @@ type workerProcess struct {
 	observe func(event)
 }
 
-// cellTimeout ends a worker whose tasks do not.
+// cellTimeout kills a worker whose tasks never finish.
 const cellTimeout = 10 * time.Minute
 
-// startWorker starts a worker process and waits until it is warm. Its tasks for that must be there.
+// startWorker starts a worker process and waits until it has warmed up. The warm-up tasks must already be enqueued.
 func startWorker(ctx context.Context, spec workerSpec) (*workerProcess, error) {
 	text, err := json.Marshal(spec)
 	if err != nil {
@@ -61,7 +61,7 @@ func startWorker(ctx context.Context, spec workerSpec) (*workerProcess, error) {
 	return w, nil
 }
 
-// await reads events until one of a kind, a mark of at least so many tasks, comes.
+// await reads events until it gets one of the given kind that reports at least the given number of tasks.
 func (w *workerProcess) await(kind string, tasks int) (event, error) {
 	for w.events.Scan() {
 		var e event
@@ -80,7 +80,7 @@ func (w *workerProcess) await(kind string, tasks int) (event, error) {
 	return event{}, w.abandon(errors.Join(fmt.Errorf("the worker ended before it said %q", kind), w.events.Err()))
 }
 
-// abandon ends the process and adds what it had to say to an error.
+// abandon kills the process and adds its stderr to err.
 func (w *workerProcess) abandon(err error) error {
 	defer w.cancel()
 	killErr := w.cmd.Process.Kill()
@@ -91,13 +91,13 @@ func (w *workerProcess) abandon(err error) error {
 	return errors.Join(err, killErr, waitErr, errors.New(w.stderr.String()))
 }
 
-// begin lets the worker work.
+// begin tells the worker to start.
 func (w *workerProcess) begin() error {
 	_, err := io.WriteString(w.in, "go\n")
 	return err
 }
 
-// end makes the worker drain and returns what it says of itself.
+// end shuts the worker down gracefully and returns its final event.
 func (w *workerProcess) end() (event, error) {
 	if err := w.in.Close(); err != nil {
 		return event{}, w.abandon(err)
@@ -121,7 +121,7 @@ func (w *workerProcess) wait() (event, error) {
 	return last, nil
 }
 
-// between returns the time from the first handler's start to that of the task with a number, which has a mark.
+// between returns the time from the first task's start to the start of the given task, which must have a mark.
 func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	var first, last int64
 	for _, m := range w.marks {
@@ -138,7 +138,7 @@ func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	return time.Duration(last - first), nil
 }
 
-// windows returns the rate of each so many tasks.
+// windows returns the rate for each window of size tasks.
 func (w *workerProcess) windows(size, total int) ([]float64, error) {
 	var rates []float64
 	var before time.Duration
