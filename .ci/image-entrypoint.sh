@@ -12,7 +12,7 @@ if [ "$1" = postgres ] && [ "$(id -u)" = 0 ]; then
 	mkdir -p "$PGDATA" /var/run/postgresql
 	chown -R postgres:postgres "$PGDATA" /var/run/postgresql
 	chmod 700 "$PGDATA"
-	# By its full path: busybox would run its own, smaller setpriv.
+	# Use the full path, because busybox would run its own, more limited setpriv.
 	exec /usr/bin/setpriv --reuid=postgres --regid=postgres --clear-groups "$0" "$@"
 fi
 
@@ -27,11 +27,11 @@ if [ "$1" = postgres ] && [ ! -s "$PGDATA/PG_VERSION" ]; then
 	initdb -U "$POSTGRES_USER" --pwfile="$pw" --auth-local=trust \
 		--auth-host="$POSTGRES_HOST_AUTH_METHOD" $POSTGRES_INITDB_ARGS
 	rm -f "$pw"
-	# At the end of the file, where they win over what initdb has written.
+	# Append these settings, so that they override what initdb wrote.
 	printf "listen_addresses = '*'\nunix_socket_directories = '/var/run/postgresql'\n" >>"$PGDATA/postgresql.conf"
 	printf 'host all all all %s\n' "$POSTGRES_HOST_AUTH_METHOD" >>"$PGDATA/pg_hba.conf"
-	# First a server without TCP, as the official image does: the line that
-	# says "ready" appears twice, and only the second one means it.
+	# Like the official image, first start a server without TCP. The "ready" log line therefore appears twice, and only the second one
+	# counts.
 	pg_ctl -w start -o "-c listen_addresses='' -c unix_socket_directories=/var/run/postgresql"
 	export PGHOST=/var/run/postgresql PGUSER="$POSTGRES_USER"
 	[ "$POSTGRES_DB" = postgres ] ||

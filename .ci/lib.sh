@@ -4,17 +4,15 @@
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 ci=$root/.ci
 
-# PostgreSQL majors that CI builds images of and tests, oldest first.
+# The PostgreSQL major versions that CI tests, oldest first.
 # shellcheck disable=SC2034
 pg_versions=(14 15 16 17 18 19)
 
-# Integration tests at once: twice as many as processors, because they mostly
-# wait for each other's locks.
+# How many integration tests run in parallel: two per processor, because they mostly wait for locks.
 # shellcheck disable=SC2034
 parallel=$((2 * $(nproc)))
 
-# For go test -timeout. Its own ten minutes are too few for a slow and busy
-# machine, and a test that hangs ends by limits of its own.
+# For go test -timeout. Its default of ten minutes is too short for a slow, busy machine, and the tests have their own timeouts.
 # shellcheck disable=SC2034
 test_timeout=30m
 
@@ -51,15 +49,15 @@ as_user() {
 	setpriv --reuid="$user" --regid="$(id -g "$user")" --clear-groups "$@"
 }
 
-# An ordinary user. The home outlives the run, so that the next one need not
-# compile the dependencies again. Nothing in the path lies in root's home.
+# An unprivileged user. Its home directory outlives the run, so that the next run need not recompile the dependencies. Its PATH has nothing
+# under root's home.
 ordinary=nobody
 ordinary_home=/var/cache/pgqueue-ci/$ordinary
 # shellcheck disable=SC2034
 ordinary_path=$(dirname "$(command -v go)"):/usr/local/bin:/usr/bin:/bin
 
-# ordinary_copy DIR: copies the checkout to DIR for the ordinary user, and lays
-# the user's module cache: the modules come from root's, which the user cannot read.
+# ordinary_copy DIR: copies the checkout to DIR for the ordinary user, and fills that user's module cache from root's, which the user cannot
+# read.
 ordinary_copy() {
 	local copy=$1 proxy log
 	[ "$(id -u)" = 0 ] || die "only root can run the tests as another user"
@@ -76,16 +74,16 @@ ordinary_copy() {
 	chown -R "$ordinary:" "$ordinary_home" "$copy"
 }
 
-# As postgres when we are root: PostgreSQL and pgbouncer refuse to run as root.
+# Runs a command as postgres if we are root, because PostgreSQL and pgbouncer do not run as root.
 as_postgres() {
 	if [ "$(id -u)" = 0 ]; then as_user postgres "$@"; else "$@"; fi
 }
 
-# Debian's server programs.
+# Debian's server binaries.
 pg_bin=${PGBIN:-/usr/lib/postgresql/15/bin}
 
-# A new folder for a server, in memory where there is room: every test makes a
-# database, which is many times faster there than on most disks.
+# Creates a directory for a server, in memory if 2 GB are free there. Every test creates a database, which is many times faster in memory
+# than on most disks.
 server_dir() {
 	local base=${TMPDIR:-/tmp} free
 	free=$(df --output=avail -BM /dev/shm 2>/dev/null | tr -dc 0-9)
@@ -93,8 +91,7 @@ server_dir() {
 	mktemp -d -p "$base" ci-pgqueue-XXXXXX
 }
 
-# server_start DIR [SETTING...]: a new server in DIR, whose socket is the only
-# way in.
+# server_start DIR [SETTING...]: starts a new server in DIR that listens only on its Unix socket.
 server_start() {
 	local dir=$1 setting options=
 	shift
@@ -117,11 +114,10 @@ server_start() {
 
 server_stop() { as_postgres "$pg_bin/pg_ctl" -D "$1/data" -m immediate -s stop || true; }
 
-# Run a command with nothing in its environment but what a login has.
+# Runs a command with only PATH and HOME in its environment.
 clean_env() { env -i PATH="$PATH" HOME="$HOME" "$@"; }
 
-# Run a go test command and show its output. go test calls it a success when no
-# test ran, or when only remembered results were shown. Here both fail.
+# Runs a go test command and shows its output. Unlike go test, it fails if no test ran or if the results came from the cache.
 run_tests() {
 	local log status=0
 	log=$(mktemp)
@@ -134,17 +130,16 @@ run_tests() {
 	return $status
 }
 
-# two_at_once COMMAND ARG...: runs COMMAND for each ARG, in a process of its own and
-# two at a time, because the tests mostly wait for each other's locks. Each output
-# comes in one piece.
+# two_at_once COMMAND ARG...: runs COMMAND for each ARG in its own process, two at a time, because the tests mostly wait for locks. The
+# outputs are not interleaved.
 two_at_once() {
 	local command=$1 arg logs failed=()
 	shift
 	logs=$(mktemp -d)
 	for arg; do
 		while [ "$(jobs -rp | wc -l)" -ge 2 ]; do sleep 0.2; done
-		# errexit ends this where the command fails. Its status is in a file, because bash
-		# forgets that of a process when another one gets the same number.
+		# If the command fails, errexit skips the touch. Success is recorded in a file because bash forgets a child's exit status when its
+		# PID is reused.
 		{
 			"$command" "$arg"
 			touch "$logs/$arg.done"
