@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// V1, V2, O34: whoever awaits a task gets its result, also as a duplicate, and also when it has ended before. What failed or is gone is an error.
+// V1, V2, O34: Await returns a task's result, also for a duplicate enqueue and for a task that has already finished. A failed or deleted
+// task is an error.
 func TestV1_Await(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -63,7 +64,7 @@ func TestV1_Await(t *testing.T) {
 	}
 }
 
-// V3: a client asks for all that it awaits in one query, and holds no connection in between.
+// V3: a client polls all awaited tasks in one query, and holds no connection between polls.
 func TestV3_OneQueryForAll(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")

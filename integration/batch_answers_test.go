@@ -30,7 +30,7 @@ func TestB1_InputOrder(t *testing.T) {
 			e.leaveStale(t, func() { e.discard(t, e.pool, settled) })
 
 			plain := batchItem{request: request{TaskName: "plain", Payload: json.RawMessage(`1`), Namespace: &e.ns}}
-			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`) // they cost no detour
+			plain.ResourceKeys, plain.Metadata = []string{"r"}, json.RawMessage(`{"m": 1}`) // these must not force a slower path
 			derived := batchItem{plain.request, true}
 			other := batchItem{e.active("b"), false}
 			other.Payload, other.Priority, other.Queue, other.Delay = json.RawMessage(`"other"`), ptr(9), ptr("q"), ptr(time.Hour)
@@ -60,7 +60,7 @@ func TestB1_InputOrder(t *testing.T) {
 			if path != "set-based" {
 				wantReused(t, got[13], wantCreated(t, got[12]), gen.DuplicateMatchWindow)
 			}
-			// A5: the answers are the stored rows, of earlier items too.
+			// A5: the receipts describe the stored rows, including those that earlier items created.
 			if got[1].Status != gen.TaskStatusRunning || *got[1].Attempt != running.Attempt {
 				t.Errorf("the running holder is answered as %s", show(got[1]))
 			}
@@ -82,7 +82,7 @@ func TestB1_InputOrder(t *testing.T) {
 	}
 }
 
-// B1, L1: tasks of one batch that are due at the same time are claimed, whole, in some order, and each once.
+// B1, L1: every task of a batch that is due at the same time is claimed exactly once, with its data intact.
 func TestB1_EveryCreatedTaskIsClaimed(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -100,8 +100,8 @@ func TestB1_EveryCreatedTaskIsClaimed(t *testing.T) {
 	}
 }
 
-// B1, B2, Case47: of 1,000 inputs 3 are active already: 997 created and 3 reused, in order. A conflict at item 500 fails the
-// whole batch, with no row and no lock left; or it alone is refused and the rest go on.
+// B1, B2, Case47: 3 of 1,000 items are already active, so 997 are created and 3 reused, in order. A conflict at item 500 either fails the
+// whole batch and leaves no row or lock, or rejects only that item.
 func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -115,7 +115,7 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 			duplicates[i] = e.create(t, all[i].request)
 		}
 	}
-	// before is how many tasks there were.
+	// before is the number of tasks before the batch.
 	check := func(t *testing.T, db gen.DB, got []gen.Receipt, refused, before int) {
 		t.Helper()
 		seen := map[uuid.UUID]bool{}
@@ -170,7 +170,7 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 	check(t, conn, e.enqueueMany(t, conn, all), -1, 4)
 }
 
-// B2: every kind of refusal fails the batch, or stays with its item, beside items of all kinds.
+// B2: every kind of rejection either fails the batch or affects only its own item, whatever the other items are.
 func TestB2_Refusals(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -219,7 +219,7 @@ func TestB2_Refusals(t *testing.T) {
 			wantRefusal(t, got[2], refusal.code)
 			wantCreated(t, got[1])
 			wantReused(t, got[3], wantCreated(t, got[0]), gen.DuplicateMatchActive)
-			// B3: word for word what the single call says.
+			// B3: the error is identical to that of the single call.
 			single, err := gen.TryEnqueue(t.Context(), e.pool, gen.TryEnqueueParams(bad))
 			if err != nil || *single.ErrorMessage != *got[2].ErrorMessage || string(single.ErrorDetail) != string(got[2].ErrorDetail) {
 				t.Errorf("the batch says %s, the single call %s, %v", show(got[2]), show(single), err)

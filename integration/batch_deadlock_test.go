@@ -58,7 +58,7 @@ func TestB4_Case45_OppositeOrders(t *testing.T) {
 					case gen.DispositionReused:
 						reused[session]++
 					default:
-						// An open window of an earlier round's holder beside a newer holder of the active key.
+						// Expected: the open window belongs to an earlier round's task, and a newer task holds the active key.
 						if *r.ErrorCode != "PQ002" && *r.ErrorCode != "PQ001" {
 							t.Errorf("session %d, round %d: %s", session, round, show(r))
 						}
@@ -107,7 +107,7 @@ func (e *env) settleAll(t *testing.T, over context.Context, conn *pgx.Conn, work
 	}
 }
 
-// batchAnswer is what came of a batch that ran beside the test.
+// batchAnswer is the result of a batch that ran concurrently with the test.
 type batchAnswer struct {
 	receipts []gen.Receipt
 	err      error
@@ -116,8 +116,8 @@ type batchAnswer struct {
 // sendBatch starts a batch and returns when it waits for a lock.
 func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchAnswer {
 	t.Helper()
-	// A batch that assumes new keys first waits for a moment and starts again, which must not be taken for its wait. On Citus it does not
-	// assume that, and elsewhere this placeholder setting has the same effect.
+	// A batch that assumes new keys first waits briefly and then starts over, which must not be mistaken for the real wait. On Citus it
+	// makes no such assumption, and elsewhere this placeholder setting has the same effect.
 	exec(t, conn, "select set_config('citus.version', 'test', false) where current_setting('citus.version', true) is null")
 	done := make(chan batchAnswer, 1)
 	ctx := t.Context()
@@ -129,8 +129,8 @@ func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options .
 	return done
 }
 
-// B4: a batch that lost a race for one key, whose holder is then gone, comes back for that key while it has higher ones already.
-// It must not wait there for a batch that waits for it.
+// B4: a batch loses a race for a key whose holder then disappears, and retries that key while it already holds higher ones. It must not
+// deadlock with a batch that waits for those.
 func TestB4_ComesBackForALowerKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -150,7 +150,7 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.release_stale(namespace => $1::text)", e.ns)
 	second := e.sendBatch(t, two, e.actives(low, middle, high))
 	exec(t, holdsHigh, "rollback")
-	// Now the first has the high key. Had it not locked the low one, the second would have that by now.
+	// Now the first batch holds the high key. Had it not locked the low one, the second batch would hold that by now.
 	for {
 		look, err := pgtest.Look(t.Context(), e.pool, one.PgConn().PID())
 		if err != nil {
@@ -172,8 +172,8 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A10, B4: a batch that waits for one key while a task of another comes and goes takes that key afterwards. The new task is not older than
-// the end of the other, so that history shows them one after another.
+// A10, B4: while a batch waits for one key, a task with another of its keys is created and finishes. The batch's task for that key must not
+// be older than that finish, so that the history shows no overlap.
 func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -197,8 +197,8 @@ func TestB4_CreatedAfterTheLastHolder(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B4: a batch has an active key and waits for another, a single enqueue has the window key that the batch comes to last, and waits for the
-// batch's active key. Neither keeps the other for ever.
+// B4: a batch holds an active key and waits for another. A single enqueue holds the window key that the batch needs last, and waits for the
+// batch's active key. They must not deadlock.
 func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -212,14 +212,14 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	both.ActiveKey = &keys[0]
 	single := e.blocked(t, e.session(t, readCommitted), both)
 	exec(t, first, "commit")
-	// The window key stands for the request that came first, the other is refused.
+	// The first request gets the window key, and the other is rejected.
 	if codes := codeOf(wait(t, batch).err) + codeOf(wait(t, single).err); codes != "PQ001" {
 		t.Errorf("the errors are %q, want one PQ001", codes)
 	}
 	checkInvariants(t, e.pool)
 }
 
-// B1, B4: a stale key that is deleted while a batch waits for another one is taken all the same, and nothing is created twice.
+// B1, B4: if a stale key is deleted while a batch waits for another key, the batch still takes it, and creates no task twice.
 func TestB4_StaleKeyVanishes(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

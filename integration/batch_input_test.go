@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// B2: what is no batch at all is refused as a whole, with a message that says where the mistake is, before anything is written;
-// also with continue_on_conflict, which is about tasks that meet others.
+// B2: a malformed batch is rejected as a whole before anything is written, with a message that locates the mistake. continue_on_conflict
+// does not change that, because it covers only conflicts with other tasks.
 func TestB2_BadInput(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -49,7 +49,7 @@ func TestB2_BadInput(t *testing.T) {
 			}
 		}
 	}
-	// What can't be read is its item's mistake.
+	// A value that does not parse is reported with its item's number.
 	for _, member := range []string{"delay", "run_after", "backoff"} {
 		items := json.RawMessage(fmt.Sprintf(`[{"task_name": "a"}, {"task_name": "a", "%s": "soonish"}]`, member))
 		_, err := gen.EnqueueMany(t.Context(), e.pool, gen.EnqueueManyParams{Items: items, Namespace: &e.ns})
@@ -68,7 +68,7 @@ func TestB2_BadInput(t *testing.T) {
 		t.Errorf("%d tasks were written", n)
 	}
 
-	// What is right: nothing at all, and null for what is left out.
+	// An empty batch is valid, and so is null for an omitted field.
 	if got := e.enqueueMany(t, e.pool, []batchItem{}); len(got) != 0 {
 		t.Errorf("an empty batch answers %s", show(got))
 	}
@@ -83,8 +83,8 @@ func TestB2_BadInput(t *testing.T) {
 
 var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)(?: read=(\d+))?(?: dirtied=(\d+))?`)
 
-// B5: 10,000 items work in one call. The work grows with the number of items and not faster, on both paths, for new keys and for
-// duplicates: judged by the pages that a call touches, which are the same on every machine.
+// B5: one call accepts 10,000 items. The work grows linearly on both paths, for new keys and for duplicates. It is measured in pages
+// touched, which does not depend on the machine.
 func TestB5_GrowsLinearly(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it reads the plan of a statement with parameters")
@@ -152,7 +152,7 @@ func TestB5_GrowsLinearly(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// B2: arrays that do not belong together are refused before anything is written, with a message that names them.
+// B2: inconsistent arrays are rejected before anything is written, with a message that names them.
 func TestB2_BadArrays(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -60,14 +60,14 @@ func TestB1_A21_DuplicateOfACompletingTask(t *testing.T) {
 	wantReused(t, got[1], held, gen.DuplicateMatchActive)
 }
 
-// B2, A16: lock_timeout and wait => false bound a batch's waits for keys, single enqueues', other batches', and also where batches
-// wait for each other for the sake of their order. The race fails the batch with nothing written, or stays with the item.
+// B2, A16: lock_timeout and wait => false limit a batch's waits for keys that single enqueues or other batches hold, including waits that
+// only keep the lock order. The race either fails the batch with nothing written, or only its item.
 func TestB2_A16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
 	t.Parallel()
 	e := newEnv(t)
-	// What another transaction has done and not committed.
+	// The uncommitted work of the other transaction.
 	holders := map[string]func(t *testing.T, e *env, conn *pgx.Conn){
 		"single":          func(t *testing.T, e *env, conn *pgx.Conn) { wantCreated(t, enqueue(t, conn, e.active("k"))) },
 		"set-based batch": func(t *testing.T, e *env, conn *pgx.Conn) { e.enqueueMany(t, conn, e.actives("k", "other")) },
@@ -96,7 +96,7 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 				wantRefusal(t, got[1], "40001")
 				exec(t, bounded, "rollback")
 
-				// The session has no bound of its own: only wait => false ends this.
+				// This session has no lock_timeout, so only wait => false can end the wait.
 				atOnce := e.session(t, level)
 				_, err = gen.EnqueueMany(t.Context(), atOnce, e.batch(all, noWait))
 				wantRace(t, err, "busy")
@@ -119,8 +119,8 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 	}
 }
 
-// B1, I1-I3: batches at REPEATABLE READ and SERIALIZABLE: a holder that is pending in the snapshot answers; a key that was taken or
-// a holder that ended after it is a race, of the whole batch or of its item, which leaves the transaction usable.
+// B1, I1-I3: at REPEATABLE READ and SERIALIZABLE, a batch reuses a holder that is pending in its snapshot. A key taken or a holder finished
+// after the snapshot is a race, for the whole batch or only for its item, which leaves the transaction usable.
 func TestB1_I3_StricterLevels(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -154,7 +154,7 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 	}
 }
 
-// B1, A6: one notification for each queue of a batch, in which something was created while somebody waits for it, and none else.
+// B1, A6: a batch sends one notification for each queue in which it created a task and a worker is waiting, and no others.
 func TestB1_A6_Notifications(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Case24: the reaper needs no task, key or leader of its own. One that is broken off in the middle leaves everything to the next.
+// Case24: the reaper needs no task, key or leader election. If it is interrupted, the next call does all its work.
 func TestReaperIsNoTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -43,8 +43,8 @@ func TestReaperIsNoTask(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// Case25: no fixed time for all: tasks of a worker with a short lease are soon back, those of one with a long lease are left to it,
-// and a task that asks for a longer lease than its worker's keeps it.
+// Case25: there is no global timeout. Tasks under a short lease are reclaimed soon, those under a long one are not, and a task that
+// requests a longer lease than its worker's gets it.
 func TestLeaseLengths(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -80,8 +80,8 @@ func TestLeaseLengths(t *testing.T) {
 	}
 }
 
-// Case29: keys are hashed to 128 bits. Each is the beginning of the SHA-256 of a text of its own, so a million are as different as ten
-// thousand, with their neighbours of another kind or type.
+// Case29: keys are hashed to 128 bits. Each hash is a prefix of the SHA-256 of a distinct text, so this sample of 10,000, with similar keys
+// of other kinds and types, also stands for larger numbers.
 func TestKeysDoNotCollide(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -98,7 +98,7 @@ func TestKeysDoNotCollide(t *testing.T) {
 	}
 }
 
-// Case54: duplicates of a hot key leave no dead rows, and keys whose tasks are done leave the lock table by themselves.
+// Case54: duplicates of a hot key leave no dead rows, and the keys of finished tasks are removed from the lock table automatically.
 func TestLockTableStaysSmall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -118,7 +118,7 @@ func TestLockTableStaysSmall(t *testing.T) {
 	}
 }
 
-// L7, L10: a retry of a task that is pruned at the same moment finds no task. It does not speak of a state that the task is not in.
+// L7, L10: retrying a task that is pruned concurrently reports an unknown task, not a state that the task is not in.
 func TestL7_RetryOfAPrunedTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -13,7 +13,7 @@ import (
 //go:embed testdata/catalog.sql
 var catalogSQL string
 
-// catalog is everything that an installation makes, one object or property a line, in names that are the same in every database.
+// catalog lists every installed object and property, one per line, under names that are the same in every database.
 func catalog(t testing.TB, db gen.DB) string {
 	t.Helper()
 	exec(t, db, "set search_path = ''")

@@ -25,7 +25,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// onlyOnCitus is for tests of a cluster. Without one nothing stands in for it.
+// onlyOnCitus skips the test unless it runs on a Citus cluster.
 func onlyOnCitus(t *testing.T) {
 	t.Helper()
 	if os.Getenv(pgtest.CitusURLEnv) == "" {
@@ -33,7 +33,7 @@ func onlyOnCitus(t *testing.T) {
 	}
 }
 
-// notOnCitus is for tests that cannot pass there, with the reason.
+// notOnCitus skips the test on a Citus cluster, with the reason why it cannot pass there.
 func notOnCitus(t testing.TB, reason string) {
 	t.Helper()
 	if os.Getenv(pgtest.CitusURLEnv) != "" {
@@ -49,7 +49,7 @@ func orOnCitus[T any](plain, citus T) T {
 	return plain
 }
 
-// N1: without Citus there is nothing to do. With it, a second call and an upgrade change nothing, and rows that were there stay.
+// N1: distribute does nothing without Citus. With it, a second call and an upgrade change nothing, and existing rows are kept.
 func TestN1_Distribute(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -130,7 +130,7 @@ type tenant struct {
 	done    atomic.Int64
 }
 
-// produce enqueues tasks under one key until ctx ends, whatever fails.
+// produce enqueues tasks with one key until ctx ends, ignoring errors.
 func (n *tenant) produce(ctx context.Context) {
 	for ctx.Err() == nil {
 		receipt, err := plainJob.Enqueue(ctx, n.client, job{1}, pgqueue.WithActiveKey("k"))
@@ -144,8 +144,8 @@ func (n *tenant) produce(ctx context.Context) {
 	}
 }
 
-// N2: a node goes away under traffic, for 5 s or -long times as long, and comes back. The namespaces of the other one go on meanwhile, no task is lost,
-// and no key is held twice.
+// N2: a node is unavailable under traffic for 5 s, multiplied by -long. The other node's namespaces keep working, no task is lost, and no
+// key is held twice.
 func TestN2_NodeAway(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
@@ -179,7 +179,7 @@ func TestN2_NodeAway(t *testing.T) {
 		t.Helper()
 		for _, n := range tenants {
 			before := n.done.Load()
-			// Rows of a call that was broken off stay locked until Citus looks for such calls, once a minute.
+			// The rows of an interrupted call stay locked until Citus cleans up such calls, once a minute.
 			for deadline := time.Now().Add(3 * patience); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: namespace %s on node %d stands still after %d tasks", when, n.client.Namespace(), n.node, n.done.Load())
@@ -211,7 +211,7 @@ func TestN2_NodeAway(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// refuse ends all sessions of the test's database on a node and keeps others away, or lets them come again.
+// refuse terminates all sessions of the test's database on a node and blocks new ones, or allows them again.
 func (e *env) refuse(t *testing.T, port int, refuse bool) {
 	t.Helper()
 	address, err := url.Parse(e.db.URL())

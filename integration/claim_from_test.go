@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// L13: tasks that a worker can't run stay as they are, for workers that can. However many stand at the head of its queue, and whatever their
-// priority, its claims do not keep reading them.
+// L13: a claim leaves tasks of other types untouched. However many are at the head of its queue, and whatever their priority, claims do not
+// keep reading them.
 func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -64,7 +64,7 @@ func TestL13_ClaimPassesOverOtherTypes(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L14: a claim from every queue gives each its turn, after those that are named. Paused ones give nothing.
+// L14: a claim from every queue rotates through them, after the named ones. It skips paused queues.
 func TestL14_ClaimFromEveryQueue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -116,7 +116,7 @@ func TestI7_StrictClaim(t *testing.T) {
 		if _, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
-		e.claim(t, conn, lease, id) // where nobody is in the way it works
+		e.claim(t, conn, lease, id) // it works without a concurrent claim
 		exec(t, e.pool, "select pgqueue.snooze(id, lease_number, '0', namespace) from pgqueue.task where id = $1::uuid", id.String())
 	}
 }

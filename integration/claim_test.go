@@ -68,7 +68,7 @@ func TestClaimOrder(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L1: a claim passes over rows that another claim holds uncommitted, and waits for nothing.
+// L1: a claim skips rows that an uncommitted claim has locked, and never waits.
 func TestClaimPassesOver(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -94,8 +94,8 @@ func TestClaimPassesOver(t *testing.T) {
 	}
 }
 
-// L2: claims, reaps and hand-backs raise the lease number or end it; an outcome with an old one changes nothing, and does not wait for the worker that
-// has the task now. Case15.
+// L2: claims, reaps and hand-backs increase or invalidate the lease number. An outcome with an old number changes nothing, and does not
+// wait for the task's current worker. Case15.
 func TestLeaseNumberFences(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -130,7 +130,7 @@ func TestLeaseNumberFences(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// wantFenced wants every write of an execution to be refused.
+// wantFenced checks that every write of an execution is rejected.
 func (e *env) wantFenced(t testing.TB, db gen.DB, c gen.ClaimedTask) {
 	t.Helper()
 	ctx := t.Context()
@@ -162,7 +162,7 @@ func (e *env) expire(t testing.TB, lease uuid.UUID) {
 	exec(t, e.pool, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where namespace = $1::text and id = $2::uuid", e.ns, lease.String())
 }
 
-// L2: an outcome that waits for another write to its task is written all the same.
+// L2: an outcome that has to wait for another write to its task is still written.
 func TestCompleteManyWaits(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -194,7 +194,7 @@ func TestCompleteManyWaits(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// What a session planned while there were few tasks still looks up each task by its id when there are many, and nobody has counted them.
+// Plans that a session cached while the tables were small still look up tasks by ID after the tables have grown, before any ANALYZE.
 func TestPlansOutliveSmallTables(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -217,7 +217,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.enqueue('work', active_key => gen_random_uuid()::text, namespace => $1::text)
 			from generate_series(1, $2::integer)`, e.ns, n)
 	}
-	for range 10 { // others end tasks too, and the plans of _ended are for all of them
+	for range 10 { // other calls also finish tasks, and they share the plans of _ended
 		e.discard(t, conn, e.create(t, e.active("k")))
 	}
 	for range 10 {
@@ -256,7 +256,7 @@ func TestRenewalRewritesNoTask(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Both counters have what this session did before and has not reported yet.
+	// Both counters include this session's earlier, unreported activity.
 	const updated = "select pg_stat_get_xact_tuples_updated($1::regclass)"
 	leases, tasks := value[int64](t, tx, updated, "pgqueue.lease"), value[int64](t, tx, updated, "pgqueue.task")
 	renewal, err := gen.RenewLease(t.Context(), tx, gen.RenewLeaseParams{LeaseID: lease, Namespace: &e.ns})
@@ -274,7 +274,7 @@ func TestRenewalRewritesNoTask(t *testing.T) {
 	}
 }
 
-// L9: a paused queue gives nothing until it is resumed; what runs goes on.
+// L9: no task is claimed from a paused queue until it is resumed. Running tasks continue.
 func TestPauseAndResume(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -341,7 +341,7 @@ func TestL1_B1_OrderOfBatch(t *testing.T) {
 	}
 }
 
-// L9: the time that a task is for stays with it through retries, and its worker gets it: as given, or else the start that was asked for.
+// L9: a task keeps its scheduled time through retries, and its worker receives it. It defaults to the requested start.
 func TestL9_ScheduledAt(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// cliCommands looks at the commands for operators.
+// cliCommands tests the commands for operators.
 func cliCommands(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	s.run(t, "", "stats")
@@ -86,7 +86,7 @@ func cliHelp(t *testing.T, bin string) {
 	}
 }
 
-// cliErrors: what goes wrong is said in plain words, with the right exit code.
+// cliErrors: errors have plain messages and the right exit code.
 func cliErrors(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	nowhere := onURL(bin, "postgres://me:secret@127.0.0.1:1/none")
@@ -173,7 +173,7 @@ func cliMigrate(t *testing.T, bin string) {
 	}
 }
 
-// cliUninstall counts the tasks, and removes the schema when that is confirmed and nobody uses it.
+// cliUninstall counts the tasks, and removes the schema once that is confirmed and the queue is not in use.
 func cliUninstall(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	s.created(t, "t")
@@ -197,7 +197,7 @@ func cliUninstall(t *testing.T, bin string) {
 	s.run(t, "", "migrate")
 }
 
-// cliDev keeps the embedded server up for others, until it is told to end.
+// cliDev keeps the development server running for other commands until it is stopped.
 func cliDev(t *testing.T, bin string) {
 	s := onDevServer(t, bin)
 	dev := s.start(t, "", "dev", "--json")

@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// cliDoctor looks at a healthy database, and at a sick one. Where a command does the same as the SQL of a remedy, it names that.
+// cliDoctor checks a healthy database and an unhealthy one. A remedy names the CLI command if one matches its SQL.
 func cliDoctor(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		s.created(t, "t", "--delay", "1h")

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// cliLife is the life of a task, by hand.
+// cliLife takes a task through its lifecycle with the CLI.
 func cliLife(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		const line = `{"task":"t","payload":{"n":1}}` + "\n"
@@ -28,7 +28,7 @@ func cliLife(t *testing.T, bin string) {
 	})
 }
 
-// cliEnqueue looks at the flags of a single enqueue.
+// cliEnqueue tests the flags of a single enqueue.
 func cliEnqueue(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	const digits = "12345678901234567890.12345678901234567890"
@@ -61,7 +61,7 @@ func cliEnqueue(t *testing.T, bin string) {
 	}
 }
 
-// cliBatch gives one line of output for each line, in order, whatever is wrong with some.
+// cliBatch prints one line per input line, in order, even if some are invalid.
 func cliBatch(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	cases := []struct{ line, want string }{

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cliTasks lists what the filter says. An age counts from the server's clock (L11).
+// cliTasks lists the tasks that match a filter. An age counts from the server's clock (L11).
 func cliTasks(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	failed := e.create(t, request{TaskName: "mail", ActiveKey: ptr("k"), Namespace: &e.ns})
@@ -61,7 +61,7 @@ func cliTasks(t *testing.T, bin string) {
 	}
 }
 
-// cliKeys: who holds a key, also as the task itself shows it; and a window that an operator ends early (W8).
+// cliKeys shows a key's holder, in the key and task commands, and lets an operator expire a window early (W8).
 func cliKeys(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	r := e.active("order:42")
@@ -93,7 +93,7 @@ func cliKeys(t *testing.T, bin string) {
 	shows("task "+second.String(), "active key    order:42, free now")
 }
 
-// cliScopes: what keeps tasks back, and how that is changed (S11, S15, S16).
+// cliScopes shows the limits that block tasks, and changes them (S11, S15, S16).
 func cliScopes(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	shows := func(command string, words ...string) {
@@ -125,7 +125,7 @@ func cliScopes(t *testing.T, bin string) {
 	shows("scopes tenant:42 --capacity 0", "the capacity is 0")
 }
 
-// cliGroups shows how far the members of a group are (G1), and lets what was discarded wait again (G8).
+// cliGroups shows the progress of a group's members (G1), and makes a discarded task wait again (G8).
 func cliGroups(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
@@ -179,7 +179,7 @@ func cliCauses(t *testing.T, bin string) {
 	}
 }
 
-// cliSchedules lists schedules (T1) and does to them what operators do.
+// cliSchedules lists schedules (T1) and runs the operator commands on them.
 func cliSchedules(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	e.schedule(t, gen.DeclareScheduleParams{Name: "daily report", Cron: ptr("0 9 * * mon-fri"), Zone: ptr("Europe/Berlin")})
@@ -203,7 +203,7 @@ func cliSchedules(t *testing.T, bin string) {
 	}
 }
 
-// cliQueues pauses and resumes queues (L9), and shows who works.
+// cliQueues pauses and resumes queues (L9), and lists the workers.
 func cliQueues(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	task := e.create(t, request{TaskName: "t", Queue: ptr("mail"), Namespace: &e.ns})
@@ -256,7 +256,7 @@ func cliAdopt(t *testing.T, bin string) {
 	}
 }
 
-// cliCompletion: the scripts are there, and values come from the program and, where one is named, from the database.
+// cliCompletion: the completion scripts exist, and values come from the CLI itself or from the database, if one is configured.
 func cliCompletion(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	s.created(t, "t", "--queue", "billing")
@@ -268,7 +268,7 @@ func cliCompletion(t *testing.T, bin string) {
 	for args, want := range map[string]string{
 		"tasks --status ": "READY\nRUNNING\n", "retry --queue ": "billing\n:4\n", "pause ": "billing\n:4\n", "work --queue ": "billing\n:4\n",
 	} {
-		// On a busy machine the database may take longer than somebody at a shell would wait, and then there is nothing to choose from.
+		// On a busy machine the query may exceed the completion timeout and offer nothing, so retry.
 		out := ""
 		eventually(t, func() bool {
 			out = s.run(t, "", append([]string{"__complete"}, strings.Split(args, " ")...)...)
@@ -281,7 +281,7 @@ func cliCompletion(t *testing.T, bin string) {
 	}
 }
 
-// cliWatch goes on while its connections break.
+// cliWatch keeps running when its connections break.
 func cliWatch(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	s.created(t, "t")

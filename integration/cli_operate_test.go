@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// cliSweep: retry, discard and cancel (L7, L8) by filter show what they would do, and do it to just that when they may.
+// cliSweep: retry, discard and cancel (L7, L8) with a filter show a preview, and change exactly those tasks once confirmed.
 func cliSweep(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	const each = 3
@@ -73,8 +73,8 @@ func cliSweep(t *testing.T, bin string) {
 	}
 }
 
-// cliSweepRefusals is Case19: a refusal never stops the rest, and a task whose key moved on runs beside the newer one (L7). What would
-// refuse every task stops it, and the sum says how many are left.
+// cliSweepRefusals is Case19: one rejection never stops the rest, and a task whose key has a newer holder runs alongside it (L7). An error
+// that would affect every task stops the command, and the summary says how many are left.
 func cliSweepRefusals(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // one task after the other, the newest first
@@ -111,7 +111,7 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	}
 }
 
-// heldUp starts a command that waits for a task's row, which the transaction has.
+// heldUp starts a command that blocks on a task's row, which the returned transaction has locked.
 func (s site) heldUp(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())

@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// cliPrune: prune (L10) counts what it would delete, and deletes that when somebody says yes. stats tells how long tasks are kept (M2).
+// cliPrune: prune (L10) counts what it would delete, and deletes that after confirmation. stats shows how long tasks are kept (M2).
 func cliPrune(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	e.old(t, 4, gen.TaskStatusSuccessful, time.Hour)

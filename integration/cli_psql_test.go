@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// findPSQL returns the program beside the server's, or the one in PATH.
+// findPSQL returns the psql in the server's bin directory, or the one in PATH.
 func findPSQL(t *testing.T) string {
 	t.Helper()
 	program := "psql"

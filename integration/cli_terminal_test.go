@@ -45,10 +45,10 @@ func (s site) onTerminal(t *testing.T, answer string, args ...string) string {
 	return wiped.ReplaceAllString(strings.ReplaceAll(screen.String(), "\r\n", "\n"), "")
 }
 
-// wiped is the progress of a command that took long, which it has wiped away.
+// wiped matches a progress bar that a slow command drew and then erased.
 var wiped = regexp.MustCompile(`.*\x1b\[2K\r`)
 
-// cliTerminal: a person is asked, gets tables that fit, and no text of a task can do anything to the terminal.
+// cliTerminal: on a terminal the CLI prompts, its tables fit, and a task's text cannot inject control sequences.
 func cliTerminal(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
 	long := strings.Repeat("漢字-long-", 15)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// cliUI opens the page of a running pgqueue ui. On other addresses than this machine's own it asks for a token.
+// cliUI requests a page from a running pgqueue ui. On addresses other than loopback, it requires a token.
 func cliUI(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	id := s.created(t, "hello")

@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// cliKilledWorker kills a worker the hard way: its tasks are back when its lease is over and a reaper has looked, and none is lost.
+// cliKilledWorker kills a worker with SIGKILL. All its tasks return to the queue once its lease has expired and been reaped.
 func cliKilledWorker(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		const tasks, running = 12, 3
@@ -28,7 +28,7 @@ func cliKilledWorker(t *testing.T, bin string) {
 		}
 		ids := lines(s.run(t, input, "enqueue", "--unique", "--ndjson", "-"))
 
-		// The shell waits for a child, so that more than the shell itself must go.
+		// The shell waits for a child process, so killing only the shell is not enough.
 		doomed := s.start(t, "", "work", "--exec", "sleep 300 & echo started $! $$; wait",
 			"--concurrency", strconv.Itoa(running), "--lease", "3h", "--reap", "1h")
 		doomed.stdout.await(t, "started", running)
@@ -100,11 +100,11 @@ func (s site) connect(t *testing.T) *pgx.Conn {
 	return nil
 }
 
-// endLeases is what time does to workers that have fallen silent.
+// endLeases expires all leases, as if their workers had missed their heartbeats.
 const endLeases = "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'"
 
-// reapsOften wants a reaper that looks more often than the default of 5 s, give or take a tenth, would have it: two losses that follow
-// each other closely. On a busy machine that takes some tries.
+// reapsOften checks that the worker reaps more often than the default of 5 s ± 10% allows, by observing two reclaims in quick succession.
+// On a busy machine that takes several tries.
 func reapsOften(t *testing.T, db *pgx.Conn) {
 	t.Helper()
 	exec(t, db, "select pgqueue.enqueue('lost', queue => 'probe', max_attempts => 1000)")
@@ -122,7 +122,7 @@ func reapsOften(t *testing.T, db *pgx.Conn) {
 	exec(t, db, "select pgqueue.discard(id) from unnest($1::text::uuid[]) id", value[string](t, db, "select array_agg(id)::text from pgqueue.task where queue = 'probe'"))
 }
 
-// awaitEnd waits until a process is gone, or dead and not yet collected by its new parent.
+// awaitEnd waits until a process has exited. A zombie counts.
 func awaitEnd(t *testing.T, pid string) {
 	t.Helper()
 	n, err := strconv.Atoi(pid)
@@ -138,7 +138,7 @@ func awaitEnd(t *testing.T, pid string) {
 	}, func() string { return "process " + pid + " outlives its worker" })
 }
 
-// cliInterrupts: the first signal lets what runs end, the second gives it back.
+// cliInterrupts: the first signal lets running tasks finish, and the second returns them to the queue.
 func cliInterrupts(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		gate := filepath.Join(t.TempDir(), "gate")
@@ -207,7 +207,7 @@ func cliExitCodes(t *testing.T, bin string) {
 	}
 }
 
-// cliTimeout: a command that does not hear SIGTERM is killed, with what it has started.
+// cliTimeout: a command that ignores SIGTERM is killed, together with its children.
 func cliTimeout(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	var id string
@@ -262,7 +262,7 @@ func cliResult(t *testing.T, bin string) {
 	}
 }
 
-// cliEnvironment: a command gets the worker's environment, but a way to the database or the page only when it is asked for.
+// cliEnvironment: a command inherits the worker's environment, but the database settings and the web UI's token only on request.
 func cliEnvironment(t *testing.T, bin string) {
 	s := onDatabase(t, bin)
 	s.env = append(s.env, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")

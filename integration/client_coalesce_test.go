@@ -19,7 +19,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// waitingHouse has a client whose calls wait for something on the server, which a pooler with few connections would not survive.
+// waitingHouse returns a client for tests whose calls block on the server. It bypasses the pooler, whose few connections they would
+// exhaust.
 func waitingHouse(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	t.Helper()
 	db := pgtest.New(t)
@@ -30,7 +31,7 @@ func waitingHouse(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	return client, db.DirectPool(t)
 }
 
-// many calls f from several goroutines at once, and returns when all have ended.
+// many calls f from several goroutines concurrently, and returns when all have finished.
 func many(callers int, f func(caller int)) {
 	var all sync.WaitGroup
 	for i := range callers {
@@ -39,7 +40,7 @@ func many(callers int, f func(caller int)) {
 	all.Wait()
 }
 
-// A1, A9, A10, B3: enqueues that callers send at once go together, and each gets the answer that it would get alone.
+// A1, A9, A10, B3: concurrent enqueues are batched, and each gets the result that it would get alone.
 func TestA1_Coalesced(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -67,7 +68,7 @@ func TestA1_Coalesced(t *testing.T) {
 			holders[key] = got.TaskID
 			mu.Unlock()
 
-			// One that is refused is nobody else's business.
+			// A rejected request does not affect the others.
 			if _, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: "small", Payload: json.RawMessage(`"more than ten"`)}); !errors.Is(err, pgqueue.ErrInvalidArgument) ||
 				!strings.Contains(err.Error(), "payload has 15 bytes, at most 10 are allowed") || strings.Contains(err.Error(), "item") {
 				t.Errorf("a payload that is too large: %v", err)
@@ -93,8 +94,8 @@ func TestA1_Coalesced(t *testing.T) {
 	checkInvariants(t, pool)
 }
 
-// A16: an enqueue whose key another transaction holds uncommitted waits for it, and nobody else does: one of the others may be what that
-// transaction is waiting for.
+// A16: an enqueue whose key an uncommitted transaction holds waits for it, but the others in its batch do not, because that transaction may
+// be waiting for one of them.
 func TestA16_CoalescedWaitAlone(t *testing.T) {
 	t.Parallel()
 	client, pool := waitingHouse(t)
@@ -138,7 +139,7 @@ func TestA16_CoalescedWaitAlone(t *testing.T) {
 	checkInvariants(t, pool)
 }
 
-// A batch that fails as a whole harms only who is to blame: an error of the server rolls it back, and each is sent by itself.
+// If a server error rolls a batch back, each request is sent again individually, so only the one at fault fails.
 func TestCoalescedErrors(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -168,7 +169,7 @@ func TestCoalescedErrors(t *testing.T) {
 	}
 }
 
-// A connection that ends while a batch is on its way leaves open whether the batch was committed. Nothing is sent twice.
+// If the connection is lost while a batch is in flight, the batch may have committed, so nothing is sent again.
 func TestCoalescedConnectionLost(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
@@ -201,7 +202,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 	}
 }
 
-// A caller whose context ends gets its error at once, and a batch that nobody waits for any more is cancelled.
+// A caller whose context ends gets its error immediately, and a batch is cancelled once all its callers have left.
 func TestCoalescedContext(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -213,7 +214,7 @@ func TestCoalescedContext(t *testing.T) {
 	errs, start := make(chan error, 100), make(chan struct{})
 	for range cap(errs) {
 		go func() {
-			<-start // so that there is a crowd
+			<-start // start together, so that the calls are batched
 			_, err := client.Enqueue(cancelled, pgqueue.Request{TaskName: "send"})
 			errs <- err
 		}()

@@ -54,7 +54,7 @@ func TestClientEnqueue(t *testing.T) {
 	}
 }
 
-// A10, A16: the task lives and dies with the caller's transaction, and a refusal leaves the transaction usable. Case09.
+// A10, A16: the task commits or rolls back with the caller's transaction, and a rejection leaves the transaction usable. Case09.
 func TestClientEnqueueTx(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -144,7 +144,7 @@ func TestClientErrors(t *testing.T) {
 	}
 }
 
-// D4: a registered Go type refuses plain SQL that leaves the key out, and takes what the client sends.
+// D4: a registered Go type rejects a SQL enqueue without the key, and accepts the client's.
 func TestClientRegister(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

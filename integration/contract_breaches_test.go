@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Each rule of the contracts finds what it is there for.
+// Each contract rule detects a deliberate breach.
 func TestContractsFindBreaches(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// trap fills a schema that the session's path names before pg_catalog: with a function or operator of the name and arguments of
-// everything that the queue's functions use, each of which raises an error, and with tables of the queue's names.
+// trap fills a schema that precedes pg_catalog in the session's search_path. It shadows every function and operator that the queue's
+// functions use with one that raises an error, and has tables with the queue's names.
 const trap = `
 do $$
 declare
@@ -47,8 +47,8 @@ begin
 end
 $$`
 
-// R2, Case61: a path that puts false functions, operators and tables before the true ones changes nothing, and neither do
-// temporary tables of the queue's names.
+// R2, Case61: a search_path that shadows functions, operators and tables changes nothing, and neither do temporary tables with the queue's
+// names.
 func TestR2_HostilePath(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -61,7 +61,7 @@ func TestR2_HostilePath(t *testing.T) {
 	for _, table := range []string{"task", "unique_lock", "unique_window", "task_type", "queue", "lease", "attempt", "task_view", "schema_migration"} {
 		exec(t, hostile, fmt.Sprintf("create temporary table %s (like pgqueue.%s)", table, table))
 	}
-	// The traps are in the way of the session itself.
+	// Confirm that the traps do catch the session's own queries.
 	if _, err := hostile.Exec(t.Context(), "select 1 where pg_catalog.clock_timestamp() = pg_catalog.clock_timestamp()"); err == nil || !strings.Contains(err.Error(), "trapped") {
 		t.Fatalf("the session is not trapped: %v", err)
 	}

@@ -34,7 +34,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 		select string_agg(c.relname, '|') from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attname = 'namespace'
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`)
 	table := regexp.MustCompile(`\b(?:from|join|into|update|using)\s+pgqueue\.(?:` + tables + `)\b`)
-	apart := map[string]bool{"_now": true, "_notify": true} // functions that must stand apart
+	apart := map[string]bool{"_now": true, "_notify": true} // functions that need a statement of their own
 	for i, f := range functions {
 		functions[i].Source = sqlLiteral.ReplaceAllString(sqlComment.ReplaceAllString(f.Source, ""), "''")
 		apart[f.Name] = apart[f.Name] || table.MatchString(functions[i].Source)
@@ -65,8 +65,9 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 	return found
 }
 
-// N2: Citus sends a statement that names a table to the node that has the rows. A function that names one too cannot run there, and the clock is that of
-// another machine. So a statement either names tables or calls functions that do. Those in SQL cost nothing: the server inlines them.
+// N2: Citus sends a statement that names a table to the node that has the rows. A function that also names a table cannot run there, and
+// the node has a different clock. So a statement either names tables or calls functions that do. SQL functions cost nothing extra, because
+// the server inlines them.
 func TestN2_StatementContract(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -15,7 +15,7 @@ with relation as (
 )
 `
 
-// R1 and the house's rules for tables, types and indexes, read from the catalog.
+// R1 and the project's rules for tables, types and indexes, checked against the catalog.
 func TestR1_TableContract(t *testing.T) {
 	notOnCitus(t, "functions and tables are fitted to the cluster there")
 	t.Parallel()

@@ -14,7 +14,7 @@ import (
 
 var demoLine = regexp.MustCompile(`(?m)^demo: offered \d+, created \d+, reused \d+ \(active \d+, window \d+, both \d+\), conflicts \d+, errors 0, retried \d+, reaped \d+, settled \d+: ok\n\z`)
 
-// runDemo runs the command with almost no environment. Its home may be where the programs of PostgreSQL are.
+// runDemo runs the command with a minimal environment. HOME is kept, because the PostgreSQL binaries may be cached there.
 func runDemo(t *testing.T, program string, env []string, args ...string) (stdout, stderr string) {
 	t.Helper()
 	cmd := osexec.Command(program, append([]string{"demo"}, args...)...)
@@ -27,7 +27,7 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 	return out.String(), errOut.String()
 }
 
-// The demo as people run it: on a server of its own, and on a database that was given.
+// The demo runs as a command, both on a temporary server and on a given database.
 func TestDemoCommand(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestDemoCommand(t *testing.T) {
 		if !s.OK || s.Offered != s.Created+s.Reused+s.Conflicts+s.Errors || s.Settled != s.Created || s.Conflicts == 0 || s.Retried == 0 || s.Reaped == 0 {
 			t.Errorf("the summary does not add up: %+v", s)
 		}
-		// By a look of our own at what the demo left behind.
+		// Check the demo's rows independently.
 		conn := db.Conn(t)
 		if got := value[int](t, conn, "select count(*) from pgqueue.task where namespace like 'demo-%' and status = 'SUCCESSFUL'"); got != s.Created {
 			t.Errorf("the database has %d successful tasks, the demo created %d", got, s.Created)

@@ -15,13 +15,13 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// What concerns a whole server is tried on one of its own, one thing after the other.
+// Server-wide checks run sequentially on a dedicated server.
 func TestDiagnose_Server(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	server, conn := ownServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 
-	// The only worker has a table that takes it minutes.
+	// Occupy the only autovacuum worker with a table that takes it minutes.
 	exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
 	exec(t, conn, "delete from slow where i % 2 = 0")
 	eventually(t, func() bool {
@@ -30,7 +30,7 @@ func TestDiagnose_Server(t *testing.T) {
 	burst := direct(t, server.URL)
 	exec(t, burst, "insert into pgqueue.unique_lock select 'ns', gen_random_uuid(), gen_random_uuid() from generate_series(1, 100000) i")
 	exec(t, burst, "delete from pgqueue.unique_lock")
-	closeConn(t, burst.PgConn()) // PostgreSQL 14 may not count a session's dead rows before it goes on or ends
+	closeConn(t, burst.PgConn()) // PostgreSQL 14 may not count a session's dead rows until its next statement or its end
 	healed(t, server.URL, "dead_rows", "all its workers are busy elsewhere (autovacuum_max_workers is 1)")
 	exec(t, conn, "drop table slow")
 
@@ -81,7 +81,7 @@ func awaitedOne(t *testing.T, conn *pgx.Conn, check, words string) gen.Finding {
 	return found[0]
 }
 
-// healed waits for a finding and then for its remedy to work. Sessions of their own see a setting as it is.
+// healed waits for a finding, and then for its remedy to work. It uses new sessions, which see the current settings.
 func healed(t *testing.T, url, check, words string) {
 	t.Helper()
 	found := awaitedOne(t, direct(t, url), check, words)
@@ -91,8 +91,8 @@ func healed(t *testing.T, url, check, words string) {
 	})
 }
 
-// standbyFeedback does what a standby with hot_standby_feedback does while a query on it holds a snapshot that is 1.5 million transactions
-// old. The server has not seen so many: it takes the number for one from before its counter's last turn.
+// standbyFeedback imitates a standby with hot_standby_feedback whose query holds a snapshot that is 1.5 million transactions old. The
+// server has not run that many, so it reads the ID as one from before the last wraparound.
 func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	t.Helper()
 	config, err := pgconn.ParseConfig(url)
@@ -101,7 +101,7 @@ func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	}
 	conn := direct(t, url)
 	next := value[int64](t, conn, "select pg_current_xact_id()::text::bigint")
-	position := value[string](t, conn, "select pg_current_wal_flush_lsn()::text") // what is written and not flushed is refused
+	position := value[string](t, conn, "select pg_current_wal_flush_lsn()::text") // the server rejects a position that is not flushed yet
 	config.RuntimeParams["replication"] = "true"
 	standby, err := pgconn.ConnectConfig(t.Context(), config)
 	if err != nil {
@@ -125,8 +125,8 @@ func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	feedback := []byte{'h'}
 	feedback = binary.BigEndian.AppendUint64(feedback, 0)                      // time
 	feedback = binary.BigEndian.AppendUint32(feedback, uint32(next-1_500_000)) // xmin
-	feedback = binary.BigEndian.AppendUint32(feedback, ^uint32(0))             // its epoch: the turn before the first
-	feedback = binary.BigEndian.AppendUint64(feedback, 0)                      // none for the catalog
+	feedback = binary.BigEndian.AppendUint32(feedback, ^uint32(0))             // its epoch: the one before the first
+	feedback = binary.BigEndian.AppendUint64(feedback, 0)                      // no catalog xmin
 	standby.Frontend().Send(&pgproto3.CopyData{Data: feedback})
 	if err := standby.Frontend().Flush(); err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func TestA1_PendingHolderAnswers(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A1, Case64: the receipt's id leads to the task at once, in the same session and after the holder's commit.
+// A1, Case64: the receipt's ID finds the task immediately, in the same session and after the holder's commit.
 func TestA1_ReceiptLeadsToTheTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -43,7 +43,7 @@ func TestA1_ReceiptLeadsToTheTask(t *testing.T) {
 	wantReused(t, holder[0], first, gen.DuplicateMatchActive)
 }
 
-// A5: a duplicate is answered with the stored row, never with the caller's own values. A7: the second payload is discarded.
+// A5: a duplicate's receipt describes the stored row, never the caller's own values. A7: the second payload is discarded.
 func TestA5_A7_TheStoredRowAnswers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -90,7 +90,7 @@ func TestA9_Scope(t *testing.T) {
 	if len(seen) != 3 {
 		t.Errorf("%d tasks, want 3", len(seen))
 	}
-	// The parts are not glued together: another split of the same text is another key.
+	// The parts are not simply concatenated: a different split of the same text is a different key.
 	left, right := e.active("c"), e.active("bc")
 	left.TaskName, right.TaskName = "ab", "a"
 	e.create(t, left)
@@ -118,7 +118,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 	}
 }
 
-// A20: a plain enqueue takes no key, stands beside a holder of the same payload, is no duplicate and is not removed.
+// A20: a plain enqueue takes no key. It coexists with a holder of the same payload, and is neither deduplicated nor removed.
 func TestA20_PlainEnqueueStandsBeside(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

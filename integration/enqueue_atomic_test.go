@@ -78,8 +78,8 @@ func waitGone(t *testing.T, e *env, pid uint32) {
 	}
 }
 
-// Case05, A1, A10: many sessions enqueue one key at the same moment: one CREATED, the others REUSED with its id, no other
-// answer. At the stricter levels the others may have lost a race, and a new try finds the task.
+// Case05, A1, A10: many sessions enqueue one key concurrently. One gets CREATED, and all others REUSED with its ID. At the stricter levels
+// they may lose a race instead, and a retry then finds the task.
 func TestCase05_ManyRacersOneKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// A13, Case10: a duplicate in a long transaction holds off nothing that happens to the holder, at no level. The sessions beside
-// it take a lock at once or fail.
+// A13, Case10: a duplicate enqueue in a long transaction blocks no operation on the holder, at any level. The other sessions fail if they
+// cannot lock immediately.
 func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -23,7 +23,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 			e := e.scope()
 			worker := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
 			producer := e.session(t, level)
-			// Each round the long transaction begins with the duplicate, then the world moves on beside it.
+			// In each round the long transaction enqueues the duplicate first, and then another session acts on the holder.
 			round := func(name string, happen func(id uuid.UUID, lease uuid.UUID)) {
 				t.Helper()
 				key := e.active(name)
@@ -69,7 +69,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 	}
 }
 
-// A13 from the other side: whoever writes the holder without settling it yet does not hold off a duplicate.
+// A13 in reverse: a transaction that writes the holder without finishing it does not block a duplicate.
 func TestA13_WriterOfTheHolderDoesNotHoldOffDuplicates(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -106,11 +106,11 @@ var settledHolder = []string{
 
 const askK = "select (r).disposition, (r).task_id = '" + oldHolder + "' from (select pgqueue.enqueue_unique('send', active_key => 'k') as r) x"
 
-// race40001 is what the stricter levels answer where READ COMMITTED looks again.
+// race40001 is the error at the stricter levels where READ COMMITTED would read again.
 var race40001 = map[interleave.Isolation]string{interleave.RepeatableRead: "40001", interleave.Serializable: "40001"}
 
-// A14, A18: an operator puts a settled holder back to READY while an enqueue takes the key over, in both orders of commit, by
-// pgqueue.retry and by hand. Whoever is second acts on what the first committed.
+// A14, A18: an operator returns a finished holder to READY, by pgqueue.retry or a direct update, while an enqueue takes over the key. In
+// both commit orders, the second transaction acts on what the first committed.
 func TestA14_RetryRacesTakeover(t *testing.T) {
 	t.Parallel()
 	for name, retry := range map[string]string{
@@ -126,7 +126,7 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 					if kept != want {
 						t.Errorf("the old holder has the key: %v, want %v", kept, want)
 					}
-					if name == "retry" { // by hand nobody takes the key off the old row
+					if name == "retry" { // a direct update leaves the key on the old row
 						checkInvariants(t, s.Conn)
 					}
 				}
@@ -196,8 +196,7 @@ func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 	e.create(t, e.active("k"))
 }
 
-// A14: the same for the second attempt of the old row to come: a late outcome of a LOST holder waits for the takeover and then
-// goes onto its own row only.
+// A14: a LOST holder's late outcome also races with the takeover. It waits for it, and then changes only its own row.
 func TestA14_LateOutcomeRacesTakeover(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

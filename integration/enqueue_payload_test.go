@@ -11,8 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// P1, Case60: what jsonb cannot hold is refused with the server's own clear error, before anything is written, in payload and
-// metadata alike.
+// P1, Case60: a payload or metadata that jsonb cannot store is rejected with the server's own error, before anything is written.
 func TestP1_WhatJSONBCannotHold(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -55,7 +54,7 @@ func TestP1_WhatJSONBCannotHold(t *testing.T) {
 	}
 }
 
-// P1: a payload over the configured size is refused, naming both sizes. The size is that of the canonical text.
+// P1: a payload over the configured size is rejected, with both sizes in the message. The size is that of the canonical text.
 func TestP1_Size(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -105,8 +104,8 @@ func TestP1_Size(t *testing.T) {
 	}
 }
 
-// P1: 71 kB of numbers that have more than a gigabyte when they are written out are refused, before anybody writes them: PostgreSQL can't, and
-// would say so with another error.
+// P1: 71 kB of numbers that expand to more than a gigabyte are rejected before they are expanded. PostgreSQL would otherwise fail with a
+// different error.
 func TestP1_NumbersWrittenOut(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -17,11 +17,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// traffic is producers and workers that meet on a few keys.
+// traffic runs producers and workers that contend for a few keys.
 type traffic struct {
 	e       *env
 	keys    int
-	calls   int // of each producer at least; all go on until some keys have been free again
+	calls   int // minimum per producer; all continue until some keys have been freed and taken again
 	request func(key int) request
 
 	mu      sync.Mutex
@@ -32,8 +32,8 @@ type traffic struct {
 	over    atomic.Bool // the producers are done
 }
 
-// A1, A10, A11, A18, Case04: 16 producers on 10 keys while workers claim, complete and fail: every call answers with exactly
-// one row that has an id, no two pending tasks share a key, and the numbers add up.
+// A1, A10, A11, A18, Case04: 16 producers use 10 keys while workers claim, complete and fail. Every call returns exactly one row with an
+// ID, no two pending tasks share a key, and the counts match.
 func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 	t.Parallel()
 	for _, level := range levels {
@@ -97,7 +97,7 @@ func (tr *traffic) run(t *testing.T, level string) {
 	}
 }
 
-// raced: keys were taken over, and held.
+// raced reports whether the run had both takeovers and duplicates.
 func (tr *traffic) raced() bool {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -125,7 +125,7 @@ func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
 	}
 }
 
-// isRace knows the race error, and the plain one with which SERIALIZABLE ends a transaction at its commit.
+// isRace matches the race error, and the plain serialization failure that SERIALIZABLE raises at commit.
 func isRace(err error) bool {
 	state, ok := err.(interface{ SQLState() string })
 	// Citus may notice it only at the commit.
@@ -171,7 +171,7 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	const keys = 4
-	for i := range keys { // something to retry, also for operators who are done before the first producer begins
+	for i := range keys { // something to retry, even if the operators finish before the first producer starts
 		id := e.create(t, e.active(fmt.Sprint(i)))
 		e.leaveStale(t, func() { e.discard(t, e.pool, id) })
 	}
@@ -191,7 +191,7 @@ func TestA14_A18_OperatorsAmongProducers(t *testing.T) {
 		conn := e.session(t, readCommitted)
 		all.Go(func() {
 			for range 60 {
-				// Any task: one in the wrong state answers PQ009, one that is pending is closed.
+				// Pick any task. One in the wrong state raises PQ009, and a pending one is ended.
 				if _, err := conn.Exec(t.Context(), `do $$
 					declare v_id uuid; v_status pgqueue.task_status;
 					begin

@@ -12,8 +12,8 @@ import (
 
 var settled = []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded}
 
-// A2, Case18, Case11: waiting, scheduled, running, snoozed, in backoff, handed back, retried: the key never comes free in
-// between, and a duplicate changes nothing of its holder.
+// A2, Case18, Case11: a task holds its key continuously while it is waiting, scheduled, running, snoozed, in backoff, handed back or
+// retried. A duplicate does not change the holder.
 func TestA2_HeldWhilePending(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -63,7 +63,7 @@ func TestA2_HeldWhilePending(t *testing.T) {
 	held("retried by an operator", gen.TaskStatusReady)
 }
 
-// A2: no time limit of its own.
+// A2: an active key never expires.
 func TestA2_HeldForYears(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -74,8 +74,8 @@ func TestA2_HeldForYears(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
 }
 
-// A3, A11: the key is free as soon as the holder's row is settled or gone, without any signal: the status is written past all
-// functions here, and nothing but the next enqueue looks at it.
+// A3, A11: the key is free as soon as the holder's row is finished or deleted. The test updates the status directly, so only the next
+// enqueue can notice it.
 func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -191,7 +191,7 @@ func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
 }
 
-// A11: release_stale is hygiene: it removes what no pending task holds, nothing else, and no answer depends on it.
+// A11: release_stale is only cleanup. It removes exactly the keys that no pending task holds, and no result depends on it.
 func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -209,7 +209,7 @@ func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A11, L7: at the stricter levels release_stale sees what was, and must not free the key of a task that was retried since.
+// A11, L7: at the stricter levels release_stale has an old snapshot, and must not free the key of a task that has been retried since.
 func TestA11_ReleaseStaleWithAnOldSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -30,7 +30,7 @@ func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 	for _, r := range requests {
 		e.create(t, r)
 	}
-	// Somebody waits, so that a created task does notify.
+	// Register a waiting worker, so that a created task does notify.
 	exec(t, e.pool, `insert into pgqueue.queue (namespace, name, waiting_until) values ($1::text, 'default', now() + interval '1 hour')`, e.ns)
 	listener := e.session(t, readCommitted)
 	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
@@ -79,8 +79,8 @@ func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
 	checkLogIsSilent(t, producer)
 }
 
-// checkLogIsSilent wants no line of this session in the server's log but the one error made here, which shows that the log
-// would tell. A server given by URL may keep no log that SQL can read.
+// checkLogIsSilent checks that the server log has no line from this session except one deliberate error, which proves that logging works. A
+// server given by URL may have no log that SQL can read.
 func checkLogIsSilent(t *testing.T, session *pgx.Conn) {
 	t.Helper()
 	if value[string](t, session, "select coalesce(pg_current_logfile(), '')") == "" {

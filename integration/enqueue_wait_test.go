@@ -67,8 +67,9 @@ var (
 		{Step: "a rolls back to savepoint", Unblocks: []string{"b enqueues"}},
 		{Step: "a goes on"},
 	}}
-	// At the stricter levels a writes in a subtransaction of the gate's own. Who waits for a row of one that has ended waits,
-	// in PostgreSQL, for the whole transaction. SERIALIZABLE also remembers what a has read, and lets only one of the two go on.
+	// At the stricter levels, a writes in a subtransaction that the enqueue opens. In PostgreSQL, waiting for a row of a finished
+	// subtransaction means waiting for the whole transaction. SERIALIZABLE also remembers what a has read, and lets only one of the two
+	// continue.
 	lateRollbackToSavepoint = interleave.Order{Name: "rollback to savepoint, freed at the end", Steps: []interleave.At{
 		{Step: "a enqueues", Rows: created},
 		{Step: "b enqueues", Blocks: true, Rows: created, ErrorAt: map[interleave.Isolation]string{interleave.Serializable: "40001"}},
@@ -116,8 +117,8 @@ func TestA18_TwoTakeovers(t *testing.T) {
 	}
 }
 
-// A16, Case07: lock_timeout bounds the wait; then the race error with the database's own error in it, and nothing was written.
-// A caller that does not want to wait gets it at once.
+// A16, Case07: lock_timeout limits the wait. The result is the race error, which includes the database's own, and nothing is written. With
+// wait => false the error is immediate.
 func TestA16_BoundedWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "a session's lock_timeout does not reach the other nodes")
@@ -154,7 +155,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, limited, "commit")
 
-				// Unbounded but for wait => false, and the caller's own bound stays what it was.
+				// Only wait => false limits this wait, and the caller's own lock_timeout stays unchanged.
 				atOnce := e.session(t, level)
 				r.Wait = ptr(false)
 				_, err = gen.EnqueueUnique(t.Context(), atOnce, r)
@@ -231,8 +232,8 @@ func TestA16_PreparedTransaction(t *testing.T) {
 	}
 }
 
-// A10, A16: while an enqueue waits for its key, a task under it comes and goes. The new task is not older than the end of that one, and its id
-// neither, so that history shows them one after another.
+// A10, A16: while an enqueue waits for its key, a task with that key is created and finishes. Neither the new task nor its ID may be older
+// than that finish, so that the history shows no overlap.
 func TestA16_CreatedAfterTheWait(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -262,8 +263,8 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 	}
 }
 
-// A16: who does not want to wait is refused only while somebody else has his key. Sessions with keys that nobody else has are never refused,
-// however busy the server is.
+// A16: a caller with wait => false is rejected only while another transaction holds its key. Sessions with distinct keys are never
+// rejected, however busy the server is.
 func TestA16_BusyMeansHeld(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -291,7 +292,7 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	}
 }
 
-// A16: a lock on the whole table is not somebody's key. lock_timeout ends the wait for it as such, whether the caller would wait for a key or not.
+// A16: a table lock is not reported as a held key. Waiting for it ends with the plain lock_timeout error, whatever the wait argument is.
 func TestA16_TableLock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

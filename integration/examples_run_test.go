@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// TestExamples runs the programs of examples/, each language's with what the others have produced.
+// TestExamples runs the programs of examples/. Each language consumes the tasks that the others produce.
 func TestExamples(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -99,7 +99,7 @@ func exampleRequest(t *testing.T, s shop, spoken []language) {
 	}
 }
 
-// exampleRefusal, W4: another order under the request's key is refused, and not placed.
+// exampleRefusal, W4: a different order with the same request key is rejected and not placed.
 func exampleRefusal(t *testing.T, s shop, l language, order int) {
 	p := s.example(t, l.produce, strconv.Itoa(order), "request-1")
 	if code := p.wait(t); code != 1 || !strings.Contains(p.stderr.String(), "uniqueness_conflict") || p.stdout.String() != "" {
@@ -127,7 +127,7 @@ func exampleRace(t *testing.T, s shop, l language, order int) {
 	}
 }
 
-// exampleDrain: a worker runs what all languages have produced, and notes the error of a task that cannot be done.
+// exampleDrain: a worker runs the tasks that all languages have produced, and records the error of one that fails.
 func exampleDrain(t *testing.T, s shop, l language, spoken []language) {
 	for i, p := range spoken {
 		if out := s.succeeds(t, p.produce, strconv.Itoa(i+1), "request "+p.name); !strings.HasPrefix(out, "CREATED ") {
@@ -177,8 +177,9 @@ func exampleSignals(t *testing.T, s shop, l language) {
 	}
 }
 
-// exampleStop: a notification wakes the worker. While a task runs it is under guard (S13), and the worker keeps its lease (L3), takes back what
-// a dead one has left (L5) and looks for tasks whose resource key has room (S5). After SIGTERM it ends that task and hands back the rest.
+// exampleStop: a notification wakes the worker. While a task runs it is guarded (S13), and the worker renews its lease (L3), reclaims a
+// dead worker's tasks (L5) and wakes tasks whose resource key has free capacity (S5). After SIGTERM it finishes that task and returns the
+// rest to the queue.
 func exampleStop(t *testing.T, s shop, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 101)
@@ -212,7 +213,8 @@ func exampleStop(t *testing.T, s shop, l language) {
 	s.succeeds(t, l.consume, "--drain")
 }
 
-// exampleCtrlC: a terminal interrupts all processes of a worker. The task that runs is done, or handed back as if it had not begun.
+// exampleCtrlC: Ctrl-C interrupts all of a worker's processes. The running task either finishes or returns to the queue as if it had not
+// started.
 func exampleCtrlC(t *testing.T, s shop, l language) {
 	s.group = true
 	w := s.worker(t, l)
@@ -235,7 +237,7 @@ func exampleCtrlC(t *testing.T, s shop, l language) {
 	s.succeeds(t, l.consume, "--drain")
 }
 
-// stopped waits for the orderly end of a worker after a signal.
+// stopped waits for a worker to shut down gracefully after a signal.
 func (s shop) stopped(t *testing.T, w *process, l language, signal syscall.Signal) {
 	t.Helper()
 	want := 0
@@ -256,7 +258,7 @@ func (s shop) taskOf(t *testing.T, order int) string {
 	return value[string](t, s.pool, "select status || ' ' || attempt from pgqueue.task where payload = jsonb_build_object('order_id', $1::int)", order)
 }
 
-// exampleLostLease, L2: a worker without its lease ends at once, and what it was at is undone and done by another.
+// exampleLostLease, L2: a worker that loses its lease exits immediately. Its work is rolled back, and another worker repeats it.
 func exampleLostLease(t *testing.T, s shop, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 201)
@@ -298,8 +300,8 @@ func invoiceOf(order int) request {
 	}
 }
 
-// worker starts a language's worker, and returns when it waits for tasks. Its lease is short, so that the test sees it renewed, and long enough
-// for a busy machine. A worker that listens would not look again before the test has failed.
+// worker starts a language's worker, and returns once it is idle. Its lease is short enough for the test to see a renewal, and long enough
+// for a busy machine. A worker that listens polls too rarely to hide a missed notification.
 func (s shop) worker(t *testing.T, l language) *process {
 	t.Helper()
 	poll, waiting := "600", "pgqueue.queue where name = 'billing' and waiting_until > now() + interval '10 minutes'"
@@ -322,7 +324,7 @@ func (s shop) lockedOrder(t *testing.T, id int) *pgx.Conn {
 	return conn
 }
 
-// rows counts the rows of a table or view that a condition may follow.
+// rows counts the rows of a table or view. from may include a WHERE clause.
 func (s shop) rows(t *testing.T, from string, args ...any) int {
 	t.Helper()
 	return value[int](t, s.pool, "select count(*) from "+from, args...)
@@ -341,7 +343,7 @@ func (s shop) awaitBlocked(t *testing.T, by uint32, p *process) {
 		"citus_lock_waits where blocking_gpid % 10000000000 = $1::int"), int32(by))
 }
 
-// exampleImport: a file is imported in parts, and the last task adds up what they did. A file with a line that is no order changes nothing.
+// exampleImport: a file is imported in parts, and the final task sums their results. A file with an invalid line changes nothing.
 func exampleImport(t *testing.T, s shop) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "orders.csv")
@@ -367,7 +369,7 @@ func exampleImport(t *testing.T, s shop) {
 	}
 }
 
-// exampleService: a request over HTTP becomes an order and a task, the worker runs it, and the page of the queue shows what is next.
+// exampleService: an HTTP request creates an order and a task, the worker runs it, and the web UI shows what is next.
 func exampleService(t *testing.T, s shop) {
 	t.Helper()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -403,7 +405,7 @@ func exampleService(t *testing.T, s shop) {
 	}
 }
 
-// exampleGORM: an order that GORM writes comes and goes with its task.
+// exampleGORM: an order that GORM writes commits or rolls back together with its task.
 func exampleGORM(t *testing.T, s shop) {
 	t.Helper()
 	if out, err := osexec.Command("go", "build", "-C", "../examples/go/gorm", "-buildvcs=false", "-o", s.programs).CombinedOutput(); err != nil {

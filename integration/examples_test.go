@@ -15,10 +15,10 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// languagesEnv, set to "all", adds the examples in languages that go test cannot count on. One that is missing then fails.
+// languagesEnv, set to "all", also tests the examples in languages that may not be installed. A missing one is then a failure.
 const languagesEnv = "PGQUEUE_TEST_LANGUAGES"
 
-// language is a folder of examples/. Its commands are those that examples/README.md tells.
+// language is a directory of examples/, with the commands that examples/README.md gives.
 type language struct {
 	name                   string
 	produce, consume, keys string
@@ -27,11 +27,11 @@ type language struct {
 	conforms bool   // TestExampleConformance covers its worker
 	signaled bool   // the exit code of its worker after a signal is that of the signal, not 0
 	lost     int    // exit code of a worker that has lost its lease
-	stopping string // what a worker prints when it hears a signal in the midst of a task; "" where it hears it after the task
+	stopping string // what its worker prints on a signal during a task; "" if it handles signals only between tasks
 	polls    bool   // its worker does not listen
 	failure  string // the type of a driver's error, as its worker reports it
 
-	changed []string // vectors with numbers that the language's own values change
+	changed []string // vectors with numbers that the language's native types alter
 }
 
 var (
@@ -78,7 +78,7 @@ const (
 	javaCommand = "java -cp " + javaPath + " examples/java/"
 )
 
-// TestExampleFiles: every example is tested, and examples/README.md tells how to run it.
+// TestExampleFiles: every example is tested, and examples/README.md says how to run it.
 func TestExampleFiles(t *testing.T) {
 	t.Parallel()
 	readme, err := os.ReadFile("../examples/README.md")
@@ -135,7 +135,7 @@ func newShop(t *testing.T, programs string, options ...pgtest.Option) shop {
 	}
 }
 
-// jdbcURL says the same as a URL of libpq. JDBC reaches a socket only through a factory of another library.
+// jdbcURL converts a libpq URL. JDBC needs a socket factory from another library to reach a Unix socket.
 func jdbcURL(t *testing.T, libpq string) string {
 	t.Helper()
 	from, err := url.Parse(libpq)
@@ -180,7 +180,7 @@ func (s shop) example(t *testing.T, command string, args ...string) *process {
 	return s.start(t, "", append(words[1:], args...)...)
 }
 
-// succeeds returns the output of a command that must end well.
+// succeeds runs a command that must succeed, and returns its output.
 func (s shop) succeeds(t *testing.T, command string, args ...string) string {
 	t.Helper()
 	p := s.example(t, command, args...)

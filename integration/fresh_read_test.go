@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// I4: at REPEATABLE READ and SERIALIZABLE, a holder that changed after the snapshot is looked at once more on another connection:
-// pending still is REUSED, anything else is the race.
+// I4: at REPEATABLE READ and SERIALIZABLE, a holder that changed after the snapshot is read again on another connection. If it is still
+// pending the result is REUSED, and otherwise a race.
 func TestFreshRead(t *testing.T) {
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
@@ -80,8 +80,8 @@ func (h *house) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, p
 	return held, tx
 }
 
-// I4: a fresh read gives up in bounded time: when the pool has no connection left, and when a table lock is in the way, even one that
-// is queued behind the caller's own transaction.
+// I4: a fresh read gives up in bounded time if the pool is exhausted or a table lock blocks it, even a lock that is queued behind the
+// caller's own transaction.
 func TestFreshReadGivesUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -124,7 +124,7 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 }
 
-// mustRace bounds the call generously: without its own limits it would wait for ever.
+// mustRace requires ErrRace within a generous timeout. Without the fresh read's own limits, the call would hang.
 func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 	t.Helper()
 	ended := make(chan error, 1)

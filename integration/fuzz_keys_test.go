@@ -35,7 +35,7 @@ func (h *fuzzHouse) client(t *testing.T) (*pgqueue.Client, *env) {
 	return c, &e
 }
 
-// inTransaction wants a refusal to leave the transaction usable, and an accepted task to be there after it.
+// inTransaction checks that a rejection leaves the transaction usable, and that an accepted task exists after the commit.
 func (h *fuzzHouse) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Request) (got pgqueue.Receipt, err error) {
 	t.Helper()
 	failed := pgx.BeginFunc(t.Context(), h.pool, func(tx pgx.Tx) error {
@@ -54,8 +54,8 @@ func goodKey(key string) bool {
 	return key != "" && len(key) <= 512 && utf8.ValidString(key) && !strings.ContainsFunc(key, unicode.IsControl)
 }
 
-// K1, K2, K3, K4, Case27, Case28: any string as an active or window key: stored byte for byte, or ErrInvalidKey from every form, and nothing
-// written. The database never answers with another error.
+// K1, K2, K3, K4, Case27, Case28: any string as an active or window key is either stored byte for byte, or rejected with ErrInvalidKey by
+// every form of enqueue, with nothing written. No other error occurs.
 func FuzzKeys(f *testing.F) {
 	h := newFuzzHouse(f)
 	for _, seed := range []string{
@@ -68,7 +68,7 @@ func FuzzKeys(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key string, window bool) {
 		if key == "" {
-			return // for the client, no key
+			return // the client treats this as no key
 		}
 		c, e := h.client(t)
 		r := pgqueue.Request{TaskName: "send", ActiveKey: key}
@@ -114,7 +114,7 @@ func FuzzKeys(f *testing.F) {
 		if string(stored) != key {
 			t.Errorf("%q is stored as %q", key, stored)
 		}
-		// A key that looks alike is another one.
+		// A similar key is a different key.
 		for _, other := range []string{key + " ", strings.ToUpper(key) + "x"} {
 			near := r
 			if window {
@@ -146,7 +146,7 @@ func FuzzIntervals(f *testing.F) {
 	f.Fuzz(func(t *testing.T, nanoseconds int64) {
 		d := time.Duration(nanoseconds)
 		if d == 0 {
-			return // for the client, none
+			return // the client treats this as not set
 		}
 		whole := d > 0 && d%time.Millisecond == 0 && d <= 3650*day
 		for name, c := range map[string]struct {
@@ -199,7 +199,7 @@ func FuzzIntervals(f *testing.F) {
 	})
 }
 
-// policyText reads a length of the stored policy in microseconds; what is the default is left out of it.
+// policyText reads a duration of the stored policy in microseconds. The policy omits default values.
 func policyText(member string) string {
 	usual := map[string]string{"backoff": "5000", "max_backoff": "3600000"}[member]
 	if usual == "" {
@@ -208,7 +208,7 @@ func policyText(member string) string {
 	return "select coalesce((policy ->> '" + member + "')::bigint, " + usual + ") * 1000 from pgqueue.task where namespace = $1::text"
 }
 
-// W5, P2: any instant as a start, from every form: stored to the microsecond, and the same request again, by whatever form, is the same.
+// W5, P2: any start time is stored to the microsecond by every form of enqueue, and a repeated request is equal whatever its form.
 func FuzzRunAfter(f *testing.F) {
 	h := newFuzzHouse(f)
 	for _, s := range []int64{0, 1, -1, 1 << 31, -62135596800, 253402300799, 253402300800, 1 << 50, -1 << 50, 9223372036854, 1<<62 - 1, -1 << 62} {
@@ -219,7 +219,7 @@ func FuzzRunAfter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, seconds, nanoseconds int64) {
 		at := time.Unix(seconds, nanoseconds%1_000_000_000)
 		if at.IsZero() {
-			return // for the client, none
+			return // the client treats this as not set
 		}
 		c, e := h.client(t)
 		r := pgqueue.Request{TaskName: "send", WindowKey: "w", Window: time.Hour, RunAfter: at}

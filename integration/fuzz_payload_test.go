@@ -11,18 +11,18 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// refusesJSON asks the database itself whether a text is JSON that it can hold.
+// refusesJSON reports whether the database itself rejects a text as jsonb.
 func (h *fuzzHouse) refusesJSON(t *testing.T, text string) bool {
 	t.Helper()
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
-		return true // it never gets there
+		return true // such text cannot even be sent
 	}
 	_, err := h.pool.Exec(t.Context(), "select $1::text::jsonb", text)
 	return err != nil
 }
 
-// P1, P2, Case60: any bytes as a payload, and as metadata: what the client accepts the database stores, digit for digit; what the client refuses
-// the database refuses too, or is too large.
+// P1, P2, Case60: for any bytes as a payload or metadata, the database stores exactly what the client accepts. What the client rejects is
+// either too large or also rejected by the database.
 func FuzzPayload(f *testing.F) {
 	h := newFuzzHouse(f)
 	for _, seed := range []string{
@@ -39,7 +39,7 @@ func FuzzPayload(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if len(text) == 0 {
-			return // for the client, no payload
+			return // the client treats this as no payload
 		}
 		c, e := h.client(t)
 		r := pgqueue.Request{TaskName: "send", Payload: text, Unique: true}
@@ -77,7 +77,7 @@ func FuzzPayload(f *testing.F) {
 		if !same {
 			t.Errorf("%.200q is stored as %.200s", text, e.task(t, got.TaskID).Payload)
 		}
-		// What a client reads is JSON again, and the same one.
+		// The payload that a client reads back is valid JSON, and equal to the original.
 		if read := e.task(t, got.TaskID).Payload; !json.Valid(read) {
 			t.Errorf("%.200q is read as %.200s", text, read)
 		} else if again, err := c.Enqueue(t.Context(), pgqueue.Request{TaskName: "send", Payload: read, Unique: true}); err != nil || again.TaskID != got.TaskID {
@@ -86,7 +86,7 @@ func FuzzPayload(f *testing.F) {
 	})
 }
 
-// P1: any bytes as metadata of a request with a window key, of which they are a part: stored and compared, or refused.
+// P1: any bytes as the metadata of a request with a window key are either rejected, or stored and compared as part of the request.
 func FuzzMetadata(f *testing.F) {
 	h := newFuzzHouse(f)
 	for _, seed := range []string{`null`, `{"a": 1}`, `1.0`, `"\u0000"`, `"\ud800"`, `1e131072`, "\xff", `{`, `{"b": 1, "a": [2]}`} {

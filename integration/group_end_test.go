@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G6, G7, O25: a member has ended when it is settled or gone, however that came. What needs its success is discarded then, and names it; so is what waits for that. What does not
-// need it runs.
+// G6, G7, O25: a member has ended once it is finished or deleted, for any reason. A task that needs its success is then discarded and names
+// it, as are that task's own dependents. A task that does not need its success runs.
 func TestG7_HowMembersEnd(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -54,7 +54,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 	}
 }
 
-// G8, O26: a retry of the member that failed lets all wait again that was discarded because of it.
+// G8, O26: retrying the failed member makes all tasks that were discarded because of it wait again.
 func TestG8_RetryGoesOn(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -84,7 +84,7 @@ func TestG8_RetryGoesOn(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G9, O27: the last task reads what its members gave. They are not pruned before it has ended.
+// G9, O27: the final task reads its members' results. They are not pruned before it has finished.
 func TestG9_Results(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -119,12 +119,13 @@ func TestG9_Results(t *testing.T) {
 	}
 }
 
-// G2, O17, O18, O20: whoever ends the last member releases the task that waits, once, also where two do it at the same moment and neither sees the other's end.
+// G2, O17, O18, O20: the call that finishes the last member releases the waiting task exactly once, even if two calls finish members
+// concurrently and neither sees the other's.
 func TestG2_LastTwoAtOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	// In reality a call waits for the other one for a moment only, and the sweep does the rest.
+	// Normally a call waits only briefly for the other one, and wake_step does the rest.
 	exec(t, e.pool, "create or replace function pgqueue._limit_waits(p_limit text) returns void language plpgsql as 'begin end'")
 	lease := e.lease(t, time.Hour)
 	first, second := e.session(t, readCommitted), e.session(t, readCommitted)
@@ -143,7 +144,7 @@ func TestG2_LastTwoAtOnce(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G8: once the task that waited has run, a retry of a member changes nothing of it, and says that nobody waits.
+// G8: once the waiting task has run, retrying a member does not affect it, and reports no waiting tasks.
 func TestG8_TooLate(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -159,7 +160,7 @@ func TestG8_TooLate(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G8: a retry while another member's end discards the task that waits: that one waits again.
+// G8: if a retry races with another member's failure that discards the waiting task, that task waits again.
 func TestG8_RetryMeetsDiscard(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -181,8 +182,8 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, O18: the worker's connection is killed before and after each statement of the last member's outcome. The task that waits is released by the outcome that
-// is committed, once, and never without one.
+// G2, O18: the worker's connection is killed before and after each statement of the last member's outcome. The task that waits is released
+// by the outcome that is committed, once, and never without one.
 func TestG2_KilledAtEachStatement(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")

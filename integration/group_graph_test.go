@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// G1, G2, G7, G10, O20, O29: random graphs of tasks, of which some fail, are discarded or retried, and workers that die. No task starts before those that it waits for
-// have ended, and every one ends. -long 10 is 200 graphs.
+// G1, G2, G7, G10, O20, O29: random graphs in which tasks fail, are discarded or are retried, and workers die. No task starts before its
+// dependencies have ended, and every task ends. -long 10 is 200 graphs.
 func TestG2_RandomGraphs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -83,7 +83,7 @@ func (e *env) due(t testing.TB) map[uuid.UUID]gen.ClaimedTask {
 	return all
 }
 
-// free tells what may start now.
+// free returns the names of the claimable tasks.
 func (e *env) free(t testing.TB) string {
 	t.Helper()
 	return value[string](t, e.pool, "select coalesce(string_agg(name, ' ' order by name), '') from pgqueue.task where namespace = $1 and claimable", e.ns)
@@ -120,7 +120,8 @@ func TestG3_After(t *testing.T) {
 	}
 }
 
-// G3, G4, G5, O21, O23: any enqueue joins an open group. Nothing starts before the seal, and nothing joins after it. A group without members is released by its seal.
+// G3, G4, G5, O21, O23: any enqueue joins an open group. Nothing starts before the seal, and nothing joins after it. A group without
+// members is released by its seal.
 func TestG3_OpenGroup(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -167,7 +168,7 @@ func TestG3_OpenGroup(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G5: a task that is older than the group tells nobody when it ends; the sweep finds it.
+// G5: a member that is older than its group does not notify the group when it ends, so wake_step must find it.
 func TestG5_OlderMember(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -188,7 +189,8 @@ func TestG5_OlderMember(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED an outcome leaves that to it, but an approval does not.
+// G2, G4: maintenance releases groups at every isolation level. Above READ COMMITTED an outcome leaves that to it, but an approval does
+// not.
 func TestG4_Isolation(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -219,7 +221,7 @@ func TestG4_Isolation(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// G11: the life of a task in no group goes on while nobody can read the table of groups.
+// G11: tasks outside any group keep working while the group table is locked.
 func TestG11_OutsideGroups(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

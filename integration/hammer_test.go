@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// beat runs the hammer on a database of its own.
+// beat runs the stress test on its own database.
 func beat(t *testing.T, o hammer.Options, before ...string) (string, error) {
 	t.Helper()
 	db := pgtest.New(t)
@@ -34,8 +34,8 @@ func beat(t *testing.T, o hammer.Options, before ...string) (string, error) {
 
 var hammerLine = regexp.MustCompile(`(?m)^hammer: .*, errors 0, violations 0: ok\n\z`)
 
-// A1, A10, A18, I1, Case04: many sessions, few keys, workers at it: every call answers with one task, and no two tasks of one key
-// are ever pending. The full size is a command: pgqueue hammer.
+// A1, A10, A18, I1, Case04: with many sessions, few keys and running workers, every call returns one task, and no key ever has two pending
+// tasks. For the full size, run pgqueue hammer.
 func TestA10_Case04_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -71,8 +71,8 @@ func TestB4_Case45_Hammer(t *testing.T) {
 	}
 }
 
-// S1, S3, S4, S5, S9, S14: sessions claim tasks with hot and new resource keys, while others are killed, delete tasks and change limits. For an
-// hour: pgqueue hammer --limits --duration 1h.
+// S1, S3, S4, S5, S9, S14: sessions claim tasks with hot and new resource keys, while others are killed, delete tasks and change limits.
+// For an hour: pgqueue hammer --limits --duration 1h.
 func TestS1_S5_HammerLimits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -82,7 +82,7 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 	}
 }
 
-// A hammer that finds nothing must not be one that cannot: it sees each of these faults.
+// The stress test must detect each of these injected faults, or passing it would prove nothing.
 func TestHammerFindsFaults(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

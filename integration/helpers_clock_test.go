@@ -7,8 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// clock is the queue's clock in one test database. It lives in sequences, which no snapshot hides: a session at
-// REPEATABLE READ sees the clock move like everybody else.
+// clock is the queue's clock in one test database. It is stored in sequences, which ignore snapshots, so a REPEATABLE READ session also
+// sees it move.
 type clock struct{ e *env }
 
 // newClockEnv makes an environment whose clock the test can stop and move.
@@ -18,7 +18,7 @@ func newClockEnv(t testing.TB, options ...pgtest.Option) (*env, clock) {
 	exec(t, e.pool, "create schema pgqueue_test")
 	exec(t, e.pool, "create sequence pgqueue_test.stopped_at minvalue 0 start 0")
 	exec(t, e.pool, "create sequence pgqueue_test.ahead_by minvalue 0 start 0")
-	// No scan of the sequences: with enable_seqscan off its cost would start the JIT compiler in every call.
+	// Avoid scanning the sequences: with enable_seqscan off, the scan's cost would trigger JIT compilation in every call.
 	exec(t, e.pool, `create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select case when coalesce(pg_sequence_last_value('pgqueue_test.stopped_at'), 0) = 0 then clock_timestamp()
 				else timestamptz 'epoch' + pg_sequence_last_value('pgqueue_test.stopped_at') * interval '1 microsecond' end

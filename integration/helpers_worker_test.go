@@ -75,7 +75,7 @@ func (e *env) reap(t testing.TB, db gen.DB) gen.Reaped {
 	return reaped
 }
 
-// prune removes everything that is settled, at once.
+// prune deletes all finished tasks, regardless of their retention.
 func (e *env) prune(t testing.TB, db gen.DB) gen.Pruned {
 	t.Helper()
 	none := time.Duration(0)
@@ -86,7 +86,7 @@ func (e *env) prune(t testing.TB, db gen.DB) gen.Pruned {
 	return pruned
 }
 
-// settle brings a READY task, the only due one, to a settled status by the ways of workers and operators.
+// settle takes a READY task, which must be the only due one, to a final status through the functions of workers and operators.
 func (e *env) settle(t testing.TB, id uuid.UUID, status gen.TaskStatus) {
 	t.Helper()
 	switch status {
@@ -112,8 +112,8 @@ func (e *env) settle(t testing.TB, id uuid.UUID, status gen.TaskStatus) {
 	}
 }
 
-// leaveStale runs what ends tasks while somebody has the namespace's keys locked. So their rows stay, stale, for the next enqueue to
-// take over.
+// leaveStale runs end while another transaction has the namespace's key rows locked. The rows of the finished tasks therefore remain, for
+// the next enqueue to take over.
 func (e *env) leaveStale(t testing.TB, end func()) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())
@@ -133,7 +133,7 @@ func (e *env) lastAttempt(t testing.TB, id uuid.UUID) {
 	exec(t, e.pool, "update pgqueue.task set max_attempts = attempt + 1 where namespace = $1::text and id = $2::uuid", e.ns, id.String())
 }
 
-// expireLeases is what time does to workers that have fallen silent.
+// expireLeases expires the namespace's leases, as if their workers had missed their heartbeats.
 func (e *env) expireLeases(t testing.TB) {
 	t.Helper()
 	exec(t, e.pool, `update pgqueue.lease set renewed_at = pgqueue._later(renewed_at, '-1 day'), expires_at = pgqueue._later(expires_at, '-1 day')

@@ -24,7 +24,7 @@ func (e *env) client(t *testing.T) *pgqueue.Client {
 	return c
 }
 
-// refused wants an error for a bad argument that names it.
+// refused requires an invalid-argument error that contains the given text.
 func refused(t *testing.T, err error, words string) {
 	t.Helper()
 	if failed := wantError(t, err, "22023"); !strings.Contains(failed.Message, words) {
@@ -52,7 +52,7 @@ func find(t *testing.T, c *pgqueue.Client, filter pgqueue.TaskFilter, most int) 
 	}
 }
 
-// The end of an id is enough to name a task, whether it was enqueued alone or in a batch.
+// An ID suffix identifies a task, whether it was enqueued alone or in a batch.
 func TestInspect_ExpandID(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -142,7 +142,7 @@ func TestInspect_FindTasks(t *testing.T) {
 	refused(t, err, "max_tasks is 0")
 }
 
-// One call ends when its time is up, so a rare task among many is found on a later page, and none is passed over.
+// Each call has a time limit, so a rare task among many is found on a later page, and none is skipped.
 func TestInspect_FindTasksIsBounded(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -282,7 +282,7 @@ func orEmpty(text *string) string {
 	return *text
 }
 
-// Errors that differ in numbers and ids alone are one, and find_tasks finds the tasks of each. A lost task counts too.
+// Errors that differ only in numbers and IDs form one group, and find_tasks finds each group's tasks. A lost task counts too.
 func TestInspect_Errors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -323,7 +323,7 @@ func TestInspect_Errors(t *testing.T) {
 	}
 }
 
-// A worker whose lease ran out is listed for a day, with what it said of itself.
+// A worker whose lease has expired stays listed for a day, with its details.
 func TestInspect_LostWorkers(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

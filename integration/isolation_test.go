@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// stage is where one cell is played: our session at the cell's level, another at READ COMMITTED.
+// stage runs one cell of the matrix, with our session at the cell's level and another at READ COMMITTED.
 type stage struct {
 	*env
 	t       *testing.T
@@ -24,11 +24,11 @@ type stage struct {
 	holder  uuid.UUID // the task that REUSED must name
 }
 
-// situation brings a state about.
+// situation sets up a state.
 type situation struct {
 	before func(s *stage) // committed before our snapshot
 	after  func(s *stage) // after it
-	ends   string         // what ends the other's transaction while our call waits for it; "" when our call must not wait
+	ends   string         // the statement that ends the other transaction while our call waits for it; "" if our call must not wait
 }
 
 func (s *stage) createHolder() { s.holder = s.create(s.t, s.request) }
@@ -60,7 +60,7 @@ func steps(all ...func(s *stage)) func(s *stage) {
 	}
 }
 
-// situations of the active key. A state with more than one way has one after a slash.
+// situations sets up the states of an active key. Variants of one state are named state/variant.
 var situations = map[string]situation{
 	"none":              {},
 	"uncommitted":       {after: (*stage).otherEnqueues, ends: "commit"},
@@ -108,7 +108,7 @@ var situations = map[string]situation{
 	"moved on":                             {before: steps((*stage).createHolder, (*stage).settleHolder), after: (*stage).createHolder},
 }
 
-// I1, I2, I3, I5, I6, Case02, Case03: every cell of the matrix, by the raising form and by the one that answers with values.
+// I1, I2, I3, I5, I6, Case02, Case03: every cell of the matrix, with the function that raises errors and with the one that returns them.
 func TestIsolation(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
@@ -149,7 +149,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 	}
 }
 
-// play runs one cell and checks its answer, and what is left.
+// play runs one cell, and checks its result and the remaining rows.
 func (s *stage) play(cell isolationCell, situation situation, form string) {
 	t := s.t
 	t.Helper()
@@ -200,7 +200,7 @@ func (s *stage) play(cell isolationCell, situation situation, form string) {
 	}
 	checkInvariants(t, s.pool)
 
-	// A new transaction finds a task: the one of before, or its own.
+	// A new transaction finds a task: the earlier one, or its own.
 	if again := s.enqueue(t, s.request); cell.answer != "race" {
 		wantReused(t, again, *got.receipt.TaskID, s.match())
 	}
@@ -214,7 +214,7 @@ func (s *stage) match() gen.DuplicateMatch {
 	return gen.DuplicateMatchActive
 }
 
-// call makes the call by one form, and ends the other's transaction when it waits for that.
+// call enqueues in the given form, and ends the other transaction if the call waits for it.
 func (s *stage) call(situation situation, form string) answer {
 	s.t.Helper()
 	done := make(chan answer, 1)
@@ -234,7 +234,7 @@ func (s *stage) call(situation situation, form string) answer {
 	return wait(s.t, done)
 }
 
-// causes is what the message of a race says of them (I3).
+// causes maps each cause of a race to the text of its message (I3).
 var causes = map[string]string{
 	"key_taken":      "the key was taken by another transaction after this transaction's snapshot",
 	"holder_changed": "the task that holds the key was changed by another transaction after this transaction's snapshot",

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// stateOf drops the way from a situation's name.
+// stateOf drops the variant from a situation's name.
 func stateOf(name string) string {
 	state, _, _ := strings.Cut(name, "/")
 	return state
@@ -55,8 +55,8 @@ var windowSituations = map[string]situation{
 	"expired, pruned after":     {before: steps((*stage).createHolder, (*stage).settleHolder, (*stage).expire), after: (*stage).pruneAll},
 }
 
-// I8: a window row visible in the snapshot and open by the server's clock answers; one that another transaction wrote, took over
-// or removed after the snapshot is a race. Never a second task inside one window.
+// I8: a window row that is visible in the snapshot and open by the server's clock decides the result. One that another transaction wrote,
+// took over or removed after the snapshot is a race. A window never gets a second task.
 func TestI8_Windows(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -92,7 +92,7 @@ func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 	}
 }
 
-// I2: the look at the holder's row at the stricter levels leaves no lock behind: see also A13.
+// I2: probing the holder's row at the stricter levels leaves no lock behind; see also A13.
 func TestI2_ProbeLeavesNoLock(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -110,7 +110,7 @@ func TestI2_ProbeLeavesNoLock(t *testing.T) {
 	}
 }
 
-// I5: the error of a lost race is one that retry loops know, with what is needed to understand it.
+// I5: a lost race raises an error that retry loops recognize, with the details needed to understand it.
 func TestI5_RaceError(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -18,12 +18,12 @@ type compositionCell struct {
 	window string // none, open same, open other, expired
 	active string // free, held by same, held by other, settled
 	answer string // CREATED, ACTIVE, WINDOW, BOTH, PQ001, PQ002
-	task   string // which task answers: new, A or B; of a refusal the window's
+	task   string // the task in the result: new, A or B; for a rejection, the window's task
 }
 
 var compositionCells = []compositionCell{
 	{"none", "free", "CREATED", "new"},
-	{"none", "held by same", "ACTIVE", "A"}, // A has the window key of another request beside the active key
+	{"none", "held by same", "ACTIVE", "A"}, // A has another request's window key in addition to the active key
 	{"none", "held by other", "ACTIVE", "B"},
 	{"none", "settled", "CREATED", "new"},
 	{"open same", "free", "WINDOW", "A"},
@@ -42,7 +42,7 @@ var compositionCells = []compositionCell{
 
 const compositionWindow = time.Hour
 
-// composition is a cell brought about in a namespace of its own.
+// composition is a cell that has been set up in its own namespace.
 type composition struct {
 	compositionCell
 	e       *env
@@ -117,14 +117,14 @@ func (s *composition) check(t *testing.T, r gen.Receipt, err error) uuid.UUID {
 	return *r.TaskID
 }
 
-// keys is a picture of all keys of the namespace.
+// keys returns all key rows of the namespace as text.
 func (s *composition) keys(t *testing.T) string {
 	t.Helper()
 	return value[string](t, s.e.pool, `select coalesce((select string_agg(l::text, '; ' order by key) from pgqueue.unique_lock l where namespace = $1::text), '')
 		|| ' / ' || coalesce((select string_agg(w::text, '; ' order by key) from pgqueue.unique_window w where namespace = $1::text), '')`, s.e.ns)
 }
 
-// checkAfter looks at what the committed answer left behind, and asks again.
+// checkAfter checks the rows that the committed call left, and repeats the request.
 func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys string) {
 	t.Helper()
 	if s.answer == "CREATED" {

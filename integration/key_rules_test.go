@@ -56,7 +56,7 @@ var keyRules = []struct{ name, key, rule string }{
 	{"quotes and backslashes", `"'\{}[]`, ""},
 }
 
-// distinctKeys look alike to somebody: K3, Case28.
+// distinctKeys are different keys that a collation or a reader might confuse: K3, Case28.
 var distinctKeys = []string{
 	"a", "A", "a ", " a", "a  ", "\u00a0a", "á", "a\u0301", "Á", "à", "ａ", "а", // the last two: full width, Cyrillic
 	"ss", "ß", "ẞ", "fi", "ﬁ", "i", "I", "ı", "İ", "1", "01", "1.0", "²", "2", "a\u200b", "a\u00ad", "aa", "null", `"a"`, `\a`, "%", "_",
@@ -91,7 +91,7 @@ func checkKeyRules(t *testing.T, e *env) {
 					}
 				}
 				for _, message := range []string{failed.Message, *got.ErrorMessage} {
-					// A message ends in logs: it names the character and does not repeat it.
+					// Messages end up in logs, so they must name the character rather than contain it.
 					if !strings.HasPrefix(message, "invalid_key: "+kind+" ") || strings.ContainsFunc(message, unicode.IsControl) ||
 						strings.HasPrefix(rule.name, "U+") && !strings.HasSuffix(message, rule.name) {
 						t.Errorf("the message is %q", message)
@@ -179,7 +179,7 @@ func newCollatedEnv(t *testing.T) *env {
 	return nil
 }
 
-// K2: what is no valid Unicode never reaches the function, and nothing is written.
+// K2: invalid Unicode never reaches the function, and nothing is written.
 func TestK2_InvalidUnicode(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

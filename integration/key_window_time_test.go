@@ -10,7 +10,7 @@ import (
 
 var noon = time.Date(2030, 6, 15, 12, 0, 0, 0, time.UTC)
 
-// W1, W8, Case37, Case38: the window answers with its task for its whole length, whatever became of the task.
+// W1, W8, Case37, Case38: the window returns its task for its whole length, whatever happens to the task.
 func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -50,7 +50,7 @@ func TestW2_HalfOpenAndFixed(t *testing.T) {
 	e, clock := newClockEnv(t)
 	const length = time.Minute
 	r := e.window("w", length)
-	start := noon.Add(59*time.Second + 123456*time.Microsecond) // no slots of the clock's minutes
+	start := noon.Add(59*time.Second + 123456*time.Microsecond) // not aligned to a minute, because windows are not clock buckets
 	clock.stop(t, start)
 	first := e.create(t, r)
 	for _, later := range []time.Duration{0, 2 * time.Second, 40 * time.Second, length - time.Millisecond, length - time.Microsecond} {
@@ -105,8 +105,8 @@ func TestW2_TheFirstLengthCounts(t *testing.T) {
 	e.create(t, e.window("w", time.Hour))
 }
 
-// W2: the acceptance is the moment of the answer, not the start of the call or of its transaction: an enqueue that waited for
-// another transaction counts from the end of the wait.
+// W2: a window starts when the request is accepted, not when the call or its transaction starts. For an enqueue that waited for another
+// transaction, that is the end of the wait.
 func TestW2_CountsFromTheAcceptance(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -160,7 +160,7 @@ func TestW2_ClockTimestamp(t *testing.T) {
 	}
 }
 
-// W3, Case39: there is no default, and bad lengths are refused before anything is written.
+// W3, Case39: a window has no default length, and invalid lengths are rejected before anything is written.
 func TestW3_Lengths(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -211,8 +211,8 @@ func TestW3_Lengths(t *testing.T) {
 	wantRefusal(t, tryEnqueue(t, e.pool, r), "PQ007")
 }
 
-// W9, Case43: who lost the reply to COMMIT sends the same request again and gets its task; who lost the session before COMMIT
-// creates it.
+// W9, Case43: a client that lost the reply to COMMIT repeats the request and gets its task. One that lost its session before COMMIT creates
+// the task.
 func TestW9_LostReply(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

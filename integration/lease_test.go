@@ -51,7 +51,7 @@ func TestL15_WorkersNameStays(t *testing.T) {
 	if n := sessions(); n != 2 {
 		t.Errorf("%d sessions are kept, want the 2 that had tasks", n)
 	}
-	for _, left := range []int{1, 0} { // for a day people can see that a worker was lost
+	for _, left := range []int{1, 0} { // a lost worker stays listed for a day
 		clock.forward(t, 23*time.Hour)
 		e.prune(t, e.pool)
 		if n := sessions(); n != left {
@@ -84,7 +84,7 @@ func TestReaperPassesOverClosedSessions(t *testing.T) {
 	}
 }
 
-// A worker that names queues or task types wrongly learns it when it opens its session.
+// Invalid queue or task type names are rejected when a worker opens its lease.
 func TestOpenLeaseChecksNames(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

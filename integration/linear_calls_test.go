@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// call makes any call.
+// call makes a random call.
 func (s *linearSession) call(ctx context.Context) {
 	switch n := rand.IntN(100); {
 	case n < 11:
@@ -75,7 +75,7 @@ func (r modelRequest) String() string {
 	return fmt.Sprint(text, " max ", r.max)
 }
 
-// enqueueNote is the note of an enqueue. Without an answer it may have made any task that nobody else says to have made.
+// enqueueNote records an enqueue. Without a reply, it may have created any task that no other call reports as created.
 func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) linearNote {
 	n := linearNote{key: k, what: way + r.String()}
 	ids := k.unclaimed
@@ -134,8 +134,8 @@ func (s *linearSession) enqueueTogether(ctx context.Context) {
 	})
 }
 
-// enqueueBatch enqueues for several keys at once. Every other batch has no windows, which is another way through the server. No two items are
-// of one key: they would count as calls at the same time, and the check takes exponentially longer with each of those.
+// enqueueBatch enqueues several keys in one call. Half of the batches have no windows, which takes another path in the server. No two items
+// share a key: they would count as concurrent calls, and the check's time grows exponentially with those.
 func (s *linearSession) enqueueBatch(ctx context.Context) {
 	plain := rand.IntN(2) == 0
 	var keys []*linearKey
@@ -165,7 +165,7 @@ func (s *linearSession) enqueueBatch(ctx context.Context) {
 	})
 }
 
-// claim takes tasks of two keys, every third time as a worker that falls silent afterwards.
+// claim takes tasks of two keys. A third of the time, the worker then stops sending heartbeats.
 func (s *linearSession) claim(ctx context.Context) {
 	mortal := rand.IntN(3) == 0
 	lease, length := linearLease(mortal)
@@ -319,7 +319,7 @@ func (s *linearSession) cancel(ctx context.Context) {
 	})
 }
 
-// maintain reaps and prunes, which is no call in any history, see linearState.
+// maintain reaps and prunes. That is not recorded as a call in any history; see linearState.
 func (s *linearSession) maintain(ctx context.Context) {
 	s.note(ctx, func() ([]linearNote, error) {
 		none := time.Duration(0)

@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// linearHistory is what many sessions did at once in one namespace, and what they were answered.
+// linearHistory records the concurrent calls of many sessions in one namespace, and their results.
 type linearHistory struct {
 	ns     string
 	pool   *pgxpool.Pool // of the sessions
@@ -78,7 +78,7 @@ func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linea
 	return h
 }
 
-// run lets all sessions loose, and has a last look at every key when they are done. disturb is called by one of them now and then.
+// run starts all sessions, and reads every key once more when they are done. One of them periodically calls disturb.
 func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, int) error) {
 	many(linearSessions, func(number int) {
 		s := &linearSession{linearHistory: h, number: number}
@@ -103,7 +103,7 @@ func (h *linearHistory) fault(err error) {
 	}
 }
 
-// linearNote is what a call did to a key. An answer names tasks; it is the refusal's code when the server refused.
+// linearNote records a call's effect on one key. answer names tasks, or is the error code if the server rejected the call.
 type linearNote struct {
 	key      *linearKey
 	what     string
@@ -113,8 +113,8 @@ type linearNote struct {
 	outcomes func(*linearState) []linearOutcome
 }
 
-// note makes a call and writes down what it did, which is made of its answer. Refusals are answers; where none came, all that is known is
-// what was asked.
+// note makes a call and records its effect, derived from its result. A rejection is a result too. Without a reply, only the request is
+// known.
 func (s *linearSession) note(ctx context.Context, make func() ([]linearNote, error)) bool {
 	begin := time.Since(s.begin)
 	notes, err := make()
@@ -159,7 +159,7 @@ func (s *linearSession) note(ctx context.Context, make func() ([]linearNote, err
 	return err == nil
 }
 
-// linearError tells what the end of a call means: a refusal with a code, nothing that is known, or a call that was never sent.
+// linearError classifies a call's error: a rejection with a code, an unknown outcome, or a call that was never sent.
 func linearError(err error) (code string, sent bool) {
 	var server *pgconn.PgError
 	var connecting *pgconn.ConnectError
@@ -183,7 +183,7 @@ func (s *linearSession) wait(ctx context.Context) {
 	}
 }
 
-// unclaimed are the tasks of a key that no answer says to be created by itself: what a call without an answer may have made.
+// unclaimed returns the key's tasks that no reply reports as created, which a call without a reply may have created.
 func (k *linearKey) unclaimed() (all []uuid.UUID) {
 	for _, id := range k.tasks {
 		if !k.created[id] {
@@ -193,7 +193,7 @@ func (k *linearKey) unclaimed() (all []uuid.UUID) {
 	return all
 }
 
-// anyKey is often the one that the others are at too.
+// anyKey returns a random key, often the one that the other sessions are using too.
 func (s *linearSession) anyKey() *linearKey {
 	if rand.IntN(2) == 0 {
 		return s.keys[int(time.Since(s.begin)/(50*time.Millisecond))%len(s.keys)]
@@ -201,7 +201,7 @@ func (s *linearSession) anyKey() *linearKey {
 	return s.keys[rand.IntN(len(s.keys))]
 }
 
-// anyTask is one that an answer has named, mostly one of the newest.
+// anyTask returns a task that a reply has named, usually a recent one.
 func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	k = s.anyKey()
 	s.mu.Lock()
@@ -212,7 +212,7 @@ func (s *linearSession) anyTask() (k *linearKey, id uuid.UUID) {
 	return k, uuid.New()
 }
 
-// anyRuns takes some executions of different keys. Many stay, and get another outcome at the same time or later.
+// anyRuns picks executions of different keys. Many stay in the list, so that they get another outcome concurrently or later.
 func (s *linearSession) anyRuns(most int) (all []linearRun) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -233,7 +233,7 @@ func (s *linearSession) wrongAnswer(what string, answer any) {
 	s.fault(fmt.Errorf("%s answers %s", what, show(answer)))
 }
 
-// finish looks for the keys whose history has no explanation.
+// finish reports the keys whose history is not linearizable.
 func (h *linearHistory) finish(t testing.TB) {
 	t.Helper()
 	for _, err := range h.wrong {
@@ -251,7 +251,7 @@ func (h *linearHistory) finish(t testing.TB) {
 	checkInvariants(t, h.admin)
 }
 
-// terminateOne ends one of the sessions' backends that is at work.
+// terminateOne terminates one active backend of the sessions.
 func (h *linearHistory) terminateOne(ctx context.Context) error {
 	_, err := h.admin.Exec(ctx, `select pg_catalog.pg_terminate_backend(a.pid) from (
 		select s.pid from pg_catalog.pg_stat_activity s

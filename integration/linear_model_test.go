@@ -18,9 +18,9 @@ import (
 // linearCall is what one call did to one key, as its caller saw it.
 type linearCall struct {
 	what string
-	// answer is empty when none came: then the call took effect at any time after it was made, or never.
+	// answer is empty if no reply came. The call then took effect at any time after it was made, or never.
 	answer string
-	// outcomes are what the call may do to a state, and the answers that belong to it. The state itself stays as it is.
+	// outcomes returns the states that the call may lead to, each with its result. It does not modify the given state.
 	outcomes func(*linearState) []linearOutcome
 }
 
@@ -29,16 +29,16 @@ type linearOutcome struct {
 	after  *linearState
 }
 
-// linearState is the model of one key. Maintenance runs all the time and may pass over any row, so that it is no call in a history: a
-// settled task may be gone, and one whose worker fell silent may have been taken back, whenever somebody looks.
+// linearState is the model of one key. Maintenance runs continuously and may skip any row, so it is not modeled as a call. Instead, at any
+// time a finished task may have been pruned, and one with an expired lease may have been reclaimed.
 type linearState struct {
 	model
 
 	key string // the same for equal states
 }
 
-// linearizable is what porcupine checks a history of one key against: some order of the calls, each at a moment between its begin and
-// its end, in which the model gives the same answers.
+// linearizable is the model that porcupine checks one key's history against. There must be an order of the calls, each taking effect
+// between its start and end, in which the model gives the same results.
 var linearizable = (&porcupine.NondeterministicModel{
 	Init: func() []any { return []any{(&linearState{}).clone().sealed()} },
 	Step: func(state, input, _ any) (after []any) {
@@ -80,7 +80,7 @@ func (s *linearState) clone() *linearState {
 	return c
 }
 
-// sealed gives a state its key. It is not changed any more.
+// sealed computes the state's key. The state must not change afterwards.
 func (s *linearState) sealed() *linearState {
 	slices.SortFunc(s.tasks, func(a, b *modelTask) int { return bytes.Compare(a.id[:], b.id[:]) })
 	var key []byte
@@ -96,7 +96,7 @@ func (s *linearState) sealed() *linearState {
 	return s
 }
 
-// place is how many pending tasks have a key before this one.
+// place returns how many pending tasks with the same key are ahead of this one.
 func (s *linearState) place(t *modelTask) (place byte) {
 	for _, other := range s.tasks {
 		if t.pending() && other.pending() && other.key == t.key && other.turn < t.turn {
@@ -132,7 +132,7 @@ func linearTask(id uuid.UUID, status gen.TaskStatus, attempt, leaseNumber int) s
 	return fmt.Sprintf("task %s %s, attempt %d, lease number %d", id, status, attempt, leaseNumber)
 }
 
-// possible are the states that there may be as far as some tasks are concerned.
+// possible returns the states that maintenance may have produced for the given tasks.
 func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 	all := []*linearState{s.clone()}
 	for _, id := range ids {
@@ -158,12 +158,12 @@ func (s *linearState) forget(id uuid.UUID) {
 	s.tasks = slices.DeleteFunc(s.tasks, func(t *modelTask) bool { return t.id == id })
 }
 
-// silent tells that the worker has let its lease expire.
+// silent reports whether the task's lease may have expired.
 func (t *modelTask) silent() bool {
 	return t.status == gen.TaskStatusRunning && t.lease.expires.IsZero()
 }
 
-// sharing are the pending tasks of a key: the one that has it, and those beside it.
+// sharing returns a key's pending tasks: its holder, and those that run alongside it.
 func (s *linearState) sharing(key string) (ids []uuid.UUID) {
 	for _, t := range s.tasks {
 		if key != "" && t.key == key && t.pending() {
@@ -187,8 +187,8 @@ func onTask(id uuid.UUID, do func(*linearState, *modelTask) string) func(*linear
 	}
 }
 
-// retried is a retry. It looks who has the key before it writes the task, and does not keep that holder from ending in between: so any task
-// of the key that has ended may still count as the holder.
+// retried models a retry. It reads the key's holder before it writes the task, and does not stop that holder from finishing in between. So
+// any finished task of the key may still count as the holder.
 func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		retry := func(c *linearState, t *modelTask) string {
@@ -209,7 +209,7 @@ func retried(id uuid.UUID) func(*linearState) []linearOutcome {
 	}
 }
 
-// claimed is a claim that took some tasks of the key, all of them at once.
+// claimed models a claim that atomically took some of the key's tasks.
 func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		for _, c := range s.possible(ids...) {
@@ -226,7 +226,7 @@ func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutc
 	}
 }
 
-// maybeClaimed are the outcomes of a claim without an answer: it may have taken two tasks.
+// maybeClaimed models a claim without a reply, which may have taken up to two tasks.
 func maybeClaimed(lease *modelLease) func(*linearState) []linearOutcome {
 	return func(s *linearState) (all []linearOutcome) {
 		for i, first := range s.tasks {
@@ -284,7 +284,7 @@ func reusedAnswer(a modelAnswer, t *modelTask) string {
 	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.match, a.task, t.status, t.attempt, a.drift)
 }
 
-// looked is a look at all tasks of the key, which finds what there is.
+// looked models a read of all the key's tasks, which must match the state.
 func looked(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		c := s.clone()

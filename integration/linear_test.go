@@ -25,9 +25,8 @@ import (
 
 var long = flag.Int("long", 1, "how many times longer those tests run that look for rare faults; 50 take some minutes")
 
-// A10, A14, C2, L6, L10: many sessions enqueue alone, together and in batches, and claim, complete, fail, retry, discard, reap and prune, while
-// their backends are killed. For every key there is an order of the calls that explains all answers: what one session after the other would
-// have been told.
+// A10, A14, C2, L6, L10: many sessions enqueue singly, coalesced and in batches, and claim, complete, fail, retry, discard, reap and prune,
+// while their backends are killed. For every key, some sequential order of the calls must explain all results.
 func TestLinearizable(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -47,8 +46,8 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
-// The same while the server goes down without a checkpoint and comes back. What was answered is still there, and what was not is there as a
-// whole or not at all.
+// The same check while the server crashes and restarts. Every call that got a reply must survive, and every other call must be applied
+// completely or not at all.
 func TestLinearizable_Restarts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -80,12 +79,12 @@ func TestLinearizable_Restarts(t *testing.T) {
 	}
 }
 
-// explainHistory tells what is wrong with a history that is not linearizable: the first answer that no order explains, and what was there
-// before it. The rest is in a file for the browser.
+// explainHistory describes a history that is not linearizable: the first result that no order explains, and the state before it. The full
+// history goes to an HTML file.
 func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	t.Helper()
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
-	// A history that has an order still has one when its end is cut off.
+	// A prefix of a linearizable history is also linearizable, so binary search works.
 	n, _ := slices.BinarySearchFunc(history, porcupine.Illegal, func(last porcupine.Operation, _ porcupine.CheckResult) int {
 		if porcupine.CheckOperationsTimeout(linearizable, until(history, last.Return), patience) == porcupine.Illegal {
 			return 1
@@ -123,7 +122,7 @@ func longest(all [][]porcupine.Operation) []porcupine.Operation {
 	return slices.MaxFunc(all, func(a, b []porcupine.Operation) int { return cmp.Compare(len(a), len(b)) })
 }
 
-// until is a history as it was at some time: calls that had not ended then have no answer.
+// until returns a history as of some time. Calls that had not finished by then have no reply.
 func until(history []porcupine.Operation, end int64) (cut []porcupine.Operation) {
 	for _, o := range history {
 		if o.Call > end {
@@ -139,7 +138,7 @@ func until(history []porcupine.Operation, end int64) (cut []porcupine.Operation)
 	return cut
 }
 
-// The check finds two tasks of one key, and says so in a few lines.
+// The check detects two tasks with one key, and reports that concisely.
 func TestLinearizableFindsFaults(t *testing.T) {
 	t.Parallel()
 	k := &linearKey{created: map[uuid.UUID]bool{}}

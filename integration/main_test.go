@@ -1,5 +1,5 @@
-// Package integration_test shows the guarantees of the queue against a real PostgreSQL server. A guarantee's number stands in
-// the name of its test or in the comment over it.
+// Package integration_test tests the queue's guarantees against a real PostgreSQL server. A guarantee's number appears in the name of its
+// test or in the comment above it.
 package integration_test
 
 import (
@@ -40,8 +40,8 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 	return mutation.FromEnv(ctx, conn)
 }
 
-// noGoroutineLeft looks when all tests are over: no goroutine outlives Worker.Run, or a client whose pool is closed.
-// The exceptions end on their own within seconds, so it waits for them.
+// noGoroutineLeft checks, after all tests, that no goroutine has outlived Worker.Run or a client whose pool is closed. The exceptions exit
+// by themselves within seconds, so it waits for them.
 func noGoroutineLeft() error {
 	for deadline := time.Now().Add(pgtest.Patience); ; {
 		err := goleak.Find() // retries for about half a second

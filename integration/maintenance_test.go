@@ -35,7 +35,7 @@ func (e *env) settled(t testing.TB) map[gen.TaskStatus]uuid.UUID {
 	return made
 }
 
-// L10: prune deletes SUCCESSFUL tasks after 7 days and others after 30 unless it is told otherwise, and never a pending one.
+// L10: by default, prune deletes SUCCESSFUL tasks after 7 days and others after 30. It never deletes a pending task.
 func TestPruneRetention(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -86,8 +86,8 @@ func TestPruneRetention(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// L10: batches are bounded, last_id carries on, and rows that another session holds are passed over: a second pruner waits for nothing.
-// Case57.
+// L10: batches are bounded, last_id continues the scan, and rows that another session has locked are skipped, so a second pruner never
+// waits. Case57.
 func TestPruneInBatches(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -114,7 +114,7 @@ func TestPruneInBatches(t *testing.T) {
 	}
 }
 
-// L10: the procedure commits after each batch: what is done stays done when it is ended.
+// L10: the procedure commits after each batch, so cancelling it keeps the finished batches.
 func TestMaintainAll(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
@@ -137,7 +137,7 @@ func TestMaintainAll(t *testing.T) {
 	}
 }
 
-// L11, Case42: a client that lives an hour ahead or behind changes nothing: delays, leases and windows run by the server's clock.
+// L11, Case42: a client's clock being an hour ahead or behind changes nothing: delays, leases and windows use the server's clock.
 func TestServerTime(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

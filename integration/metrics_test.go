@@ -27,7 +27,7 @@ func TestInspect_Metrics(t *testing.T) {
 	}
 	exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._later(finished_at, '-1 hour') where status = 'LOST'")
 	exec(t, e.pool, "delete from pgqueue.lease")
-	// A task that waits for its resource key is none that more workers could help.
+	// A task that waits for its resource key does not count as backlog, because more workers would not help it.
 	e.keepBack(t, 1, "tenant:42")
 	exec(t, e.pool, "update pgqueue.task set run_after = now() - interval '1 hour' where waits_for = 'key tenant:42'")
 	waiting := e.create(t, e.active("waiting"))

@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// direct is a connection as a program that migrates would open it: with the server's own search path and no test mode.
+// direct opens a connection as a migrating application would: with the server's default search path and no test settings.
 func direct(t testing.TB, url string) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), url)
@@ -37,7 +37,7 @@ func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 	return conn
 }
 
-// Case59. Each migrator answers only when the schema is there.
+// Case59. Each migrator returns only once the schema is installed.
 func TestCase59_ManyMigrators(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -96,7 +96,7 @@ func TestMigrateTwice(t *testing.T) {
 	}
 }
 
-// Case59: a call by name never meets two functions.
+// Case59: no function is overloaded, so a call by name is never ambiguous.
 func TestCase59_EveryFunctionOnce(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -115,7 +115,7 @@ func TestCase59_EveryFunctionOnce(t *testing.T) {
 	}
 }
 
-// An older program meets a database that a newer one has migrated.
+// An older binary connects to a database that a newer one has migrated.
 func TestMigrateNewerDatabase(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -218,7 +218,7 @@ func TestMigrateScript(t *testing.T) {
 	}
 }
 
-// What is there already makes the migration fail as a whole, with its name.
+// A conflicting object fails the whole migration, with an error that names it.
 func TestMigrateFails(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -236,14 +236,14 @@ func TestMigrateFails(t *testing.T) {
 	if version := value[int](t, conn, "select version from pgqueue.schema_migration"); version != 0 {
 		t.Errorf("version %d, want 0", version)
 	}
-	// Once the obstacle is gone, the same connection goes on.
+	// Once the conflict is removed, the same connection can migrate.
 	exec(t, conn, "drop view pgqueue.schema_compatibility")
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Error(err)
 	}
 }
 
-// A role that owns the schema, and may do nothing else in the database, installs and works.
+// A role that owns the schema and has no other privileges can install and use the queue.
 func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -270,7 +270,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	}
 }
 
-// Names in the search path of whoever migrates do not end up in the schema.
+// Objects in the migrating session's search path do not end up in the schema.
 func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

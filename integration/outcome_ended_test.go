@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// endings are all ways in which a claimed or waiting task ends, for the tests of what its end sets free.
+// endings lists every way to end a claimed or waiting task, for tests of what its end releases.
 var endings = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	"complete": func(t testing.TB, e *env, id uuid.UUID) { e.settle(t, id, gen.TaskStatusSuccessful) },
 	"complete_many": func(t testing.TB, e *env, id uuid.UUID) {
@@ -53,7 +53,7 @@ func (e *env) cancel(t testing.TB, id uuid.UUID) {
 	}
 }
 
-// A3: whatever ends a task takes its key's row away in the same call, and waits for nobody who has that row.
+// A3: whatever ends a task deletes its key's row in the same call, and never waits for a lock on that row.
 func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -76,8 +76,8 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	}
 }
 
-// L7, A1: a task that was retried beside a newer holder gets its key back when that ends, in whatever way, before any new
-// task can have it. Of several the first that is still pending gets it.
+// L7, A1: a task that was retried alongside a newer holder gets its key back when that holder ends, for any reason, before a new task can
+// take it. Among several, the first that is still pending gets it.
 func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -114,8 +114,8 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	}
 }
 
-// L7: where nothing handed the key on, because the newer task was deleted by hand or somebody had locked the key when it
-// ended, the next enqueue does, and maintenance leaves the key to it.
+// L7: if the key was not handed over, because the newer task was deleted directly or the key was locked when it ended, the next enqueue
+// does it. Maintenance leaves that key alone.
 func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -149,8 +149,7 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 	}
 }
 
-// A task that waits for something is READY, is not claimed, and no operator's order wakes it; one that was settled goes on waiting when
-// it is retried.
+// A blocked task is READY, is not claimed, and no operator command unblocks it. A finished one waits again when it is retried.
 func TestWaitingTaskIsNotWoken(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

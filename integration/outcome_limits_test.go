@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// L4: finishing never fails because of what a handler said: a delay beyond 3650 days is cut.
+// L4: a handler's values never make an outcome fail, so a delay beyond 3650 days is capped.
 func TestL4_LongestDelay(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -34,14 +34,14 @@ func TestL4_LongestDelay(t *testing.T) {
 	}
 }
 
-// L4: a day is 24 hours, also where the session's clocks change in it.
+// L4: a day is 24 hours, even across a daylight saving change in the session's zone.
 func TestL4_DayIsTheSameInEveryZone(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	now := time.Date(2026, 3, 28, 12, 0, 0, 0, time.UTC)
 	tomorrow := now.Add(24 * time.Hour)
 	clock.stop(t, now)
-	// The clocks change on days 87 and 297. The zone is written out for machines without a list of zones.
+	// The clocks change on days 87 and 297. The zone is spelled out for machines without a time zone database.
 	berlin := e.session(t, readCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
 	check := func(name string, got time.Time) {
 		t.Helper()
@@ -64,8 +64,7 @@ func TestL4_DayIsTheSameInEveryZone(t *testing.T) {
 		id.String(), task.LeaseNumber, e.ns))
 }
 
-// L9: a result and a progress have at most 1 MiB. complete refuses a larger one; in a batch its attempt fails, and the others
-// are completed.
+// L9: a result or progress is at most 1 MiB. complete rejects a larger one. In a batch, that task's attempt fails and the others complete.
 func TestL9_ResultSize(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -100,7 +99,7 @@ func TestL9_ResultSize(t *testing.T) {
 	}
 }
 
-// L9: many snoozes in one call. Those whose lease was lost come back, and stay as they are; a bad argument changes nothing.
+// L9: many snoozes in one call. Tasks whose lease was lost are returned unchanged, and a bad argument changes nothing.
 func TestL9_SnoozeMany(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// L8: the outcome of a task that is being cancelled waits for that, and then it is written all the same.
+// L8: an outcome waits for a concurrent cancellation of its task, and is then still written.
 func TestL8_OutcomeBesideACancel(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -48,7 +48,7 @@ func TestL8_OutcomeBesideACancel(t *testing.T) {
 	}
 }
 
-// L4: the delay doubles with each attempt up to its maximum, give or take a tenth.
+// L4: the delay doubles with each attempt up to its maximum, with 10% jitter.
 func TestBackoffGrows(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -79,7 +79,7 @@ func TestBackoffGrows(t *testing.T) {
 	}
 }
 
-// L4: an error text of any length is stored, cut.
+// L4: an error text of any length is accepted and truncated.
 func TestLongErrorIsCut(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -95,7 +95,7 @@ func TestLongErrorIsCut(t *testing.T) {
 	}
 }
 
-// L5: 500 tasks that run under a live lease do not stand before the one of a dead worker.
+// L5: 500 tasks under a live lease do not hide the one task of a dead worker.
 func TestReapFindsTheDead(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -116,7 +116,7 @@ func TestReapFindsTheDead(t *testing.T) {
 	}
 }
 
-// L5: a batch is bounded, rows and leases that others hold are passed over, and the rest is found by the next call.
+// L5: a batch is bounded, locked rows and leases are skipped, and the next call finds the rest.
 func TestReapIsBoundedAndPassesOver(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -183,7 +183,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 			return gen.TaskStatusSuccessful
 		},
 		"failure": func(c gen.ClaimedTask) gen.TaskStatus {
-			// Not READY, although it was not its last word: a LOST task is not tried again by itself.
+			// Not READY: a LOST task is never retried automatically.
 			e.fail(t, e.pool, c, gen.TaskStatusFailed)
 			return gen.TaskStatusFailed
 		},
@@ -211,7 +211,7 @@ func TestLostExecutionReportsLate(t *testing.T) {
 	}
 }
 
-// L7: an operator's retry of an old holder runs it beside the newer one, and says who holds the key. Case19.
+// L7: retrying an old holder runs it alongside the newer one, and reports which task holds the key. Case19.
 func TestRetryBesideNewerHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

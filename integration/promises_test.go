@@ -13,24 +13,24 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// The pages whose lines have numbers, which tests name.
+// The pages with the numbered guarantees and cases that tests refer to.
 const (
 	guaranteesPage = "../docs/guarantees.md"
 	casesPage      = "../docs/cases.md"
 )
 
-// numberedLine is a line of these pages: its number, its words, and links to the tests that name it.
+// numberedLine matches an entry of these pages: its number, its text, and links to the tests that name it.
 var numberedLine = regexp.MustCompile(`(?m)^- \*\*(\w+)\*\* (.*?) *(?:\[[^ ]*_test\.go\]\(.*)?$`)
 
 var number = regexp.MustCompile(`^([A-Z]|Case)\d+$`)
 
-// numbers are those in a test's name, or in the name of its parents.
+// numbers returns the guarantee and case numbers in a test's full name.
 func numbers(name string) []string {
 	parts := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '/' })
 	return slices.DeleteFunc(parts, func(part string) bool { return !number.MatchString(part) })
 }
 
-// printPromises tells whoever broke a test what it shows.
+// printPromises logs the text of the guarantees that a failed test covers.
 func printPromises(t testing.TB) {
 	named := numbers(strings.TrimPrefix(t.Name(), "Test"))
 	for _, page := range []string{guaranteesPage, casesPage} {
@@ -46,7 +46,8 @@ func printPromises(t testing.TB) {
 	}
 }
 
-// A failed test prints the promises whose numbers it has, and its parents'. It runs in another process, on this one's server.
+// A failed test prints the guarantees that its name and its parents' names refer to. The failing test runs in a child process, on the same
+// server.
 func TestFailedTestPrintsItsPromises(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -21,13 +21,13 @@ const (
 	modelWindow1     = 2 * time.Minute
 )
 
-// life is one sequence: the queue and the model side by side.
+// life applies one random sequence of calls to both the queue and the model.
 type life struct {
 	model
 
 	e   *env
 	ctx context.Context
-	ids []uuid.UUID // of all tasks that there ever were
+	ids []uuid.UUID // of all tasks ever created
 }
 
 func (l *life) forward(rt *rapid.T, by time.Duration) {
@@ -69,7 +69,7 @@ func (l *life) anyLease(rt *rapid.T) *modelLease {
 	return rapid.SampledFrom(l.leases).Draw(rt, "lease")
 }
 
-// execution is a task with the lease number of its last execution, or of an earlier one; mostly a task whose outcome is not known.
+// execution picks a task, usually one that is still owed an outcome, with its latest lease number or an earlier one.
 func (l *life) execution(rt *rapid.T) (id uuid.UUID, number int) {
 	var under []uuid.UUID
 	for _, t := range l.tasks {
@@ -187,7 +187,7 @@ func (l *life) claimOne(rt *rapid.T) {
 		l.openLease(rt)
 	}
 	lease := l.anyLease(rt)
-	// A session may begin where its last claim ended, for a second: then the task is any that is due.
+	// For a second, a session may resume where its last claim ended, and may then get any due task.
 	anyDue := rapid.Bool().Draw(rt, "at once")
 	if !anyDue {
 		l.forward(rt, time.Second+time.Microsecond)
@@ -352,8 +352,8 @@ func (l *life) agree(rt *rapid.T) {
 	}
 }
 
-// A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: random lives of tasks of few keys. Every call must answer what the model says. A
-// sequence that fails is shrunk. More of them: -rapid.checks=2000 -rapid.steps=60.
+// A1-A4, A11, A19, A20, W1-W6, W8, C1-C4, B3, L2, L4-L8: random lifecycles of tasks with a few keys. Every call must return what the model
+// predicts, and a failing sequence is shrunk. For more: -rapid.checks=2000 -rapid.steps=60.
 func TestA1_W1_C1_RandomLives(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -363,7 +363,7 @@ func TestA1_W1_C1_RandomLives(t *testing.T) {
 		l := &life{e: first.scope(), ctx: t.Context(), model: model{now: noon, windows: map[string]*modelWindow{}}}
 		l.forward(rt, 0)
 		rt.Repeat(map[string]func(*rapid.T){
-			// What is here more than once happens more often.
+			// An action that is listed several times is drawn more often.
 			"enqueue 1": l.enqueue, "enqueue 2": l.enqueue, "enqueue 3": l.enqueue, "enqueue 4": l.enqueue, "enqueue 5": l.enqueue,
 			"claim 1": l.claimOne, "claim 2": l.claimOne, "claim 3": l.claimOne,
 			"complete 1": l.completeOne, "complete 2": l.completeOne, "fail 1": l.failOne, "fail 2": l.failOne, "snooze": l.snoozeOne,

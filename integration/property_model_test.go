@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// The model: what the queue must answer, in the plainest words. It has no lock table: a key is held by the pending task that was
-// enqueued under it, or retried, before the others.
+// model is the simplest specification of the queue's results. It has no lock table: a key's holder is the pending task that was enqueued or
+// retried under it first.
 type model struct {
 	crashLimits map[uuid.UUID]int // of the suspects, see L18
 	now         time.Time
@@ -38,7 +38,7 @@ type modelTask struct {
 type modelWindow struct {
 	task    uuid.UUID
 	request string
-	max     int // of the task: the only part of its policy that these requests differ in
+	max     int // the task's max attempts, the only part of the policy that varies here
 	expires time.Time
 }
 
@@ -55,10 +55,10 @@ type modelRequest struct {
 
 func (r modelRequest) key() string { return r.active + r.derived }
 
-// request is what a window key stands for.
+// request returns the fields that identify a request under a window key.
 func (r modelRequest) request() string { return fmt.Sprintf("%s %q", r.payload, r.active) }
 
-// modelAnswer is the receipt that must come.
+// modelAnswer is the expected receipt.
 type modelAnswer struct {
 	created          bool
 	match            gen.DuplicateMatch
@@ -95,7 +95,7 @@ func (m *model) nextTurn() int {
 	return m.turns
 }
 
-// enqueue answers a request. A created task is added by created, once its id is known.
+// enqueue predicts a request's result. created adds the new task once its ID is known.
 func (m *model) enqueue(r modelRequest, window time.Duration) modelAnswer {
 	holder := m.holder(r.key())
 	if r.window == "" {
@@ -182,7 +182,7 @@ func (t *modelTask) claim(lease *modelLease) {
 	t.leaseNumber++
 }
 
-// mayWrite tells whether an execution may write its outcome.
+// mayWrite reports whether an execution may write its outcome.
 func (t *modelTask) mayWrite(number int, late bool) bool {
 	return t != nil && t.leaseNumber == number && (t.status == gen.TaskStatusRunning || late && t.status == gen.TaskStatusLost)
 }
@@ -202,7 +202,7 @@ func (t *modelTask) fail(discard bool) gen.TaskStatus {
 	return t.status
 }
 
-// giveBack ends an execution that is not to be counted.
+// giveBack ends an execution without using an attempt.
 func (t *modelTask) giveBack() {
 	t.status = gen.TaskStatusReady
 	if t.cancelled {
@@ -244,7 +244,7 @@ func (m *model) reap() (r gen.Reaped) {
 
 func (m *model) expired(l *modelLease) bool { return !m.now.Before(l.expires) }
 
-// reap is the status after the worker fell silent.
+// reap applies a lease expiry and returns the new status.
 func (t *modelTask) reap() gen.TaskStatus {
 	switch {
 	case t.cancelled:
@@ -259,7 +259,7 @@ func (t *modelTask) reap() gen.TaskStatus {
 	return t.status
 }
 
-// retry answers with the error code, or whether the task has its key and which task has it instead.
+// retry returns the error code, or else whether the task holds its key and which task holds it instead.
 func (m *model) retry(t *modelTask) (code string, holds *bool, holder *uuid.UUID) {
 	switch {
 	case t == nil:
@@ -307,7 +307,7 @@ func (m *model) cancel(t *modelTask) (string, gen.TaskStatus) {
 	return "", t.status
 }
 
-// prune deletes everything that is over.
+// prune deletes all finished tasks and expired windows.
 func (m *model) prune() (r gen.Pruned) {
 	m.tasks = slices.DeleteFunc(m.tasks, func(t *modelTask) bool {
 		if !t.pending() {

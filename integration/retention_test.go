@@ -18,7 +18,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// keepNothing makes the tasks of a type, or of the whole namespace, go as they complete.
+// keepNothing sets a retention of 0 for a type, or for the whole namespace.
 func (e *env) keepNothing(t testing.TB, taskName string) {
 	t.Helper()
 	p := gen.SetRetentionParams{Retention: ptr(time.Duration(0)), Namespace: &e.ns}
@@ -30,7 +30,7 @@ func (e *env) keepNothing(t testing.TB, taskName string) {
 	}
 }
 
-// old adds tasks that ended so long ago.
+// old adds n tasks that finished the given time ago.
 func (e *env) old(t testing.TB, n int, status gen.TaskStatus, ago time.Duration) {
 	t.Helper()
 	exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, finished_at, payload)
@@ -67,7 +67,7 @@ func TestM1_WorkerPrunes(t *testing.T) {
 	}
 }
 
-// M1: one session at a time prunes a namespace. When it dies another goes on at once, and nobody does it again a moment later.
+// M1: one session at a time prunes a namespace. If it dies, another takes over immediately, and a finished step is not repeated right away.
 func TestM1_OneAtATime(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -123,8 +123,7 @@ func TestM1_ManyKeptTasks(t *testing.T) {
 	exec(t, conn, "commit")
 }
 
-// M2: a setting of the type comes before one of the queue, that before one of the namespace; all hold for tasks that are there, and null
-// takes them back.
+// M2: a type's setting overrides a queue's, which overrides the namespace's. All apply to existing tasks, and null clears them.
 func TestM2_Settings(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls a volatile function in an update")
@@ -202,8 +201,8 @@ func TestM2_Settings(t *testing.T) {
 	}
 }
 
-// M3: with a retention of 0 the call that completes a task deletes it, with its attempts. A window key goes on to answer with its id,
-// other tasks stay, and whoever completes it once more changes nothing.
+// M3: with a retention of 0, the call that completes a task deletes it and its attempts. Its window key still returns its ID, other tasks
+// stay, and completing it again changes nothing.
 func TestM3_KeepNothing(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -241,7 +240,7 @@ func TestM3_KeepNothing(t *testing.T) {
 		}
 		completeMany(3, first, second, kept)
 	}
-	// One whose worker was taken for dead in its last attempt, and comes back.
+	// A task that was reaped as LOST on its last attempt, and whose worker then completes it.
 	late := e.create(t, request{TaskName: "short", Namespace: &e.ns})
 	e.lastAttempt(t, late)
 	claimed := e.claim(t, e.pool, e.lease(t, time.Hour), late)
@@ -284,8 +283,8 @@ func TestM3_ResultSize(t *testing.T) {
 	}
 }
 
-// M3: a worker that completes a task whose row then is gone is content, also when the handler did it in its own transaction, and when the
-// answer got lost and it completes the task again.
+// M3: a worker reports no error when a completed task's row is gone, even if the handler completed it in its own transaction, or a lost
+// reply made the worker repeat the call.
 func TestM3_Worker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// R1: the Go client enqueues with the rights of a producer and works with those of a worker, of one namespace each, and neither does
-// the other's work.
+// R1: the Go client enqueues with a producer's privileges and works with a worker's, each for one namespace, and neither role can do the
+// other's work.
 func TestR1_ClientAndWorker(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -49,7 +49,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 	}
 }
 
-// Who lacks a right is told the statement that gives it.
+// The error for a missing privilege includes the statement that grants it.
 func TestClientSaysWhatToGrant(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// escapee gives the role "bound" all rights in namespace "own", and functions that try to read a task of namespace "other" and to enqueue there. They
-// note what came of it. Role "second" belongs to the same people and has no grants.
+// escapee gives the role "bound" all privileges in namespace "own", and functions that try to read a task in namespace "other" and to
+// enqueue there. They record their results. Role "second" is controlled by the same user and has no grants.
 const escapee = `
 grant "second" to "bound";
 select pgqueue.enqueue('secret', '"payload"', namespace => 'other');
@@ -41,7 +41,7 @@ create view escapee.result as select coalesce(string_agg(distinct result, ' '), 
 reset role;
 truncate escapee.note`
 
-// R3: a role that was granted one namespace does not get into another by functions of its own, whoever's session they run in.
+// R3: a role that was granted one namespace cannot reach another through its own functions, whichever session runs them.
 func TestR3_FunctionsOfTheBound(t *testing.T) {
 	notOnCitus(t, "its functions call each other on the nodes, which do not have them")
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	}
 }
 
-// R3: nor does it when autovacuum comes by, which works with a superuser's session.
+// R3: nor can it when autovacuum runs those functions in a superuser's session.
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

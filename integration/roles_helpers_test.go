@@ -16,7 +16,7 @@ import (
 
 const rolePassword = "only for tests"
 
-// role makes a login role, which belongs to the whole server: its name is used once, and it goes with the test.
+// role creates a login role. Roles are server-wide, so it has a unique name and is dropped when the test ends.
 func (e *env) role(t testing.TB, purpose string) string {
 	t.Helper()
 	name := purpose + "_" + uuid.NewString()[:13]
@@ -45,7 +45,7 @@ func loginAs(role string) pgtest.ConnOption {
 	return pgtest.Configure(func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = role, rolePassword })
 }
 
-// grant calls one of the grant functions as the owner of the schema. No namespace is all of them.
+// grant calls one of the grant functions as the schema's owner. Without a namespace, it grants all.
 func (e *env) grant(t testing.TB, kind gen.RoleKind, role string, namespace ...string) {
 	t.Helper()
 	var in *string
@@ -113,7 +113,7 @@ func (c callable) call(given map[string]string) string {
 	return fmt.Sprintf(format, c.Name, strings.Join(arguments, ", "))
 }
 
-// has tells whether the function takes an argument.
+// has reports whether the function takes an argument.
 func (c callable) has(argument string) bool {
 	for _, name := range c.Arguments {
 		if name == argument {

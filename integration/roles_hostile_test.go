@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// R2: SQL in any text argument of any function stays text, whoever calls.
+// R2: SQL in any text argument of any function is never executed, whatever the caller's role.
 func TestR2_HostileText(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

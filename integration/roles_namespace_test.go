@@ -45,7 +45,7 @@ func TestR1_OneNamespace(t *testing.T) {
 	}
 }
 
-// R1: the answer to a duplicate in a namespace that the producer was not granted tells it nothing.
+// R1: a duplicate enqueue in a namespace that the producer was not granted reveals nothing.
 func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -75,7 +75,7 @@ func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
 	wantCreated(t, enqueue(t, conn, e.active("k")))
 }
 
-// R1: who counts as the caller, and which of its grants.
+// R1: which role counts as the caller, and which of its grants apply.
 func TestR1_Caller(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -120,7 +120,8 @@ func TestR1_Caller(t *testing.T) {
 	may(set, e, true, "a superuser who has set the role, in its namespace")
 	may(set, other, false, "a superuser who has set the role, elsewhere")
 
-	// A function of somebody else lends no rights: nobody could tell it from one of a role that was granted another namespace.
+	// Another role's SECURITY DEFINER function confers no access, because it cannot be distinguished from one whose owner was granted a
+	// different namespace.
 	exec(t, e.pool, fmt.Sprintf(`create function public.send(namespace text) returns void language sql security definer
 		as $$ select pgqueue.enqueue('send', namespace => namespace) $$;
 		alter function public.send(text) owner to %s`, quoted(full)))
@@ -136,7 +137,7 @@ func TestR1_Caller(t *testing.T) {
 	may(e.as(t, byHand), e, false, "a role with EXECUTE and without a grant")
 }
 
-// R1: what was granted can be taken back, for one namespace or for all, and comes back for functions that an upgrade adds.
+// R1: grants can be revoked for one namespace or for all, and extend to functions that an upgrade adds.
 func TestR1_Revoke(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -204,7 +205,7 @@ func TestR1_Revoke(t *testing.T) {
 	revoke("no such role", 0)
 }
 
-// R1: grants refuse what they cannot do, before anything is written.
+// R1: invalid grants are rejected before anything is written.
 func TestR1_GrantErrors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -49,7 +49,7 @@ func (e *env) scheduleState(t testing.TB, name string) gen.ScheduleState {
 	return all[i]
 }
 
-// scheduledFor are the times for which tasks were enqueued, in the order in which they were.
+// scheduledFor returns the scheduled times of a type's tasks, in the order they were enqueued.
 func (e *env) scheduledFor(t testing.TB, taskName string) []time.Time {
 	t.Helper()
 	rows, _ := e.pool.Query(t.Context(), "select scheduled_at from pgqueue.task where namespace = $1 and name = $2 order by id", e.ns, taskName)
@@ -67,7 +67,7 @@ func wantTimes(t testing.TB, got []time.Time, want ...time.Time) {
 	}
 }
 
-// T1, T6, O2, O8: declaring the same again changes nothing, nor does another task move the next time. Other times count from now on.
+// T1, T6, O2, O8: declaring a schedule again changes nothing, and changing only its task keeps the next run time. New times count from now.
 func TestT1_DeclareAgain(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -98,7 +98,8 @@ func TestT1_DeclareAgain(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "other"), next)
 }
 
-// T2, T3, O1, O5: sessions that run schedules at the same time share them: each time gives one task. A session that is lost leaves its work to the others.
+// T2, T3, O1, O5: sessions that run schedules concurrently divide them, and each run creates one task. If a session is lost, the others do
+// its work.
 func TestT2_ManySessions(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -121,7 +122,7 @@ func TestT2_ManySessions(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "work"), noon.Add(time.Minute), noon.Add(time.Minute))
 }
 
-// T4: what a key's holder does to the next time is up to the key.
+// T4: the task's key decides what a pending holder means for the next run.
 func TestT4_Keys(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -140,7 +141,8 @@ func TestT4_Keys(t *testing.T) {
 	}
 }
 
-// T5, O3, O13: after a time in which nobody ran schedules, the latest time is made up for, once. With catch_up every one is that is no older.
+// T5, O3, O13: after a period in which no worker ran schedules, the latest missed run is enqueued once. With catch_up, every missed run
+// within that period is.
 func TestT5_CatchUp(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -169,7 +171,7 @@ func TestT5_CatchUp(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "all")[3:], last.Add(time.Hour))
 }
 
-// T6: a pause is no downtime, so what passed in it is not made up for. A schedule that is declared again stays paused.
+// T6: runs that are missed during a pause are not caught up. Declaring the schedule again does not resume it.
 func TestT6_Pause(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -197,7 +199,7 @@ func TestT6_Pause(t *testing.T) {
 	}
 }
 
-// T7, O7: an enqueue that fails keeps its time and its error, and is tried again. Other schedules go on.
+// T7, O7: a failed enqueue keeps its run time and its error, and is retried. Other schedules continue.
 func TestT7_Errors(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -220,7 +222,7 @@ func TestT7_Errors(t *testing.T) {
 	}
 }
 
-// T7: a key that an open transaction holds keeps back its own schedule only.
+// T7: a key that an open transaction holds delays only its own schedule.
 func TestT7_BusyKey(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -239,7 +241,8 @@ func TestT7_BusyKey(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "send"), noon.Add(time.Minute))
 }
 
-// T11, O15, O16: a program declares all its schedules when it starts, also many at the same time. Those that it has no more end, and others stay.
+// T11, O15, O16: an application declares all its schedules at startup, possibly from many processes concurrently. Those that it no longer
+// lists end, and other schedules stay.
 func TestT11_Owner(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -276,7 +279,7 @@ func TestT11_Owner(t *testing.T) {
 	}
 }
 
-// T12, O6: a clock that goes back gives no second task for a time.
+// T12, O6: setting the clock back does not create a second task for the same run time.
 func TestT12_ClockGoesBack(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -292,7 +295,7 @@ func TestT12_ClockGoesBack(t *testing.T) {
 	wantTimes(t, e.scheduledFor(t, "work"))
 }
 
-// T1, T8: what a schedule can't do is refused when it is declared.
+// T1, T8: an unsupported schedule is rejected when it is declared.
 func TestT1_Refused(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -16,7 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// tickVector is an entry of testdata/next_tick_vectors.json, which other languages read too: when a cron expression is due, one time after the other.
+// tickVector is an entry of testdata/next_tick_vectors.json, which other languages read too: when a cron expression is due, one time after
+// the other.
 type tickVector struct {
 	Name  string      `json:"name"`
 	Cron  string      `json:"cron"`
@@ -65,7 +66,8 @@ var zones = strings.Fields(`Europe/Berlin Europe/London Atlantic/Azores America/
 	America/Santiago Africa/Cairo Asia/Jerusalem Asia/Tokyo Asia/Kathmandu Australia/Sydney Australia/Adelaide Australia/Lord_Howe Pacific/Auckland Pacific/Chatham
 	Antarctica/Troll UTC`)
 
-// T8, T9: next_tick and a second implementation agree around the changes of clocks in ten years. All expressions are tried at all changes with -long 2.
+// T8, T9: next_tick and a second implementation agree around the changes of clocks in ten years. All expressions are tried at all changes
+// with -long 2.
 func TestT9_ChangesOfClocks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -123,7 +125,7 @@ func changes(zone *time.Location) (all []time.Time) {
 	return all
 }
 
-// ticks is the second implementation. It looks at the clock in each minute.
+// ticks is the independent reference implementation. It checks every minute.
 func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Time) {
 	const shown = "2006-01-02 15:04"
 	everyHour := strings.HasPrefix(strings.Fields(cron)[1], "*")
@@ -155,7 +157,7 @@ func ticks(cron string, zone *time.Location, from, to time.Time) (all []time.Tim
 	return slices.DeleteFunc(all, func(at time.Time) bool { return !at.After(from) || !at.Before(to) })
 }
 
-// due tells whether a clock shows a time that an expression names.
+// due reports whether a wall-clock time matches an expression.
 func due(cron string, clock time.Time) bool {
 	f := strings.Fields(cron)
 	weekday := int(clock.Weekday())

@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S1: as many tasks run as the key has places, one where nobody declared it, and every other task runs.
+// S1: a key runs as many tasks as its capacity, which defaults to 1, and does not limit other tasks.
 func TestS1_Capacity(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -24,7 +24,7 @@ func TestS1_Capacity(t *testing.T) {
 		}
 		var named []uuid.UUID
 		for range 5 {
-			named = append(named, e.keyed(t, "k", "k")) // a key that is named twice takes one place
+			named = append(named, e.keyed(t, "k", "k")) // a key that is named twice uses one slot
 		}
 		others := []uuid.UUID{e.keyed(t), e.keyed(t, "other")}
 		lease := e.lease(t, time.Hour)
@@ -38,15 +38,15 @@ func TestS1_Capacity(t *testing.T) {
 	}
 }
 
-// S1, Case79, Case86: while one claim is not committed, another starts nothing above the capacity, and waits for it no longer than a moment.
-// When the first is gone, by a commit or because its connection is lost, what it left is found.
+// S1, Case79, Case86: while one claim is uncommitted, another does not exceed the capacity, and waits for it only briefly. Once the first
+// commits or loses its connection, the remaining capacity is used.
 func TestS1_ClaimBesideClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, end := range map[string]struct {
 		end  func(t *testing.T, first *pgx.Conn)
-		left int // of two places
+		left int // free slots, out of two
 	}{
 		"commit":   {func(t *testing.T, first *pgx.Conn) { exec(t, first, "commit") }, 1},
 		"rollback": {func(t *testing.T, first *pgx.Conn) { exec(t, first, "rollback") }, 2},
@@ -85,7 +85,7 @@ func TestS1_ClaimBesideClaim(t *testing.T) {
 	}
 }
 
-// S1: at stricter isolation levels a claim that cannot see who took the place since its snapshot fails, and starts nothing.
+// S1: at the stricter isolation levels, a claim fails and starts nothing if a slot was taken after its snapshot.
 func TestS1_OldSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -111,8 +111,8 @@ func TestS1_OldSnapshot(t *testing.T) {
 	}
 }
 
-// S1, Case87: many workers at once, with tasks of one and of several keys that end in all ways. At no instant do more run than the keys allow, and
-// in the end all have run.
+// S1, Case87: many concurrent workers run tasks with one or several keys and all kinds of outcome. No key ever exceeds its capacity, and
+// all tasks eventually run.
 func TestS1_ManyWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -158,7 +158,7 @@ func TestS1_ManyWorkers(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// overfull reports keys of which more tasks run than they allow, at the instant of one statement.
+// overfull reports keys that exceed their capacity, in one statement's snapshot.
 func (e *env) overfull(t *testing.T, conn gen.DB, capacities map[string]int) error {
 	rows, err := conn.Query(t.Context(), `select k, count(*) from pgqueue.task t cross join lateral unnest(t.resource_keys) k
 		where t.namespace = $1::text and t.status = 'RUNNING' group by k`, e.ns)
@@ -190,7 +190,8 @@ func (e *env) endSomehow(t *testing.T, conn gen.DB, task gen.ClaimedTask, how in
 	return err
 }
 
-// S11, Case76, Case84, Case89, Case97: a limit lives in the database, for a key or a class of keys, and a change counts at once for what waits already.
+// S11, Case76, Case84, Case89, Case97: limits are stored in the database, for a key or a class, and a change applies immediately to tasks
+// that are already waiting.
 func TestS11_LimitsChangeLive(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -40,7 +40,7 @@ var pauses = map[string]func(t testing.TB, e *env, id uuid.UUID){
 	},
 }
 
-// S3, S5: whatever ends a task, or makes it READY again, frees its place, and the same call makes the next waiting task claimable.
+// S3, S5: whatever ends a task or makes it READY again frees its slot, and the same call makes the next waiting task claimable.
 func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 	}
 }
 
-// S3, S5: a task that somebody deletes by hand frees its place too. No call saw it, so the sweep wakes the next one.
+// S3, S5: deleting a task's row directly also frees its slot. No function saw that, so wake_step wakes the next task.
 func TestS3_S5_DeletedByHand(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -81,8 +81,8 @@ func TestS3_S5_DeletedByHand(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S5: a call that ends a task waits neither for who has locked a waiting one, nor for a claim that has the key. What it passes over is found by the
-// sweep.
+// S5: a call that ends a task waits neither for a lock on a waiting task nor for a claim that has locked the key. wake_step finds what it
+// skips.
 func TestS5_EndsWaitForNobody(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -107,7 +107,7 @@ func TestS5_EndsWaitForNobody(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S5: with very many waiting keys the sweep goes on from step to step, twice a second, and misses none.
+// S5: with very many waiting keys, wake_step continues where it left off, twice a second, and misses none.
 func TestS5_ManyKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -166,7 +166,7 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 	}
 }
 
-// S5: a worker that waits for its queue is told that a task of it may start, whoever freed the place.
+// S5: a waiting worker is notified when a task in its queue can start, whichever call freed the slot.
 func TestS5_WorkersAreTold(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -200,7 +200,7 @@ func TestS5_WorkersAreTold(t *testing.T) {
 	e.claim(t, e.pool, lease, next, "q")
 }
 
-// S4, Case72, Case73: a task keeps its place as long as its lease is renewed, and no longer than until it is reaped when its worker was killed.
+// S4, Case72, Case73: a task keeps its slot while its lease is renewed. If its worker is killed, reaping frees the slot.
 func TestS4_KilledWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -229,8 +229,8 @@ func TestS4_KilledWorker(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S10, Case78: an enqueue locks and writes nothing of a resource key. While several of a new key are not committed, others enqueue, claim and end
-// tasks of that key.
+// S10, Case78: an enqueue locks and writes nothing of a resource key. While several of a new key are not committed, others enqueue, claim
+// and end tasks of that key.
 func TestS10_OpenEnqueues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -16,14 +16,14 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// counting are handlers that read a row, wait, and write what they have read plus one, while the reaper takes their tasks away now and then.
+// counting runs handlers that read a counter, wait, and write it back incremented, while the reaper occasionally reclaims their tasks.
 type counting struct {
 	*env
 	written, lost atomic.Int64
 }
 
-// S13: two handlers of one resource key never lose each other's writes under guard, also when the reaper gives the task of one to the other.
-// The full size, 10,000 runs, is -long 40.
+// S13: two handlers of one resource key never lose each other's writes under guard, also when the reaper gives the task of one to the
+// other. The full size, 10,000 runs, is -long 40.
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -101,7 +101,7 @@ func (c *counting) step(ctx context.Context, lease uuid.UUID) error {
 	return err
 }
 
-// takeAway lets the lease expire one time of so many, and the reaper look for its tasks.
+// takeAway expires the lease with a probability of 1/times, and then runs the reaper.
 func (c *counting) takeAway(ctx context.Context, lease uuid.UUID, times int) error {
 	if rand.IntN(times) > 0 {
 		return nil

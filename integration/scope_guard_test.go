@@ -15,7 +15,7 @@ func (e *env) guard(t testing.TB, db gen.DB, task gen.ClaimedTask) error {
 	return gen.Guard(t.Context(), db, gen.GuardParams{TaskID: task.ID, LeaseNumber: task.LeaseNumber, Namespace: &e.ns})
 }
 
-// S13: under guard a handler's transaction keeps its place until it ends, whoever takes the worker for dead. After that it can write nothing more.
+// S13: a guarded transaction keeps its task's slot until it ends, even if the lease expires. After that the handler can write nothing more.
 func TestS13_GuardKeepsThePlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -43,8 +43,8 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S13: a guard that meets a reaper at work waits for it, and then fails. At a stricter level it fails with 40001 where the task has changed since
-// the snapshot.
+// S13: a guard waits for a concurrent reaper, and then fails. At a stricter level it fails with 40001 if the task has changed since the
+// snapshot.
 func TestS13_GuardBesideTheReaper(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -93,7 +93,8 @@ func TestS13_GuardIsExact(t *testing.T) {
 	wantError(t, e.guard(t, e.pool, task), "PQ011")
 }
 
-// S13: of each key the fence only grows, also when the clock is set back, after the key was not used for long, and for tasks that started in one claim.
+// S13: each key's fence only increases, even if the clock is set back, after the key has been idle for a long time, and among the tasks of
+// one claim.
 func TestS13_Fence(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -15,7 +15,7 @@ func (e *env) keyed(t testing.TB, keys ...string) uuid.UUID {
 	return e.add(t, gen.EnqueueParams{ResourceKeys: keys})
 }
 
-// limit declares what a resource key allows.
+// limit declares a resource key's limits.
 func (e *env) limit(t testing.TB, p gen.DeclareScopeParams) {
 	t.Helper()
 	p.Namespace = &e.ns
@@ -38,7 +38,7 @@ func (e *env) starts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.UUID
 	return claimed
 }
 
-// sweep is what workers call every second.
+// sweep calls wake_step, as workers do every second.
 func (e *env) sweep(t testing.TB) time.Duration {
 	t.Helper()
 	exec(t, e.pool, "update pgqueue.chore set due_at = 'epoch' where namespace = $1::text and name = 'wake'", e.ns)

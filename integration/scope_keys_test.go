@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// S12, K1, K2, K3, K4: resource keys follow the rules of all keys, on every way to enqueue. A star stands for a class, so no task can name it.
+// S12, K1, K2, K3, K4: resource keys follow the rules for all keys, on every enqueue path. A star denotes a class, so no task can use it.
 func TestS12_Rules(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -55,7 +55,8 @@ func TestS12_SharedInTheNamespace(t *testing.T) {
 	other.starts(t, e.pool, other.lease(t, time.Hour), other.keyed(t, "account:1"))
 }
 
-// S12: a declared type makes its keys from the payload on every way to enqueue, beside those that the caller gives. In a batch that costs no detour.
+// S12: on every enqueue path, a declared type derives its keys from the payload, in addition to the caller's. A batch needs no slower path
+// for that.
 func TestS12_Declared(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -77,7 +78,7 @@ func TestS12_Declared(t *testing.T) {
 	}
 	receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: r}, {request: e.typed("plain", "1")}})
 	for _, receipt := range receipts[:2] {
-		// The ids of a batch that takes no detour begin alike.
+		// The IDs of a batch on the set-based path share a prefix.
 		if got := keys(*receipt.TaskID); !slices.Equal(got, want) || !bytes.Equal(receipt.TaskID[:12], receipts[2].TaskID[:12]) {
 			t.Errorf("in a batch: %s with keys %q", receipt.TaskID, got)
 		}

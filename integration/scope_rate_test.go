@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S14, Case92: with a backlog as many tasks start as the rate allows, at least 0.95 of them, and in no window more; whether workers look all the time or
-// only when the sweep says so. Tasks without the key start at once.
+// S14, Case92: with a backlog, at least 95% of the allowed starts are used and no period exceeds the rate, whether workers poll constantly
+// or only when wake_step says so. Tasks without the key start immediately.
 func TestS14_Rate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -33,7 +33,7 @@ func TestS14_Rate(t *testing.T) {
 			}
 			for _, task := range e.claimMany(t, e.pool, lease, 100) {
 				starts = append(starts, task.ClaimedAt)
-				e.complete(t, e.pool, task) // the end of a task gives no start back
+				e.complete(t, e.pool, task) // finishing a task does not refund its start
 			}
 			if eager {
 				next = per / 30
@@ -45,7 +45,7 @@ func TestS14_Rate(t *testing.T) {
 			t.Errorf("eager %t: %d starts, want at least %d", eager, len(starts), least)
 		}
 		other := e.add(t, gen.EnqueueParams{ResourceKeys: []string{"api:other"}, Priority: ptr(100)})
-		last := e.claimMany(t, e.pool, lease, 100) // the rate may have room again by now
+		last := e.claimMany(t, e.pool, lease, 100) // the rate may allow more starts by now
 		if len(last) == 0 || last[0].ID != other {
 			t.Fatalf("another key of the class waits: claimed %s", show(last))
 		}
@@ -60,7 +60,7 @@ func TestS14_Rate(t *testing.T) {
 	}
 }
 
-// S14: a retry is a start, and a task that waits for its rate takes no place. A snoozed task that starts again counts too.
+// S14: a retry counts as a start, and so does resuming after a snooze. A task that waits for the rate uses no slot.
 func TestS14_RetriesCount(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -87,7 +87,7 @@ func TestS14_RetriesCount(t *testing.T) {
 	}
 }
 
-// S15, Case90: a key or a class that is closed lets nothing start before the time, and what waits loses no attempt. The later of two times counts.
+// S15, Case90: a closed key or class starts no task until it reopens, and waiting tasks lose no attempt. The later of two end times wins.
 func TestS15_Closed(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -119,7 +119,7 @@ func TestS15_Closed(t *testing.T) {
 		if task := e.starts(t, e.pool, lease, waiting)[0]; task.Attempt != 1 {
 			t.Errorf("started as %s", show(task))
 		}
-		// A time that is past opens it.
+		// A time in the past reopens it.
 		if err := gen.CloseScope(t.Context(), e.pool, gen.CloseScopeParams{Key: closed, Delay: ptr(time.Hour), Namespace: &e.ns}); err != nil {
 			t.Fatal(err)
 		}
@@ -132,7 +132,8 @@ func TestS15_Closed(t *testing.T) {
 	}
 }
 
-// S16: what the queue says of a key: its limits, who runs and since when, how many wait. The list has those first that keep back most.
+// S16: explain_scope reports a key's limits, its running tasks with their start times, and how many wait. The list starts with the keys
+// that block the most tasks.
 func TestS16_Explain(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -185,7 +186,7 @@ func TestS16_Explain(t *testing.T) {
 	}
 }
 
-// S14: a period of a day is 24 hours, also for a session whose clocks change in it.
+// S14: a period of a day is 24 hours, even across a daylight saving change in the session's zone.
 func TestS14_DayIsTheSameInEveryZone(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// S9, Case94: a task has all its keys or none: while it waits for one, others run with the rest, and each key keeps its own capacity.
+// S9, Case94: a task takes all its keys or none. While it waits for one, other tasks can use the rest, and each key keeps its own capacity.
 func TestS9_AllOrNothing(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -31,7 +31,7 @@ func TestS9_AllOrNothing(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: a task that was woken for one key, and finds another one busy, leaves its place to the next, in the same claim.
+// S9: a task that was woken for one key and finds another one busy passes its slot to the next task, in the same claim.
 func TestS9_LeavesItsPlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -66,7 +66,7 @@ func TestS9_Sixteen(t *testing.T) {
 	wantError(t, err, "22023")
 }
 
-// S9: claims in one transaction each that meet in opposite order give way instead of waiting for each other.
+// S9: claims in open transactions that lock keys in opposite order back off instead of deadlocking.
 func TestS9_NoDeadlock(t *testing.T) {
 	notOnCitus(t, "its deadlock detector can fire within the 50 ms that the claims wait")
 	t.Parallel()
@@ -100,8 +100,8 @@ func TestS9_NoDeadlock(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S9: of the places that come free, one is left to a task with several busy keys once it has been due for a minute. Without that it would find all free
-// at once only by chance.
+// S9: once a task with several busy keys has been due for a minute, a freed slot is reserved for it. Otherwise it would find all its keys
+// free only by chance.
 func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -154,8 +154,8 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	t.Errorf("the task still waits: %s", show(e.task(t, both)))
 }
 
-// S8, S9: that precedence counts among tasks of one priority. Else those of a higher one, which are woken first, would wait for this task, and both keys
-// would stand idle.
+// S8, S9: that precedence applies only within one priority. Otherwise higher-priority tasks, which are woken first, would wait for this
+// task, and both keys would be idle.
 func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -174,7 +174,7 @@ func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 	e.starts(t, e.pool, lease, both)
 }
 
-// S2, S9: a task that nobody claims, here because its queue is paused, loses its precedence after a minute.
+// S2, S9: a task that no worker claims, here because its queue is paused, loses its precedence after a minute.
 func TestS9_NoPrecedenceForThePaused(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue, or that waits for another key takes no place, and keeps back no other.
+// S2, S8, Case85: a task that is scheduled, in backoff, in a paused queue or waiting for another key uses no slot and blocks no other task.
 func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -29,8 +29,9 @@ func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S6, Case80, Case98: waiting is no attempt. The task keeps its attempts, its number, its due time and its place; it is READY in every list and says
-// which key it waits for. It is written once, however often workers look, and workers that hold its old number are still refused.
+// S6, Case80, Case98: waiting uses no attempt. The task keeps its attempts, lease number, due time and position, is READY in every list,
+// and names the key that it waits for. Its row is written once however often workers poll, and writes under its old lease number are still
+// rejected.
 func TestS6_WaitingIsNoAttempt(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -69,8 +70,8 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S7, Case81, Case82, Case96: very many tasks of one busy key stand before all others. The claims that meet them have a bound, and after that no claim
-// walks over them.
+// S7, Case81, Case82, Case96: very many tasks of one busy key are at the head of the queue. The claims that reach them do bounded work, and
+// later claims do not scan them.
 func TestS7_ManyWaitingTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -113,7 +114,8 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S8, Case77: of the waiting tasks of a key, the higher priority goes first, then the earlier due time, then the id; and each queue has its turn.
+// S8, Case77: of the waiting tasks of a key, the higher priority goes first, then the earlier due time, then the id; and each queue has its
+// turn.
 func TestS8_Order(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -146,7 +148,7 @@ func TestS8_Order(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// S8: a task that comes in while others wait goes behind them, also when the place became free without a call that wakes them.
+// S8: a new task queues behind those that already wait, even if the slot was freed without a call that wakes them.
 func TestS8_NobodyPushesIn(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

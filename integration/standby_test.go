@@ -19,8 +19,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// onLocalPrograms skips a test on servers of this machine's programs when the run is about another server, or about a pooler: it
-// would only repeat what other runs show.
+// onLocalPrograms skips a test that starts its own server from the local binaries when the run targets another server or a pooler. It would
+// only repeat what other runs show.
 func onLocalPrograms(t *testing.T) {
 	t.Helper()
 	if os.Getenv(pgtest.ImageEnv) != "" || os.Getenv(pgtest.PoolerURLEnv) != "" {
@@ -28,7 +28,7 @@ func onLocalPrograms(t *testing.T) {
 	}
 }
 
-// ownServer is a server of the test's own, with the schema. It is one of the local programs wherever the other tests have theirs.
+// ownServer starts a dedicated server with the schema installed. It always uses the local binaries.
 func ownServer(t *testing.T, settings map[string]string) (*devserver.Server, *pgx.Conn) {
 	t.Helper()
 	onLocalPrograms(t)
@@ -50,8 +50,8 @@ func ownServer(t *testing.T, settings map[string]string) (*devserver.Server, *pg
 	return server, conn
 }
 
-// A server in recovery can answer from old rows only, so nobody enqueues there, not even what would be a duplicate. The server is
-// one of the local programs wherever the other tests have theirs: it must be stopped and started again as a standby.
+// A server in recovery may read stale rows, so it rejects every enqueue, even a duplicate. The test always uses the local binaries, because
+// it must restart the server as a standby.
 func TestStandby(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -87,7 +87,7 @@ func TestStandby(t *testing.T) {
 			t.Errorf("%s: the message is %q", name, failed.Message)
 		}
 	}
-	// Looking is allowed.
+	// Reads are allowed.
 	found, err := gen.GetTask(t.Context(), pool, gen.GetTaskParams{TaskID: id})
 	if err != nil || len(found) != 1 || found[0].Status != gen.TaskStatusReady {
 		t.Errorf("get_task: %s, %v", show(found), err)

@@ -99,11 +99,11 @@ func TestD6_AdoptPending(t *testing.T) {
 			t.Errorf("the adopted task is %s", show(task))
 		}
 	}
-	// The adopted hold their keys from now on.
+	// Adopted tasks hold their keys from now on.
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a"}`)), running, gen.DuplicateMatchActive)
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": 7}`)), alone, gen.DuplicateMatchActive)
 
-	// Again: the adopted are left alone. When the holder is done, the oldest of the others gets the key.
+	// A second run skips adopted tasks. Once the holder has finished, the oldest remaining task gets the key.
 	delete(want, running)
 	delete(want, alone)
 	check(e.adopt(t, e.pool, "send"))
@@ -119,7 +119,7 @@ func TestD6_AdoptPending(t *testing.T) {
 	}
 }
 
-// D6: a type whose whole payload is the key takes the derived key; a type without a selector is refused.
+// D6: a type whose whole payload is the key gets the derived key. A type without a selector is rejected.
 func TestD6_DerivedKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -157,7 +157,7 @@ func (e *env) adopts(t *testing.T, conn *pgx.Conn, name string) <-chan error {
 	return done
 }
 
-// D6: two operators at once. The second waits for the first, finds the tasks adopted, and leaves their keys as they are.
+// D6: two operators adopt concurrently. The second waits for the first, finds the tasks adopted, and leaves their keys unchanged.
 func TestD6_TwoAdoptions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -175,7 +175,7 @@ func TestD6_TwoAdoptions(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a"}`)), id, gen.DuplicateMatchActive)
 }
 
-// D6, B4: an adoption takes keys from the oldest task on, a batch in its own order: they must not wait for each other in a circle.
+// D6, B4: an adoption locks keys from the oldest task on, and a batch locks them in its own order. They must not deadlock.
 func TestD6_AdoptionAndBatch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

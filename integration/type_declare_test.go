@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// refusedWith is the code of a refusal in any of its forms, "" for none.
+// refusedWith returns the error code of a rejection, whether it was raised or returned, or "" if there is none.
 func refusedWith(r gen.Receipt, err error) string {
 	var queue *pgqueue.Error
 	var server *pgconn.PgError
@@ -32,7 +32,8 @@ func refusedWith(r gen.Receipt, err error) string {
 	return ""
 }
 
-// D1, B3: every way to enqueue a declared type goes through the gate: the selected keys hold, and what has no key is refused.
+// D1, B3: every way to enqueue a declared type applies the declaration: the selected keys are enforced, and a request without a key is
+// rejected.
 func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -81,7 +82,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 	}
 }
 
-// D1: there is no other way: these are all functions of the schema that write tasks, and whoever adds one adds it to the test above.
+// D1: these are the only functions that insert tasks. Add any new one to the test above.
 func TestD1_NoWayAround(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -101,7 +102,7 @@ func TestD1_NoWayAround(t *testing.T) {
 	}
 }
 
-// D1: the defaults of the type: what the call gives goes before, and each part of the policy by itself. Through every function.
+// D1: in every enqueue function, an argument overrides the type's default, separately for each part of the policy.
 func TestD1_Defaults(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -139,7 +140,7 @@ func TestD1_Defaults(t *testing.T) {
 		}
 	}
 
-	// The policy of the type acts: its lease holds the task, its backoff sets the time of the second attempt.
+	// The type's policy takes effect: its lease holds the task, and its backoff sets the time of the second attempt.
 	lease := e.lease(t, 30*time.Minute)
 	claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"typed"}, Namespace: &e.ns})
 	if err != nil || len(claimed) != 1 || claimed[0].Timeout == nil || *claimed[0].Timeout != 1500*time.Millisecond {
@@ -160,7 +161,7 @@ func TestD1_Defaults(t *testing.T) {
 		t.Errorf("the second attempt is %v s later", wait)
 	}
 
-	// Tasks that are enqueued already keep what they have; new ones take the new declaration.
+	// Existing tasks keep their settings. New tasks use the new declaration.
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send"})
 	if task := e.task(t, claimed[0].ID); task.MaxAttempts != 3 || task.Queue != "typed" {
 		t.Errorf("the new declaration changed %s", show(task))
@@ -170,7 +171,7 @@ func TestD1_Defaults(t *testing.T) {
 	}
 }
 
-// D1, P1: the type's own limit of the payload, smaller or larger than the usual one.
+// D1, P1: a type can have its own payload limit, smaller or larger than the default.
 func TestD1_P1_PayloadLimit(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -197,8 +198,8 @@ func TestD1_P1_PayloadLimit(t *testing.T) {
 	wantRefusal(t, tryEnqueue(t, e.pool, e.typed("large", large[:len(large)-1]+`x"`)), "22023")
 }
 
-// D5: types without declared keys take keys per call, or none; also when their defaults are declared. A declaration holds in its
-// namespace only.
+// D5: a type without declared keys accepts optional per-call keys, even if it declares defaults. A declaration applies only to its
+// namespace.
 func TestD5_WithoutDeclaredKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -233,7 +234,7 @@ func TestD5_WithoutDeclaredKeys(t *testing.T) {
 	}
 }
 
-// D7: a schedule on a unique type is warned of.
+// D7: declaring a schedule for a unique type returns a warning.
 func TestD7_ScheduleWarning(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

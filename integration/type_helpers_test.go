@@ -27,13 +27,13 @@ func (e *env) typed(name, payload string) request {
 	return request{TaskName: name, Payload: json.RawMessage(payload), Namespace: &e.ns}
 }
 
-// way is a way to enqueue one task. Refusals come as error codes, whether raised or returned.
+// way is one way to enqueue a task. Rejections are reported as error codes, whether raised or returned.
 type way struct {
 	name string
 	call func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error)
 }
 
-// ways are all there are: the functions of the database, as SQL and through the client.
+// ways lists every way to enqueue: each database function, called in SQL and through the client.
 func ways() []way {
 	batch := func(more string) func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {
 		return func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {

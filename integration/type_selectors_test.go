@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// refusedEverywhere wants the same refusal from every way, before anything is written.
+// refusedEverywhere checks that every way to enqueue rejects the request with the same code and writes nothing.
 func (e *env) refusedEverywhere(t *testing.T, r request, code string) gen.Receipt {
 	t.Helper()
 	rows := e.rows(t)
@@ -30,7 +30,7 @@ func (e *env) refusedEverywhere(t *testing.T, r request, code string) gen.Receip
 	return tryEnqueue(t, e.pool, r)
 }
 
-// D2: a key that is given beside a declared one must be the same, and the window of the same length.
+// D2: an explicit key must equal the declared key, and an explicit window must have the declared length.
 func TestD2_KeyMismatch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -46,7 +46,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 	for name, c := range map[string]struct {
 		task   string
 		change func(r *request)
-		what   string // that differs, "" for nothing
+		what   string // the field that differs, or ""
 	}{
 		"same active":          {"active", func(r *request) { r.ActiveKey = ptr("a") }, ""},
 		"other active":         {"active", func(r *request) { r.ActiveKey = ptr("b") }, "active_key"},
@@ -80,7 +80,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 	}
 }
 
-// D3: a selector that finds nothing or null, that fails, or that finds more than one value: refused before anything is written.
+// D3: a request is rejected, and nothing is written, if the selector fails or finds nothing, null, or more than one value.
 func TestD3_SelectorFindsNoKey(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -120,8 +120,8 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 	}
 }
 
-// D1: what the selected value makes for a key: a string is the key itself, a number or boolean its JSON text, an object or array the
-// SHA-256 of its canonical JSON; Case31: 1 and 1.0 are two. K1, K2, K4 hold for selected keys too.
+// D1: a selected string is the key itself, a number or boolean gives its JSON text, and an object or array gives the SHA-256 of its
+// canonical JSON. Case31: 1 and 1.0 are different keys. K1, K2, K4 apply to selected keys too.
 func TestD1_K4_SelectedValues(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -150,7 +150,7 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 			t.Errorf("%s makes the key %s, want %s", value, show(task.ActiveKey), want)
 			continue
 		}
-		// The explicit key is the same one, whichever way it came.
+		// An explicit key and a selected key with the same text are the same key.
 		given := e.typed("active", payload)
 		given.ActiveKey = &want
 		wantReused(t, e.enqueue(t, given), task.ID, gen.DuplicateMatchActive)
@@ -180,7 +180,7 @@ func (e *env) text(t *testing.T, sql string) string {
 	return value[string](t, e.pool, sql, e.ns)
 }
 
-// D1: what is declared is checked, and a declaration that is refused leaves the old one.
+// D1: declarations are validated, and a rejected declaration leaves the old one in place.
 func TestD1_CheckedWhenDeclared(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -222,8 +222,8 @@ func TestD1_CheckedWhenDeclared(t *testing.T) {
 	}
 }
 
-// D1: a new declaration counts from the next enqueue on, and touches no task: keys that are held stay held, and are found again when
-// the same key is selected again.
+// D1: a new declaration applies from the next enqueue and changes no task. Held keys stay held, and match again when the same key is
+// selected.
 func TestD1_Redeclare(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -231,7 +231,7 @@ func TestD1_Redeclare(t *testing.T) {
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
 	byID := e.create(t, e.typed("send", `{"id": "a", "no": "b"}`)) // A20: the plain one has no key
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
-	// C1: the new window key beside the holder.
+	// C1: the new window key is recorded for the existing holder.
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchActive)
 	wantReused(t, e.enqueue(t, e.typed("send", `{"id": "a", "no": "b"}`)), byID, gen.DuplicateMatchBoth)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send"})
@@ -253,7 +253,8 @@ func TestD1_Redeclare(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// D1: another selector could make the same text the key of another meaning: it is refused while tasks have keys of the old one.
+// D1: with another selector the same key text could mean something else, so a change is rejected while tasks hold keys from the old
+// selector.
 func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -264,13 +265,13 @@ func TestD1_SelectorOfPendingTasks(t *testing.T) {
 	id := wantCreated(t, e.enqueue(t, e.typed("send", `{"id": 5}`)))
 	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
 	e.declare(t, by("$.id")) // the same one changes nothing
-	e.declare(t, by("$"))    // no text of a part is the key of a whole payload
+	e.declare(t, by("$"))    // a selected key never equals a whole-payload key
 	wantError(t, gen.DeclareTask(t.Context(), e.pool, by("$.doc")), "PQ009")
 	e.discard(t, e.pool, id)
 	e.declare(t, by("$.doc"))
 }
 
-// D3: selectors run once per enqueue, at every level, waiting or not, and in batches.
+// D3: selectors run once per enqueue: at every isolation level, with or without waiting, and in batches.
 func TestD3_SelectorsRunOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -15,13 +15,13 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// site of a test: the page of pgqueue ui on the test's namespace.
+// uiSite is the web UI, served for the test's namespace.
 type uiSite struct {
 	server *httptest.Server
 	client *http.Client
 }
 
-// ui serves the page as pgqueue ui does, with a token if there is one.
+// ui serves the web UI as pgqueue ui does, with an optional token.
 func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiSite {
 	t.Helper()
 	options.Logger = testLog(t)
@@ -36,13 +36,13 @@ func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiSit
 	return uiSite{server, client}
 }
 
-// answered is an answer whose body has been read.
+// answered is a response whose body has been read.
 type answered struct {
 	*http.Response
 	body string
 }
 
-// leadsTo is the path to which an answer sends the browser.
+// leadsTo returns the path to which the response redirects.
 func (a answered) leadsTo(t *testing.T) string {
 	t.Helper()
 	location, err := a.Location()
@@ -52,7 +52,7 @@ func (a answered) leadsTo(t *testing.T) string {
 	return location.RequestURI()
 }
 
-// ask sends a request; change may alter it before.
+// ask sends a request. If change is set, it can modify the request first.
 func (s uiSite) ask(t *testing.T, method, path string, form url.Values, change func(*http.Request)) answered {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, s.server.URL+path, strings.NewReader(form.Encode()))
@@ -77,7 +77,7 @@ func (s uiSite) ask(t *testing.T, method, path string, form url.Values, change f
 	return answered{response, string(body)}
 }
 
-// get reads a page that must have the status and the texts.
+// get fetches a page and checks its status and that it contains the texts.
 func (s uiSite) get(t *testing.T, path string, status int, texts ...string) string {
 	t.Helper()
 	got := s.ask(t, http.MethodGet, path, nil, nil)
@@ -112,7 +112,7 @@ func (a answered) shows(t *testing.T, texts ...string) {
 	}
 }
 
-// order asks for something to be done to a task.
+// order posts an action for a task.
 func (s uiSite) order(t *testing.T, do string, id uuid.UUID, change func(*http.Request)) answered {
 	t.Helper()
 	return s.ask(t, http.MethodPost, "/operate", url.Values{"do": {do}, "id": {id.String()}}, change)

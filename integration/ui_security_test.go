@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// Without leave to write nothing is offered, and nothing is done.
+// Without AllowWrite, the web UI offers no actions and rejects requests for them.
 func TestUI_ReadsOnly(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -30,7 +30,7 @@ func TestUI_ReadsOnly(t *testing.T) {
 	e.wantStatus(t, id, gen.TaskStatusReady)
 }
 
-// Another site in the same browser can send no orders.
+// Another site in the same browser cannot trigger actions.
 func TestUI_CrossSiteRequests(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -60,7 +60,7 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 	}
 }
 
-// Without a token the page answers to names of this machine only: any other may be a site's own that points here (DNS rebinding).
+// Without a token, the web UI accepts only local host names. Any other name could belong to a site that points it here (DNS rebinding).
 func TestUI_Host(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -135,7 +135,8 @@ func TestUI_Token(t *testing.T) {
 	e.wantStatus(t, id, gen.TaskStatusDiscarded)
 }
 
-// Each sign-in is a session of its own, which ends with the sign-out and with the server. Its cookie does not replace that of a server on another port.
+// Each sign-in is a separate session, which ends on sign-out or when the server stops. Its cookie does not replace the cookie of a server
+// on another port.
 func TestUI_Sessions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -169,7 +170,7 @@ func TestUI_Sessions(t *testing.T) {
 	wantStatus("after the sign-out", site, first, http.StatusUnauthorized)
 	wantStatus("another session", site, second, http.StatusOK)
 
-	// The browser did not send a strict cookie with a link on another site. It does when the page is loaded again, once.
+	// A browser omits a strict cookie when it follows a link from another site. It sends the cookie on a reload, so the page reloads once.
 	for from, want := range map[string]string{"cross-site": "0", "same-origin": ""} {
 		got := site.ask(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
 		if refresh := got.Header.Get("Refresh"); got.StatusCode != http.StatusUnauthorized || refresh != want {
@@ -183,7 +184,7 @@ func TestUI_Sessions(t *testing.T) {
 	}
 }
 
-// No answer lets a browser run or load what is not ours, be framed, or keep what it read.
+// Every response forbids third-party content, framing and caching.
 func TestUI_Headers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -206,7 +207,7 @@ func TestUI_Headers(t *testing.T) {
 	}
 }
 
-// The pages need no more rights than a reader's, and say so when a write needs more.
+// The pages need only reader privileges, and report when a write needs more.
 func TestUI_Reader(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

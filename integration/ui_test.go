@@ -20,7 +20,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// A stranger's text stays text wherever it is shown.
+// Untrusted text is escaped wherever it is shown.
 func TestUI_Escapes(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -83,7 +83,7 @@ func TestUI_Escapes(t *testing.T) {
 	}
 }
 
-// The page tells all that is stored of a task.
+// The task page shows everything that is stored about a task.
 func TestUI_Story(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -112,7 +112,7 @@ func TestUI_Story(t *testing.T) {
 	site.get(t, "/nowhere", http.StatusNotFound, "There is no such page")
 }
 
-// The page lists schedules with what came of their last times, and runs, pauses and resumes them where that is allowed.
+// The web UI lists schedules with their recent outcomes, and runs, pauses and resumes them if writes are allowed.
 func TestUI_Schedules(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -143,7 +143,7 @@ func TestUI_Schedules(t *testing.T) {
 	}
 }
 
-// The page shows how far the members of a group are, and which have failed (G1).
+// The web UI shows the progress of a group's members, and which have failed (G1).
 func TestUI_Groups(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -157,7 +157,7 @@ func TestUI_Groups(t *testing.T) {
 	site.get(t, "/tasks/"+ids[2].String(), http.StatusOK, "because "+ids[1].String()+" did not succeed")
 }
 
-// The page tells which resource key a task waits for, and what keeps the key busy (S16).
+// The web UI shows which resource key a task waits for, and what keeps the key busy (S16).
 func TestUI_ResourceKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -178,7 +178,7 @@ func TestUI_ResourceKeys(t *testing.T) {
 
 var furtherLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
 
-// A search goes on from page to page until it has seen all, and shows each task once.
+// A search continues across pages to the end, and shows each task once.
 func TestUI_Search(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -211,7 +211,7 @@ func TestUI_Search(t *testing.T) {
 	site.get(t, "/tasks?created=yesterday", http.StatusBadRequest, "Invalid value")
 }
 
-// Counting reads every task, so no page waits for it. A lock that only the counts need stands for a long one.
+// Counting reads every task, so no page waits for it. A lock that only the counts need simulates a slow count.
 func TestUI_CountsBeside(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -267,7 +267,7 @@ func TestUI_Operate(t *testing.T) {
 	site.get(t, "/operate?do=retry&id="+id.String(), http.StatusOK, "Both would run", newer.String())
 	done("retry", gen.TaskStatusReady, "It runs in addition to")
 
-	// Several at once: each has its answer.
+	// With several tasks, each has its own result.
 	e.discard(t, e.pool, id)
 	both := url.Values{"do": {"retry"}, "id": {id.String(), newer.String()}}
 	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
@@ -311,7 +311,8 @@ func TestUI_Rates(t *testing.T) {
 	}
 }
 
-// Tasks that failed are grouped by their cause, and a retry of one cause touches just its tasks. So does anything that is done to all that a search finds.
+// Failed tasks are grouped by cause, and retrying one cause affects only its tasks. A bulk action on a search likewise affects only the
+// matching tasks.
 func TestUI_Errors(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -376,7 +377,7 @@ func TestUI_Errors(t *testing.T) {
 	}
 }
 
-// The first page names what the doctor finds, and a queue can be paused there.
+// The overview shows the doctor's findings, and can pause a queue.
 func TestUI_Queues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

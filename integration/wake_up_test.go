@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// notifications returns the payloads that came since the last call. They come in the order of commits.
+// notifications returns the payloads received since the last call, in commit order.
 func (e *env) notifications(t *testing.T, listener *pgx.Conn) (payloads []string) {
 	t.Helper()
 	end := uuid.NewString()
@@ -29,8 +29,8 @@ func (e *env) notifications(t *testing.T, listener *pgx.Conn) (payloads []string
 	}
 }
 
-// Enqueues notify while a worker waits, not while one looks for tasks by itself, and again when that one has no room for more: then it
-// passes on what it leaves.
+// Enqueues notify while a worker waits, but not while one is polling. When the polling worker has no free slots, notifications resume so
+// that others get the remaining tasks.
 func TestNotificationsFollowWorkers(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -90,8 +90,8 @@ func TestNotificationsFollowWorkers(t *testing.T) {
 	expect("it is gone, others may wait", 1)
 }
 
-// I9: while a worker waits for a notification, an enqueue keeps its transaction from being prepared, unless notifications are off. The worker
-// finds the task when it looks by itself. That the session listens, and that roles have grants for single namespaces, changes nothing.
+// I9: while a worker waits for a notification, a transaction that enqueues cannot be prepared, unless notifications are off. The worker
+// then finds the task by polling. Neither a listening session nor grants for single namespaces change this.
 func TestI9_PreparedEnqueue(t *testing.T) {
 	notOnCitus(t, "it prepares a transaction itself")
 	t.Parallel()
@@ -129,7 +129,7 @@ func TestI9_PreparedEnqueue(t *testing.T) {
 	}
 }
 
-// A worker that looks for tasks by itself turns notifications off for others that can run the same tasks, and for no others.
+// A polling worker suppresses notifications only for workers that can run the same tasks.
 func TestNotificationsForOtherTypes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -156,7 +156,7 @@ func TestNotificationsForOtherTypes(t *testing.T) {
 			if worker.wait == 0 {
 				e.add(t, gen.EnqueueParams{TaskName: "old"})
 			}
-			// The first finds nothing and waits, the second finds a task and will look again.
+			// The first worker finds nothing and waits. The second finds a task and will poll again.
 			_, err = gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, Queues: []string{"default"}, MaxTasks: ptr(2), WaitFor: &worker.wait, Namespace: &e.ns})
 			if err != nil {
 				t.Fatal(err)
@@ -170,7 +170,7 @@ func TestNotificationsForOtherTypes(t *testing.T) {
 	}
 }
 
-// L14: who claims from every queue is notified of tasks in each, also in one that is new.
+// L14: a worker that claims from every queue is notified of tasks in each, including a new queue.
 func TestL14_NotificationsOfEveryQueue(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -18,13 +18,13 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// L12: while handlers hold all connections of the client's pool the worker claims, writes outcomes, renews its lease and reaps.
+// L12: while handlers hold every connection of the client's pool, the worker still claims, writes outcomes, renews its lease and reaps.
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	log := &watched{}
-	// A pooler with few connections would starve the worker all the same.
+	// Bypass the pooler: one with few connections would still starve the worker.
 	pool := h.db.DirectPool(t, pgtest.MaxConns(2))
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil)),
@@ -68,7 +68,7 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	h.awaitRow(t, "select id from pgqueue.claim(pgqueue.open_lease('dead'), array['lost'])", &lost)
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch' where worker = 'dead'")
 	h.awaitStatus(t, lost, pgqueue.Ready)
-	// Only a renewal tells the worker of this.
+	// The worker learns of a cancellation only from a lease renewal.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}

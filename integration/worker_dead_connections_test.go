@@ -19,15 +19,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// wires are connections that can go dead as they do behind a firewall that has forgotten them: what is sent is lost, and nobody says so.
+// wires are connections that can die silently, as behind a firewall that has dropped their state: data is lost without an error.
 type wires struct {
 	mu      sync.Mutex
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	all     []*wire
-	fatal   string // the first connection over which this is sent dies of it
-	heard   bool   // the server gets it all the same, and only its answer is lost
-	cut     bool   // nothing can be connected
-	refused int    // connections since it was cut
+	fatal   string // the first connection that sends this text dies
+	heard   bool   // the server still receives it, and only the response is lost
+	cut     bool   // new connections fail
+	refused int    // connections refused while cut
 }
 
 var errCut = errors.New("the wires are cut")
@@ -79,7 +79,7 @@ func (w *wires) connect(ctx context.Context, network, address string) (net.Conn,
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.cut { // since
+	if w.cut { // cut while dialing
 		w.refused++
 		return nil, errors.Join(errCut, conn.Close())
 	}
@@ -98,7 +98,7 @@ func (w *wires) kills(p []byte) bool {
 	return true
 }
 
-// each does something to all connections that there are now.
+// each calls do for every existing connection.
 func (w *wires) each(do func(w *wire)) {
 	w.mu.Lock()
 	all := slices.Clone(w.all)
@@ -122,14 +122,14 @@ func (h *house) wired(t *testing.T, w *wires) *house {
 	return &house{Client: client, db: h.db, listen: h.listen}
 }
 
-// A worker whose connections all die without a word goes on with new ones.
+// A worker whose connections all die silently continues on new ones.
 func TestWorkerDeadConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	h := newHouse(t)
 	w := &wires{}
 	wired := h.wired(t, w)
-	// Calls on a dead connection end at a third of the lease, claims with it.
+	// Calls on a dead connection time out after a third of the lease, and claims after the whole lease.
 	worker := wired.quick(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	start(t, worker)
@@ -141,7 +141,8 @@ func TestWorkerDeadConnections(t *testing.T) {
 		w.dead = true
 	})
 	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)
-	// The server notices in the end too. Until then a transaction that was begun on one of them may hold the lease, which the worker closes when it ends.
+	// The server would eventually notice too. Until then, a transaction on a dead connection may lock the lease, which the worker must
+	// close when it stops.
 	w.each(func(w *wire) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -151,7 +152,7 @@ func TestWorkerDeadConnections(t *testing.T) {
 	})
 }
 
-// An outcome that is written onto a dead connection is written again, before the lease ends and the task would run once more.
+// An outcome sent on a dead connection is resent before the lease expires, so the task does not run again.
 func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -170,7 +171,7 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	}
 }
 
-// A reaper that has met a dead connection does not leave the tasks of others alone for long.
+// A reaper that hits a dead connection soon retries, and reclaims other workers' tasks.
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -185,7 +186,7 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	h.awaitStatus(t, id, pgqueue.Successful)
 }
 
-// A worker whose connections are cut works on at once, however long its lease is.
+// A worker whose connections are closed continues immediately, however long its lease is.
 func TestWorkerCutConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -209,7 +210,7 @@ func TestWorkerCutConnections(t *testing.T) {
 	}
 }
 
-// retry is for calls that may meet a connection that was cut.
+// retry repeats a call that may hit a closed connection.
 func (h *house) retry(t *testing.T, call func() error) {
 	t.Helper()
 	var err error

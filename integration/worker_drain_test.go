@@ -69,7 +69,7 @@ func TestL30_DrainArchivesAndPrunes(t *testing.T) {
 	h.wantCount(t, "pgqueue.task", 0)
 }
 
-// Beside an old snapshot, claims skip the front of the queue, where released tasks reappear.
+// While an old snapshot is open, claims skip the front of the queue, where released tasks reappear.
 func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

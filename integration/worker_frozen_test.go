@@ -19,8 +19,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// freezer stops all traffic of a pool in the first request that contains trigger, as if its process had been stopped. The server gets that request
-// without its last omit messages, and no connection is closed.
+// freezer stops all traffic of a pool in the first request that contains trigger, as if its process had been stopped. The server gets that
+// request without its last omit messages, and no connection is closed.
 type freezer struct {
 	trigger string
 	omit    int
@@ -202,7 +202,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
 	owner := quoted((&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "owner"))
-	// A role that is no superuser may not terminate the sessions of one.
+	// Only a superuser may terminate a superuser's sessions.
 	h.exec(t, "create table public.counter as select 0 as n; grant pg_read_all_data, pg_write_all_data to "+owner+
 		"; grant execute on all functions in schema pgqueue to "+owner+"; alter function pgqueue.reap_lost owner to "+owner)
 	h.exec(t, "select pgqueue.grant_admin($1::text)", owner[1:len(owner)-1])

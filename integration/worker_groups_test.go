@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// G5, G9: a batch with its completion in Go, of which one member exists already. The last handler reads what the others found out.
+// G5, G9: Go enqueues a batch with its completion task, and one member already exists. The completion handler reads the members' results.
 func TestG9_FromGo(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -61,7 +61,7 @@ func TestG9_FromGo(t *testing.T) {
 	}
 }
 
-// G3: a member that runs adds further ones, and seals their group.
+// G3: a running member adds more members and seals their group.
 func TestG3_MembersFromWithin(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -38,7 +38,7 @@ func newHouse(t *testing.T, options ...pgtest.Option) *house {
 		t.Fatal(err)
 	}
 	h := &house{Client: client, db: db}
-	if os.Getenv(pgtest.PoolerURLEnv) != "" { // no notification comes through one
+	if os.Getenv(pgtest.PoolerURLEnv) != "" { // notifications do not pass through a pooler
 		if h.listen, err = pgx.ParseConfig(db.URL()); err != nil {
 			t.Fatal(err)
 		}
@@ -46,18 +46,19 @@ func newHouse(t *testing.T, options ...pgtest.Option) *house {
 	return h
 }
 
-// conn is a session for a test's own statements. It is READ COMMITTED whatever the database's default, because workers update the same rows concurrently.
+// conn is a session for a test's own statements. It is READ COMMITTED whatever the database's default, because workers update the same rows
+// concurrently.
 func (h *house) conn(t *testing.T) *pgx.Conn {
 	t.Helper()
 	return h.db.Conn(t, atLevel(readCommitted))
 }
 
-// testLog writes to the test's log. Not through t.Log: handlers that are left behind may log after the test.
+// testLog writes to the test's log. It avoids t.Log, because abandoned handlers may log after the test has ended.
 func testLog(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// quick makes a worker that notices things fast, and does not lose its lease because the machine is busy.
+// quick returns a worker with short intervals and a long lease, which it does not lose on a busy machine.
 func (h *house) quick(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
 	config := pgqueue.WorkerConfig{
 		Name: "quick", Concurrency: 4, Lease: time.Hour, PollInterval: 50 * time.Millisecond,
@@ -76,10 +77,10 @@ func logTo(t testing.TB, log *watched) func(*pgqueue.WorkerConfig) {
 	}
 }
 
-// renewing is for workers that must renew their lease within the test, which they do at a third of it.
+// renewing configures a worker to renew its lease during the test. A worker renews after a third of the lease.
 func renewing(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second }
 
-// calmlyRenewing is for those of them that must not lose it, however slow the machine is.
+// calmlyRenewing is like renewing, for workers that must not lose their lease on a slow machine.
 func calmlyRenewing(c *pgqueue.WorkerConfig) { c.Lease = 20 * time.Second }
 
 // start runs a worker; stop drains it.

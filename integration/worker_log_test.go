@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// L16: an outage of the database is a line in the worker's log when it begins, and one when it is over, whatever notices it.
+// L16: a database outage logs one line when it begins and one when it ends, whichever call notices it.
 func TestL16_OutageInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestL16_OutageInLog(t *testing.T) {
 	cut(true)
 	wires.each(func(w *wire) { w.Close() })
 	close(finish) // so that an outcome waits to be written
-	// At once, or after ten seconds where a slow server has looked like an outage in the last minute.
+	// The line appears immediately, or after ten seconds if a slow server was mistaken for an outage in the last minute.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
 	eventually(t, func() bool { return cut(true) >= 20 }, func() string { return "the worker does not try to connect" })
 	cut(false)
@@ -57,8 +57,8 @@ func TestL16_OutageInLog(t *testing.T) {
 	}
 }
 
-// L16: errors in the worker's log are what somebody should look into: the last failure of a task, and a panic. Its beginning and its end are a
-// line each.
+// L16: the worker logs at error level only what needs attention: a task's last failure, and a panic. It logs one line when it starts and
+// one when it stops.
 func TestL16_LevelsInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -115,7 +115,8 @@ func TestL16_LevelsInLog(t *testing.T) {
 	}
 }
 
-// A worker serves the queues of its handlers, none before another. When it is told others, it says which handler waits in vain.
+// By default a worker serves its handlers' queues with equal priority. If it is given other queues, it logs which handler will get no
+// tasks.
 func TestWorkerServesItsHandlers(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-// Middleware stands round every way to enqueue, the first outermost. It can change requests and refuse them.
+// Middleware wraps every way to enqueue, with the first one outermost. It can change and reject requests.
 func TestMiddlewareEnqueue(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -83,7 +83,8 @@ func TestMiddlewareEnqueue(t *testing.T) {
 	}
 }
 
-// Middleware stands round handlers. It sees a panic as an error, can change the error, and can complete the task in a transaction that it opens for all.
+// Middleware wraps handlers. It sees a panic as an error, can change the error, and can complete the task in a transaction that it opens
+// for every handler.
 func TestMiddlewareHandle(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -139,7 +140,7 @@ func TestMiddlewareHandle(t *testing.T) {
 	}
 }
 
-// A task can come and go with a transaction of database/sql, and a handler can complete it there.
+// An enqueue commits or rolls back with a database/sql transaction, and a handler can complete its task in one.
 func TestSQLTx(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A process serves many namespaces with a worker for each, and far fewer sessions than workers. Each is still told of its own tasks.
+// A process serves many namespaces with one worker each, and far fewer sessions than workers. Each worker is still notified of its own
+// tasks.
 func TestManyNamespaces(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "calls take longer, so more sessions are busy at once")
@@ -35,7 +36,7 @@ func TestManyNamespaces(t *testing.T) {
 		start(t, w)
 		clients[i] = client
 	}
-	// They wait for notifications, one of which each enqueue sends.
+	// The workers wait for notifications, and each enqueue sends one.
 	var waiting int
 	h.awaitRow(t, fmt.Sprintf("select count(*) from pgqueue.queue where waiting_until > now() having count(*) = %d", namespaces), &waiting)
 	for i, client := range clients {
@@ -46,7 +47,7 @@ func TestManyNamespaces(t *testing.T) {
 			t.Fatalf("the task of %s ran in %s", want, got)
 		}
 	}
-	// What they opened when all began at once goes after a few seconds.
+	// The extra connections from the concurrent start are closed after a few seconds.
 	var sessions int
 	h.awaitRow(t, fmt.Sprintf("select count(*) from pg_stat_activity where datname = current_database() and backend_type = 'client backend' having count(*) < %d",
 		namespaces), &sessions)

@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// T3, O13: workers look after schedules also while all their handlers are busy.
+// T3, O13: a worker runs schedules even while all its handlers are busy.
 func TestT3_BusyWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -34,7 +34,7 @@ func TestT3_BusyWorker(t *testing.T) {
 	close(finish)
 }
 
-// T1, T11: a service declares its schedules in Go. A request goes into the database whole.
+// T1, T11: a service declares its schedules in Go. Every field of the request is stored.
 func TestT11_FromGo(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

@@ -19,7 +19,7 @@ var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[job]{
 	ResourceKeys: func(a job) []string { return []string{fmt.Sprintf("tenant:%d", a.N%10)} },
 })
 
-// S12: a Go type makes its resource keys from the arguments, on every way to enqueue.
+// S12: a Go task type derives its resource keys from the arguments, in every way to enqueue.
 func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -40,7 +40,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	receipts = append(receipts, receipt)
 	var together sync.WaitGroup
 	var mu sync.Mutex
-	for range 50 { // so many that most go in batches
+	for range 50 { // enough that most are batched
 		together.Go(func() {
 			receipt, err := keyedJob.Enqueue(t.Context(), h.Client, job{37}, with)
 			if err != nil {
@@ -63,7 +63,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	}
 }
 
-// S11, S16: limits are declared, explained, listed and taken back from Go.
+// S11, S16: limits are declared, explained, listed and removed from Go.
 func TestS11_S16_ScopesFromGo(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -114,7 +114,7 @@ func TestS11_S16_ScopesFromGo(t *testing.T) {
 	}
 }
 
-// S5: workers find waiting tasks that nobody has woken: those of a holder that was deleted by hand, and of a key that was opened.
+// S5: workers find waiting tasks that were never woken, because the holder was deleted manually or the key was reopened.
 func TestS5_WorkersWake(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -139,7 +139,7 @@ func TestS5_WorkersWake(t *testing.T) {
 	h.awaitStatus(t, third, pgqueue.Successful)
 }
 
-// S5: a worker that ends when the queue is empty does not leave tasks behind whose resource key has room, or will have some in a moment.
+// S5: a worker that exits when the queue is empty first runs the tasks whose resource key has free capacity, or will have it shortly.
 func TestS5_DrainLeavesNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -167,7 +167,7 @@ func TestS5_DrainLeavesNothing(t *testing.T) {
 	}
 }
 
-// S15: a handler that is told "try again later" closes a key for all, and its own attempt counts or not, as it says.
+// S15: a handler that is told "try again later" closes a key for all tasks, and decides whether its own attempt counts.
 func TestS15_HandlerClosesKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -178,7 +178,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		switch task.Args.N {
 		case 1:
-			return pgqueue.RetryAfter(time.Hour, busy, "api:acme", "no\nkey") // a key that is refused does not keep the rest from being written
+			return pgqueue.RetryAfter(time.Hour, busy, "api:acme", "no\nkey") // an invalid key does not block the rest of the outcome
 		case 2:
 			return pgqueue.Snooze(time.Hour, "api:other")
 		}
@@ -214,12 +214,13 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 	}
 }
 
-// reapAll takes away what runs, as if the workers had been silent, in a transaction that the caller ends. It returns how many tasks that were.
+// reapAll reclaims all running tasks, as if their workers had missed their heartbeats, in a transaction that the caller ends. It returns
+// the number of tasks.
 func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	t.Helper()
 	tx, err := h.conn(t).Begin(t.Context())
 	if err == nil {
-		// The lock keeps out claims, which would keep the lease from being reaped.
+		// The lock blocks claims, which would prevent the lease from being reaped.
 		_, err = tx.Exec(t.Context(), "with l as materialized (select from pgqueue.lease for update) select count(*) from l")
 	}
 	if err == nil {
@@ -234,8 +235,8 @@ func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	return tx, reaped
 }
 
-// S13: a task whose handler has called Guard can't be taken away before the transaction ends, and one that was taken away can't write any more. Nor can
-// it complete in that transaction when it was LOST, because its places may be others'. Each start has a higher fence.
+// S13: after Guard, a task cannot be reclaimed until the transaction ends, and a reclaimed task can no longer write. A LOST task cannot
+// complete in that transaction either, because other tasks may hold its slots. Each start has a higher fence.
 func TestS13_Guard(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it locks a row without naming its namespace")
@@ -244,7 +245,7 @@ func TestS13_Guard(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		guard func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error
-		// What becomes of a task without resource keys that was taken away on its last attempt, when the handler commits.
+		// The final status of a task without resource keys that was reclaimed on its last attempt, if the handler commits.
 		lost pgqueue.TaskStatus
 	}{
 		{"Guard", func(ctx context.Context, task *pgqueue.Task[job], tx pgx.Tx) error { return task.Guard(ctx, tx) }, pgqueue.Lost},
@@ -264,7 +265,7 @@ func TestS13_Guard(t *testing.T) {
 				if task.Args.N == losing {
 					<-ctx.Done()
 				}
-				ctx = context.WithoutCancel(ctx) // a handler that does not notice
+				ctx = context.WithoutCancel(ctx) // a handler that ignores cancellation
 				return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 					if _, err := tx.Exec(ctx, "insert into public.effect values ($1)", task.Fence); err != nil {
 						return err
@@ -334,7 +335,7 @@ func TestS13_Guard(t *testing.T) {
 	}
 }
 
-// S13: a handler's context ends before the database would give its task to others, also when the worker can't reach the database and nobody says so.
+// S13: a handler's context is cancelled before the database would reassign its task, even if the worker's connections die silently.
 func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

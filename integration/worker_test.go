@@ -33,7 +33,7 @@ func TestWorkerCompletes(t *testing.T) {
 	}
 }
 
-// L4: attempts left put the task back with a backoff, and each failed attempt is kept with its error, worker and times.
+// L4: a task with attempts left is requeued with a backoff, and each failed attempt is stored with its error, worker and times.
 func TestWorkerRetries(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -157,7 +157,7 @@ func TestWorkerCancel(t *testing.T) {
 	h.awaitStatus(t, id, pgqueue.Discarded)
 }
 
-// L13: in a rolling deployment, workers of the old release leave the new release's tasks to its workers, and say so once for each type.
+// L13: in a rolling deployment, old workers leave the new release's tasks to new workers, and log that once per type.
 func TestL13_RollingDeployment(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -211,7 +211,7 @@ func TestWorkerExitedHandler(t *testing.T) {
 	h.awaitStatus(t, id, pgqueue.Failed)
 }
 
-// Each of many tasks runs once, with several workers at them.
+// Each of many tasks runs once when several workers compete for them.
 func TestWorkersShareTasks(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
@@ -263,7 +263,7 @@ func TestWorkerListens(t *testing.T) {
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 }
 
-// Case52: a listener whose connection dies comes back, and looks for what came meanwhile.
+// Case52: a listener whose connection dies reconnects, and the worker polls for tasks that arrived meanwhile.
 func TestWorkerListensAgain(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -279,7 +279,7 @@ func TestWorkerListensAgain(t *testing.T) {
 	}
 }
 
-// awaitWaiting waits until the worker has said that it waits for notifications, and listens.
+// awaitWaiting blocks until the worker has registered as waiting and is listening.
 func (h *house) awaitWaiting(t *testing.T) {
 	t.Helper()
 	conn := h.conn(t)
@@ -293,7 +293,7 @@ func (h *house) awaitWaiting(t *testing.T) {
 	}
 }
 
-// I7: workers work at READ COMMITTED whatever the database's default is. Case06.
+// I7: workers use READ COMMITTED regardless of the database's default. Case06.
 func TestWorkerAtSerializableDefault(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A worker whose context ends waits for what runs, and renews its lease meanwhile.
+// A worker whose context ends waits for running tasks, and renews its lease meanwhile.
 func TestWorkerDrains(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -39,9 +39,9 @@ func TestWorkerDrains(t *testing.T) {
 	receive(t, running, "the start of a task")
 	receive(t, running, "the start of the other")
 	cancel()
-	log.await(t, "msg=draining", 1) // a claim that was on its way is not broken off
+	log.await(t, "msg=draining", 1) // a claim in flight is not interrupted
 	later := h.enqueue(t, 3)
-	// Only a renewal tells the worker of this.
+	// The worker learns of a cancellation only from a lease renewal.
 	if _, err := h.Cancel(t.Context(), cancelled); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestWorkerDrains(t *testing.T) {
 	h.mustHaveNoLease(t)
 }
 
-// An abandoned worker cancels what runs, and the tasks go back uncounted.
+// An abandoned worker cancels its running tasks, which are requeued without using an attempt.
 func TestWorkerAbandons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -95,7 +95,7 @@ func TestWorkerAbandons(t *testing.T) {
 	h.mustHaveNoLease(t)
 }
 
-// L2: a worker whose lease was taken away stops its tasks, and what they come to is refused.
+// L2: a worker whose lease was reclaimed cancels its tasks, and their outcomes are rejected.
 func TestWorkerLosesLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -114,7 +114,8 @@ func TestWorkerLosesLease(t *testing.T) {
 	id := h.enqueue(t, 1)
 	start(t, w)
 	receive(t, started, "the first attempt")
-	// In one transaction: what the worker writes between the two would count. A claim that is under way holds the lease.
+	// Expire and reap in one transaction, because an outcome written in between would count. The loop waits for a claim in flight, which
+	// locks the lease.
 	h.exec(t, `do $$ begin
 		update pgqueue.lease set expires_at = 'epoch', renewed_at = 'epoch';
 		while (pgqueue.reap_lost()).requeued = 0 loop
@@ -134,7 +135,8 @@ func TestWorkerLosesLease(t *testing.T) {
 	}
 }
 
-// A claim whose answer is lost leaves tasks RUNNING that nobody runs, under a lease that is renewed. The worker gives them back.
+// A claim whose response is lost leaves tasks RUNNING without a handler, under a lease that is still renewed. The worker must hand them
+// back.
 func TestWorkerLosesClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -162,13 +164,13 @@ func TestWorkerLosesClaim(t *testing.T) {
 			t.Fatalf("%s: %s, %v", sql, tag, err)
 		}
 	}
-	// The next claim of the worker waits here, and its connection is cut. What it would have been told had it gone through just before
-	// is claimed in its place.
+	// The worker's next claim blocks on this lock, and its connection is terminated. The test then claims a task under the worker's lease,
+	// as if that claim had committed.
 	run("lock table pgqueue.queue in access exclusive mode")
 	var pid uint32
 	h.awaitRow(t, `select pid from pg_catalog.pg_stat_activity
 		where datname = current_database() and wait_event_type = 'Lock' and query like '%pgqueue.claim(%'`, &pid)
-	// In this transaction: an enqueue looks at the table that is locked.
+	// Enqueue in this transaction, because an enqueue reads the locked table.
 	receipt, err := plainJob.EnqueueTx(t.Context(), h.Client, tx, job{2}, pgqueue.WithQueue("other"))
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +192,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 	}
 }
 
-// A handler that does not heed its context is left behind; its task goes back, and its late success is not written.
+// A handler that ignores its context is abandoned. Its task is requeued, and its late success is not written.
 func TestWorkerLeavesStubbornHandler(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -215,7 +217,7 @@ func TestWorkerLeavesStubbornHandler(t *testing.T) {
 	}
 }
 
-// A4, L5: the tasks of a worker that died come back when its lease has expired; on the last attempt they are LOST.
+// A4, L5: a dead worker's tasks are requeued when its lease expires. On their last attempt they become LOST.
 func TestWorkerReapsOthers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -248,7 +250,7 @@ func (h *house) mustHaveNoLease(t *testing.T) {
 	}
 }
 
-// A worker that claims short tasks ahead, and then meets a long one, gives back what waits behind it.
+// A worker that prefetches short tasks and then hits a long one hands back the tasks that wait behind it.
 func TestWorkerHandsBackWhatWaits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// vacuumRig is a server on which autovacuum never comes.
+// vacuumRig is a server on which autovacuum never runs.
 type vacuumRig struct {
 	url   string
 	admin *pgx.Conn
@@ -54,7 +54,7 @@ func (r vacuumRig) pool(t *testing.T, role string) *pgxpool.Pool {
 	return pool
 }
 
-// wantVacuum makes a worker's check with a threshold of 100 rows.
+// wantVacuum runs a worker's vacuum check with a threshold of 100 rows.
 func (r vacuumRig) wantVacuum(t *testing.T, when, role string, want bool) {
 	t.Helper()
 	db, err := conn.Open(t.Context(), r.pool(t, role))

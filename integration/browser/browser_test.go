@@ -1,5 +1,5 @@
-// Package browser uses the page of pgqueue ui as people do, in a headless Chromium. It is a module of its own, so that
-// "go test ./..." of the product needs no browser.
+// Package browser tests the web UI in a headless Chromium. It is a separate module, so that "go test ./..." in the main module needs no
+// browser.
 package browser
 
 import (
@@ -70,7 +70,7 @@ func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	return s
 }
 
-// newTab starts a browser of its own with nothing in its profile.
+// newTab starts a separate browser with an empty profile.
 func newTab(t *testing.T) context.Context {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
@@ -87,7 +87,7 @@ func newTab(t *testing.T) context.Context {
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
-	// Not the test's own context: that ends before the browser is closed.
+	// The test's own context would end before the browser is closed.
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	tab, _ := chromedp.NewContext(allocator)
 	t.Cleanup(func() {
@@ -102,7 +102,7 @@ func newTab(t *testing.T) context.Context {
 	return tab
 }
 
-// noComplaints fails the test for everything that stands in the browser's console: errors, and breaches of the security policy.
+// noComplaints fails the test for every message in the browser's console, such as errors and security policy violations.
 func (s *site) noComplaints() {
 	s.t.Helper()
 	for _, m := range s.said() {
@@ -110,7 +110,7 @@ func (s *site) noComplaints() {
 	}
 }
 
-// said empties the console.
+// said returns and clears the console's messages.
 func (s *site) said() (messages []chromedp.ConsoleMessage) {
 	s.t.Helper()
 	const end = "all is said"
@@ -137,7 +137,7 @@ func (s *site) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// open goes to a path of the page.
+// open navigates to a path of the web UI.
 func (s *site) open(path string) {
 	s.t.Helper()
 	s.do("open "+path, chromedp.Navigate(s.url+path))
@@ -155,14 +155,14 @@ func eval[T any](s *site, expression string) T {
 	return value
 }
 
-// await waits until an expression is true, on whatever page that comes.
+// await waits until an expression is true, even across navigations.
 func (s *site) await(what, expression string) {
 	s.t.Helper()
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(s.tab, patience)
 		reached, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("document.readyState === 'complete' && Boolean("+expression+")"))
 		cancel()
-		// An error may be a page that has just been left.
+		// An error may only mean that the browser has just left the page.
 		if err == nil && reached {
 			return
 		}
@@ -175,7 +175,7 @@ func (s *site) shows(text string) {
 	s.await("the page shows "+text, fmt.Sprintf("document.body.innerText.includes(%q)", text))
 }
 
-// tabTo presses the tabulator key until the element with these words, or this label, has the focus.
+// tabTo presses Tab until the element with this text or label has the focus.
 func (s *site) tabTo(words string) {
 	s.t.Helper()
 	var seen []string
@@ -200,7 +200,7 @@ func (s *site) click(selector string) {
 	s.do("click on "+selector, chromedp.Click(selector))
 }
 
-// look sets the width of the window and the colours that its owner prefers.
+// look sets the window's width and the preferred color scheme.
 func (s *site) look(width int64, colours string) {
 	s.t.Helper()
 	s.do("set the size", chromedp.EmulateViewport(width, 800))

@@ -38,7 +38,7 @@ func (s *site) exec(statement string, args ...any) {
 	}
 }
 
-// fail lets a task fail on its last attempt.
+// fail makes a task fail on its last attempt.
 func (s *site) fail(id pgqueue.TaskID, words string) {
 	s.t.Helper()
 	ctx := s.t.Context()
@@ -65,7 +65,7 @@ func (s *site) wantStatus(id pgqueue.TaskID, want pgqueue.TaskStatus) {
 	}
 }
 
-// A person without a mouse finds a failed task, reads why it failed, and runs it again.
+// A user can find a failed task, read its error and retry it with the keyboard alone.
 func TestBrowser_RetryByKeyboard(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{AllowWrite: true})
 	ids := s.enqueue("send_invoice", 5)
@@ -94,7 +94,7 @@ func TestBrowser_RetryByKeyboard(t *testing.T) {
 	s.noComplaints()
 }
 
-// News come by themselves, and leave alone what the reader has opened and where they are. They stop when the reader says so.
+// Live updates preserve what the user has expanded and their position on the page, and the user can pause them.
 func TestBrowser_Live(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	s.enqueue("send", 3)
@@ -125,12 +125,12 @@ func TestBrowser_Live(t *testing.T) {
 	s.noComplaints()
 }
 
-// A search that one look does not finish goes on by itself.
+// A search continues automatically if one request does not finish it.
 func TestBrowser_SearchGoesOn(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	rare := s.enqueue("rare", 1)[0]
 	s.enqueue("common", 2000)
-	// Each reading of the clock takes 15 ms here, so a look ends after 500 tasks.
+	// Each clock reading advances the time by 15 ms, so one search call ends after 500 tasks.
 	s.exec("create sequence public.tick")
 	s.exec(`create or replace function pgqueue._now() returns timestamptz language sql volatile as $$
 		select clock_timestamp() + nextval('public.tick') * interval '15 milliseconds' $$`)
@@ -144,7 +144,7 @@ func TestBrowser_SearchGoesOn(t *testing.T) {
 	s.noComplaints()
 }
 
-// Signing in works by a name over plain HTTP too, where browsers do not say from which site a form comes.
+// Signing in also works on a host name over plain HTTP, where browsers send no Sec-Fetch-Site header.
 func TestBrowser_SignIn(t *testing.T) {
 	const token = "0123456789abcdef"
 	s := newSite(t, pgqueueui.Options{AllowWrite: true}, token)
@@ -165,7 +165,7 @@ func TestBrowser_SignIn(t *testing.T) {
 	s.noComplaints()
 }
 
-// Whoever is signed in gets to the page by a link on another site too, until the sign-out.
+// A signed-in user can also follow a link from another site, until they sign out.
 func TestBrowser_LinkFromElsewhere(t *testing.T) {
 	const token = "0123456789abcdef"
 	s := newSite(t, pgqueueui.Options{}, token)
@@ -184,7 +184,7 @@ func TestBrowser_LinkFromElsewhere(t *testing.T) {
 	s.shows("Sign in")
 }
 
-// Every page fits a phone and a desk, in light and dark, with texts of any length.
+// Every page fits a phone and a desktop screen, in light and dark mode, with texts of any length.
 func TestBrowser_Fits(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{AllowWrite: true})
 	long := strings.Repeat("a_very_long_name_without_a_space_", 3)

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// scene is evidence of a run without any fault: one task of window key w, created, run once and settled.
+// scene is the evidence of a run without faults: one task with window key w, which was created, ran once and finished.
 type scene struct {
 	*evidence
 
@@ -55,7 +55,7 @@ func (s *scene) earlier(how string) *execution {
 	return x
 }
 
-// What is wrong must be found, and nothing else.
+// The checks must report each defect, and nothing else.
 func TestJudge(t *testing.T) {
 	other := uuid.MustParse("00000000-0000-7000-8000-000000000002")
 	for _, c := range []struct {

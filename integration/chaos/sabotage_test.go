@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A worker process is the program again, and here that is the test.
+// Worker processes run the same binary, which here is the test binary.
 func TestMain(m *testing.M) {
 	if spec := os.Getenv(workerEnv); spec != "" {
 		if err := workerMain(spec, os.Stdin); err != nil {
@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// edit makes SQL that replaces a part of a function's text, and fails where the part is not there.
+// edit returns SQL that replaces a fragment of a function's source, and fails if the fragment is missing.
 func edit(function, from, to string) string {
 	quote := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 	return `do $do$
@@ -36,7 +36,7 @@ $do$;
 `
 }
 
-// A queue that is broken on purpose must be found out, and one that is not must pass.
+// The suite must fail for each deliberately broken queue, and pass for an intact one.
 func TestSabotage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
@@ -49,7 +49,7 @@ func TestSabotage(t *testing.T) {
 		plan     plan
 		settings map[string]string
 		sabotage string
-		want     []string // one of them
+		want     []string // the findings must include one of these
 	}{
 		{name: "nothing", plan: plan{name: "all but failover", tasks: 2500, length: 8 * time.Second, kills: 3, stops: 2, terminations: 10, restarts: 1, network: 2, cutCommits: true}},
 		{name: "outcomes are not fenced", plan: kills, want: []string{"SUCCESSFUL under lease number"},

@@ -20,7 +20,7 @@ type function struct {
 	Required              int
 }
 
-// rowType is a type or view of the schema that callers meet. An enum has no columns.
+// rowType is a public type or view. An enum has no columns.
 type rowType struct {
 	Name, Comment            string
 	Columns, Types, Comments []string

@@ -11,7 +11,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// fixedValues make the output of an example the same every time: a clock that stands, and moves by example.later, and ids that count.
+// fixedValues makes the output of examples deterministic, with a frozen clock that example.later advances, and sequential IDs.
 const fixedValues = `
 create sequence public.example_id;
 create or replace function pgqueue._new_id(p_time timestamptz) returns uuid language sql volatile as $$
@@ -28,12 +28,12 @@ select setval('public.example_id', 1, false);
 \pset footer off
 `
 
-// exampleBegins parts what an example needs from what it shows.
+// exampleBegins separates an example's hidden setup from the part that is shown.
 const exampleBegins = "-- example\n"
 
 var (
 	psqlVariable = regexp.MustCompile(`\B:'?([a-z]\w*)'?`)
-	// noise is what psql prints and a page does not need: spaces at the ends of lines, endless rules, and where in its input an error came up.
+	// noise matches psql output that a page does not need: trailing spaces, long rules and the input position of an error.
 	noise   = regexp.MustCompile(`(?m) +$|^psql:[^ ]+:\d+: |^(-\[ RECORD .{60})-*$`)
 	refusal = regexp.MustCompile(`-- .*\b[A-Z0-9]{5}\b`)
 )
@@ -53,8 +53,8 @@ func newExamples(t *testing.T) *examples {
 	return e
 }
 
-// run returns an example with its output. It leaves nothing behind, roles neither, because its transaction is never committed. A procedure
-// commits by itself: it gets a database of its own.
+// run returns an example with its output. Its transaction is rolled back, so it leaves nothing behind, not even roles. A procedure commits
+// by itself, so it gets its own database.
 func (e *examples) run(t *testing.T, f function, text string) string {
 	t.Helper()
 	begin, end := "begin;\n", "\nrollback;\n"

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package documents_test keeps the pages for people true: it runs their commands, follows their links, and writes docs/sql.md.
+// Package documents_test checks the documentation: it runs the pages' commands, follows their links, and generates docs/sql.md.
 package documents_test
 
 import (

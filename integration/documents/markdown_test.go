@@ -82,7 +82,7 @@ func readDocument(t *testing.T, path string) document {
 	return d
 }
 
-// firstText finds where an inline node stands: it has no place of its own.
+// firstText locates an inline node, which has no position of its own, by its first text.
 func firstText(n ast.Node) (*ast.Text, bool) {
 	for child := n.FirstChild(); child != nil; child = child.FirstChild() {
 		if words, found := child.(*ast.Text); found {
@@ -127,7 +127,7 @@ func markdownFiles(t *testing.T) (paths []string) {
 	return paths
 }
 
-// TestLinks: every link to a file or heading of this repository leads there.
+// TestLinks: every link to a file or heading in this repository resolves.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	documents := map[string]document{}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// mostNotRun is how many blocks of all pages together may go untried.
+	// mostNotRun limits the blocks that are marked no-run, across all pages.
 	mostNotRun = 5
 
 	markNotRun     = "no-run"     // ```sh no-run: why no test can run it
@@ -27,12 +27,12 @@ const (
 	// emptyDatabase begins a page, or a part of it, that installs the schema itself.
 	emptyDatabase = "<!-- in an empty database -->"
 
-	// beforehand begins a comment with SQL that makes the situation which the page speaks of.
+	// beforehand begins an HTML comment with hidden setup SQL.
 	beforehand = "<!-- beforehand\n"
 )
 
-// TestPages does what the pages say: every block in sh, sql, or a whole Go program runs, in the order of the page, in a database with
-// the schema. CONTRIBUTING.md tells how a page is written.
+// TestPages runs every sh block, sql block and complete Go program of each page, in order, on a database with the schema. CONTRIBUTING.md
+// describes the conventions.
 func TestPages(t *testing.T) {
 	slow.Test(t)
 	notRun := 0
@@ -53,13 +53,13 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// runnable are the pages for users and contributors. The examples of docs/sql.md have run when it was written.
+// runnable reports whether a page is for users or contributors. The examples of docs/sql.md run when it is generated.
 func runnable(path string) bool {
 	folder := filepath.ToSlash(filepath.Dir(path))
 	return folder == "." && path != "CHANGELOG.md" || folder == "docs" && path != "docs/sql.md" || folder == "examples" || strings.HasPrefix(folder, "examples/")
 }
 
-// run does the blocks of a page in their order.
+// run runs a page's blocks in order.
 func (d document) run(t *testing.T) {
 	r := reader{page: d.path}
 	defer func() {
@@ -95,7 +95,7 @@ func (d document) run(t *testing.T) {
 	}
 }
 
-// commands tells whether a reader runs the block. One that runs all tests would run itself: CI has stages for what stands there.
+// commands reports whether a block is run. One that runs all tests would recurse, so CI stages cover it instead.
 func (b block) commands() bool {
 	if strings.Contains(b.text, "go test ./...") {
 		return false
@@ -103,7 +103,7 @@ func (b block) commands() bool {
 	return b.language == "sh" || b.language == "sql" || b.language == "go" && strings.HasPrefix(b.text, "package ")
 }
 
-// matches compares an output with its picture on the page, in which … stands for anything.
+// matches compares an output with the page's expected output, in which … matches anything.
 func matches(picture, printed string) bool {
 	tidy := func(text string) string {
 		return strings.TrimSpace(regexp.MustCompile(`(?m)[ \t]+$`).ReplaceAllString(text, ""))
@@ -146,10 +146,10 @@ func (r *reader) do(t *testing.T, b block) string {
 	return printed
 }
 
-// ownDatabase is where a reader names a database, which the test has done already.
+// ownDatabase matches the line where a reader sets the database, which the test has already done.
 var ownDatabase = regexp.MustCompile(`(?m)^export DATABASE_URL=.*$`)
 
-// inBackground starts a command and goes on when it has printed something. It ends with the shell, or when the next one begins.
+// inBackground starts a command and continues once it has printed something. The command ends with the shell, or when the next one starts.
 const inBackground = `stop() { [ -z "$background" ] || { kill -- "-$background" && wait "$background"; } 2>/dev/null || true; }
 trap stop EXIT
 stop
@@ -163,6 +163,6 @@ until [ -s "$log" ] || ! kill -0 $background 2>/dev/null; do sleep 0.05; done
 cat "$log"
 ` + stillThere
 
-// stillThere fails when the command in the background has ended by itself.
+// stillThere fails if the background command has exited.
 const stillThere = `[ -z "$background" ] || kill -0 "$background" 2>/dev/null || { echo "the command in the background has ended"; exit 1; }
 `

@@ -19,7 +19,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// site is what a reader has: a database in DATABASE_URL, psql, pgqueue in the PATH, and a folder with this repository's files.
+// site is a reader's environment: a database in DATABASE_URL, psql, pgqueue in PATH, and a directory with this repository's files.
 type site struct {
 	dir  string
 	env  []string
@@ -95,7 +95,7 @@ var scratchDir string
 
 func removeScratch() error { return os.RemoveAll(scratchDir) }
 
-// libpq names the database to a plain psql too, which would else find another server of this machine.
+// libpq returns variables that point a plain psql at the test's database, instead of another server on this machine.
 func libpq(t *testing.T, databaseURL string) []string {
 	t.Helper()
 	config, err := pgx.ParseConfig(databaseURL)
@@ -123,7 +123,7 @@ func (s *site) program(t *testing.T, b block) string {
 
 var newRole = regexp.MustCompile(`(?i)\bcreate (?:role|user) (\w+)`)
 
-// tidy removes the roles that a block has made when the page is done: they belong to the whole server.
+// tidy drops the roles that a block creates once the page is done, because roles are server-wide.
 func (s *site) tidy(t *testing.T, text string) {
 	for _, m := range newRole.FindAllStringSubmatch(text, -1) {
 		if m[1] == "mapping" { // create user mapping makes no role

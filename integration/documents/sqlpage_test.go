@@ -31,7 +31,7 @@ The examples show real output, each from a new database with its clock fixed at 
 
 `
 
-// TestDocumentsSQL: docs/sql.md tells of every public function, with an example that runs.
+// TestDocumentsSQL: docs/sql.md documents every public function, with an example that runs.
 func TestDocumentsSQL(t *testing.T) {
 	slow.Test(t)
 	functions, types := readCatalog(t)
@@ -179,7 +179,7 @@ func cutErrors(line string) (rest, failures string) {
 
 type explained struct{ names, meaning string }
 
-// cutNames takes apart "About it. name: what it is. other, third: what they are."
+// cutNames parses "About it. name: what it is. other, third: what they are."
 func cutNames(line string, names []string) (about string, found []explained) {
 	if len(names) == 0 {
 		return line, nil
@@ -200,12 +200,12 @@ func cutNames(line string, names []string) (about string, found []explained) {
 	return strings.TrimSpace(line[:at[0][2]]), found
 }
 
-// prose makes Markdown of a text that means every character as it stands.
+// prose escapes plain text for Markdown.
 func prose(text string) string {
 	return strings.NewReplacer("<", "&lt;", "*", `\*`, "$", `\$`, "|", `\|`, "\n", " ").Replace(strings.TrimSpace(text))
 }
 
-// short is a type as people write it.
+// short returns a type's usual short name.
 func short(name string) string {
 	return strings.NewReplacer("timestamp with time zone", "timestamptz", "pgqueue.", "").Replace(name)
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// blockTimeout ends a page whose command waits for something that does not come. Some build programs first.
+// blockTimeout ends a page whose command hangs. It is long because some commands compile programs first.
 const blockTimeout = 10 * time.Minute
 
 // prompt is what a terminal prints when a block is done.
 const prompt = "=== documents: done ==="
 
-// terminal is a shell or psql into which a reader puts the blocks of a page, one after another. It ends with the first error.
+// terminal is a shell or psql that runs a page's blocks in order. It exits at the first error.
 type terminal struct {
 	cmd    *exec.Cmd
 	input  io.WriteCloser
@@ -58,7 +58,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 		timer := time.AfterFunc(pgtest.Patience, cancel)
 		defer timer.Stop()
 		defer cancel()
-		_ = term.cmd.Wait() // what a block did wrong was told before
+		_ = term.cmd.Wait() // a block's failure has already been reported
 		reading.Close()
 	})
 	return term
@@ -76,9 +76,9 @@ func (s *site) sql(t *testing.T, args ...string) *terminal {
 	return s.open(t, `\i '%s'`, s.psql, append([]string{"-X", "-v", "ON_ERROR_STOP=1"}, args...)...)
 }
 
-// run returns what the block prints, and an error unless it ends well.
+// run returns a block's output, and an error if it fails.
 func (term *terminal) run(page string, b block) (string, error) {
-	// As many lines above it as on the page, so that an error names the page's line.
+	// Pad with empty lines, so that line numbers in errors match the page.
 	file := filepath.Join(term.dir, filepath.Base(page))
 	if err := os.WriteFile(file, []byte(strings.Repeat("\n", b.line-1)+b.text), 0o644); err != nil {
 		return "", err

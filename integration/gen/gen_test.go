@@ -38,8 +38,8 @@ var modes = map[string]pgx.QueryExecMode{
 	"simple_protocol": pgx.QueryExecModeSimpleProtocol,
 }
 
-// inAllModes runs a test on a pool of each query execution mode, in a session far from the client's time zone, which is written out for machines
-// without a list of zones.
+// inAllModes runs a test on a pool in each query execution mode. The session's time zone is far from the client's, and is spelled out for
+// machines without a time zone database.
 func inAllModes(t *testing.T, test func(t *testing.T, db *pgxpool.Pool)) {
 	t.Parallel()
 	for name, mode := range modes {
@@ -161,7 +161,7 @@ func TestDefaultsAndNulls(t *testing.T) {
 		equal(t, "key", found.ActiveKey, nil)
 		equal(t, "no task", len(must(gen.GetTask(t.Context(), db, gen.GetTaskParams{TaskID: uuid.New()}))(t)), 0)
 
-		// Given and empty is not left out. Metadata that is null is none.
+		// An empty value differs from an omitted one, but JSON null as metadata means no metadata.
 		id = enqueue(t, db, gen.EnqueueParams{ResourceKeys: []string{}, Metadata: json.RawMessage("null")})
 		found = task(t, db, id)
 		equal(t, "empty keys", found.ResourceKeys, []string{})
@@ -355,7 +355,7 @@ func TestTransaction(t *testing.T) {
 	})
 }
 
-// A century does not fit 32 bits of seconds, nor nanoseconds a microsecond: the rest below one is dropped.
+// A century in seconds exceeds 32 bits, and the part below a microsecond is dropped.
 func TestLongDurations(t *testing.T) {
 	inAllModes(t, func(t *testing.T, db *pgxpool.Pool) {
 		long := 3650 * 24 * time.Hour
@@ -371,7 +371,7 @@ func TestLongDurations(t *testing.T) {
 	})
 }
 
-// Every server reads the text of every duration.
+// Every server version parses the text of every duration.
 func TestInterval(t *testing.T) {
 	slow.Test(t)
 	conn := pgtest.New(t).Conn(t)

@@ -132,7 +132,7 @@ func TestDeadlock(t *testing.T) {
 			},
 		}
 	}
-	// Whose deadlock_timeout ends first is the victim.
+	// The session whose deadlock_timeout ends first is the victim.
 	Run(t, Spec{
 		Setup:    setup,
 		Sessions: []Session{session("a", "60s", 10, 20), session("b", "50ms", 20, 10)},

@@ -83,7 +83,7 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-// Where there is no server, one failure tells it.
+// Without a server, exactly one test fails and reports it.
 func TestNoServer(t *testing.T) {
 	t.Parallel()
 	for surroundings, want := range map[string]string{
@@ -119,7 +119,7 @@ func TestWaiting(t *testing.T) {
 		_, err := waiter.Exec(ctx, "insert into app.thing values (1)")
 		outcome <- err
 	}()
-	// A transaction of the observer freezes the view; the wait must see through it.
+	// The statistics views are frozen inside a transaction, so the wait must clear that snapshot.
 	watching, err := observer.Begin(ctx)
 	if err != nil {
 		t.Fatal(err)

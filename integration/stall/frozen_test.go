@@ -64,7 +64,7 @@ func hasLargeMessage(points []string, point string) bool {
 }
 
 type frozenCase struct {
-	pool  *pgxpool.Pool // past the proxy
+	pool  *pgxpool.Pool // bypasses the proxy
 	bytes int           // of each payload and result
 
 	namespace string

@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// A21: an open transaction holds up nothing but what its call is about, also if the call raced with a concurrent commit.
+// A21: an open transaction blocks only the rows that its call concerns, even if the call raced with a concurrent commit.
 func TestA21_OpenTransaction(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -54,9 +54,9 @@ func TestA21_OpenTransaction(t *testing.T) {
 type rig struct {
 	db      *pgtest.DB
 	stalled *pgx.Conn
-	other   *pgx.Conn // any wait for a row ends in an error
+	other   *pgx.Conn // waiting for any row lock fails with a timeout
 	pool    *pgxpool.Pool
-	sites   []string // that the stalled session has reported
+	sites   []string // the race sites that the stalled session has reported
 }
 
 func newRig(t *testing.T) *rig {
@@ -64,7 +64,7 @@ func newRig(t *testing.T) *rig {
 	r := &rig{db: newDatabase(t, readCommitted)}
 	exec(t, r.db.Conn(t), scenario.Fixture+pauseSQL)
 	r.pool = r.db.DirectPool(t)
-	// A paused call waits for the rival, whose brief waits for that call are no deadlock.
+	// A paused call waits for the rival, which may briefly wait for that call. That must not be detected as a deadlock.
 	patient := pgtest.RuntimeParam("deadlock_timeout", "1h")
 	r.other = r.db.Conn(t, patient, pgtest.RuntimeParam("lock_timeout", "2s"))
 	r.stalled = r.db.Conn(t, patient, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout), pgtest.Configure(func(config *pgxpool.Config) {
@@ -131,7 +131,7 @@ func (c *openCase) raceAt(t *testing.T, site string) error {
 	return <-done
 }
 
-// rival moves everything on that healthy sessions can, and leaves every claimable task running under the healthy lease.
+// rival advances every task that healthy sessions can advance, and leaves every claimable task running under the healthy lease.
 func (c *openCase) rival(t *testing.T) {
 	t.Helper()
 	for _, step := range []string{
