@@ -20,7 +20,7 @@ func TestStats(t *testing.T) {
 	if p := percentile([]float64{1, 2, 3}, 99); p != 3 {
 		t.Errorf("99th percentile: %v", p)
 	}
-	// A round in which both were slow counts as much as the others.
+	// A round in which both systems were slow has the same weight as the others.
 	slow, fast := []sample{{Rate: 10}, {Rate: 1}, {Rate: 30}}, []sample{{Rate: 20}, {Rate: 2}, {Rate: 60}}
 	if r := ratio(slow, fast, rate); r != 0.5 {
 		t.Errorf("ratio: %v", r)
@@ -57,7 +57,7 @@ func TestSelection(t *testing.T) {
 	}
 }
 
-// TestAdapters lets every system do a little of all that the workloads ask of it.
+// TestAdapters runs a small amount of every operation that the workloads need on every system.
 func TestAdapters(t *testing.T) {
 	ctx := t.Context()
 	e, err := newEnv(ctx, options{quick: true})

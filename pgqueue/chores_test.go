@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// T3: a worker first runs schedules within a second, and then exactly when the database says.
+// T3: a worker first runs schedules within a second, and then exactly when the database asks it to.
 func TestT3_WorkerFollowsThePause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A batch is sent again only when it is certain that nothing of it was committed. A session can be ended between its commit and the answer.
+// A batch is resent only if it is certain that none of it was committed. A session can be terminated between its commit and the response.
 func TestRolledBack(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]bool{

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// L4: the type that is kept with a failed attempt is that of the error itself, however it was wrapped on its way.
+// L4: a failed attempt stores the type of the underlying error, however it was wrapped.
 func TestErrorType(t *testing.T) {
 	t.Parallel()
 	missing := &fs.PathError{Op: "open", Path: "a", Err: fs.ErrNotExist}

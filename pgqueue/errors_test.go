@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// N2: a race that Citus notices only at the commit is one too, and another internal error is none.
+// N2: a conflict that Citus detects only at commit is a race too. Other internal errors are not.
 func TestWrap_RaceOnCitus(t *testing.T) {
 	for message, want := range map[string]bool{"could not commit transaction for shard 102008 on at least one node": true, "out of luck": false} {
 		if got := errors.Is(wrap(&pgconn.PgError{Code: "XX000", Message: message}), ErrRace); got != want {

@@ -19,10 +19,10 @@ type Quote struct {
 	City string `json:"city"`
 }
 
-// One quote for each city at a time: equal requests share it.
+// At most one quote per city is pending, and equal requests share it.
 var quote = pgqueue.Define("quote", pgqueue.TaskOptions[Quote]{Queue: "quotes", UniquePayload: true})
 
-// handleQuote answers with what the worker found out. Whoever asks while a task for the city waits or runs gets the result of that one.
+// handleQuote responds with the task's result. Requests that arrive while a task for the city is waiting or running share its result.
 func handleQuote(client *pgqueue.Client) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), 30*time.Second)
@@ -46,7 +46,7 @@ func handleQuote(client *pgqueue.Client) http.HandlerFunc {
 	}
 }
 
-// A thousand equal requests come while their task runs, and share it.
+// A thousand equal requests arrive while their task runs, and share it.
 func ExampleAwait() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -18,8 +18,8 @@ type IndexDocument struct {
 	Reason string `json:"reason"`
 }
 
-// A document that is changed many times in a row is indexed once. The first task's arguments count: the handler reads the document's
-// newest state by its ID.
+// A document that changes many times in a row is indexed once. Only the first task's arguments are kept, so the handler reads the
+// document's latest state by its ID.
 func ExampleDefine_uniqueWhileActive() {
 	ctx := context.Background()
 	_, client := connect()
@@ -45,7 +45,7 @@ type Charge struct {
 	Cents     int    `json:"cents"`
 }
 
-// A client may send its request again, for a day, and gets the same task. Another request under the same key is a mistake.
+// A client that repeats its request within a day gets the same task. A different request with the same key is an error.
 func ExampleDefine_uniqueRequest() {
 	ctx := context.Background()
 	_, client := connect()
@@ -95,7 +95,7 @@ func ExampleTaskType_EnqueueTx() {
 	// Output: CREATED
 }
 
-// A batch is one call and one transaction. Items that are refused carry their error, and the rest go on.
+// A batch is one call and one transaction. A rejected item carries its error and does not affect the others.
 func ExampleClient_EnqueueMany() {
 	ctx := context.Background()
 	_, client := connect()
@@ -117,7 +117,7 @@ func ExampleClient_EnqueueMany() {
 	//  true
 }
 
-// What went wrong is a value to compare with, the details are in *Error.
+// Use errors.Is to find the kind of an error, and *Error for its details.
 func ExampleError() {
 	ctx := context.Background()
 	_, client := connect()

@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Three months are counted, in any order and by any workers. The last task adds up what they gave.
+// Three months are counted, in any order and on any workers. The last task sums their results.
 func ExampleClient_EnqueueGroup() {
 	ctx := context.Background()
 	_, client := connect()

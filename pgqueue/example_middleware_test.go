@@ -18,13 +18,13 @@ import (
 
 type loggerKey struct{}
 
-// Every handler gets a logger that names its task, and an error is reported once the task has failed for good.
+// Every handler gets a logger that names its task, and an error is reported once the task has failed permanently.
 func ExampleMiddleware() {
 	ctx := context.Background()
 	pool, _ := connect()
 	logger := slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey || a.Key == "task" {
-			return slog.Attr{} // they differ each time
+			return slog.Attr{} // omit values that differ between runs
 		}
 		return a
 	}}))
@@ -37,7 +37,7 @@ func ExampleMiddleware() {
 		return func(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 			err := next(ctx, task)
 			if task.StatusAfter(err) == pgqueue.Failed {
-				fmt.Println("reported:", err) // to your error tracker
+				fmt.Println("reported:", err) // send it to your error tracker instead
 			}
 			return err
 		}
@@ -66,7 +66,7 @@ func ExampleMiddleware() {
 
 type txKey struct{}
 
-// Every handler has a transaction, which commits together with the end of its task.
+// Every handler runs in a transaction that also completes its task.
 func ExampleMiddleware_transaction() {
 	ctx := context.Background()
 	pool, _ := connect()
@@ -77,7 +77,7 @@ func ExampleMiddleware_transaction() {
 		return func(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 				if err := next(context.WithValue(ctx, txKey{}, tx), task); err != nil {
-					return err // and nothing that the handler wrote stays
+					return err // rolls back the handler's writes
 				}
 				return task.CompleteTx(ctx, tx)
 			})
@@ -113,7 +113,7 @@ func ExampleMiddleware_transaction() {
 	// Output: [12]
 }
 
-// A task is enqueued in a transaction of database/sql. The transactions of GORM, Bun, ent and sqlc are such, too.
+// A task is enqueued in a database/sql transaction. GORM, Bun, ent and sqlc can use such transactions too.
 func ExampleSQLTx() {
 	ctx := context.Background()
 	pool, client := connect()
@@ -129,7 +129,7 @@ func ExampleSQLTx() {
 		log.Fatal(err)
 	}
 	fmt.Println(receipt.Disposition)
-	if err := tx.Rollback(); err != nil { // and there is no task
+	if err := tx.Rollback(); err != nil { // the task is rolled back too
 		log.Fatal(err)
 	}
 	_, err = client.Task(ctx, receipt.TaskID)

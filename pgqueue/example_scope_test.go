@@ -17,7 +17,7 @@ type Export struct {
 	Tenant int `json:"tenant"`
 }
 
-// At most two exports of a tenant run at once, however many workers there are.
+// At most two exports per tenant run concurrently, however many workers there are.
 func ExampleClient_DeclareScope() {
 	ctx := context.Background()
 	_, client := connect()
@@ -89,8 +89,8 @@ type Withdraw struct {
 	Cents   int `json:"cents"`
 }
 
-// The handler reads, decides and writes, and no other task of this account does so at the same time: not even when this worker is cut off and
-// its task is given to another one.
+// The handler reads, decides and writes, and no other task for this account does so concurrently, even if this worker is disconnected and
+// its task is reassigned.
 func ExampleTask_Guard() {
 	ctx := context.Background()
 	pool, client := connect()

@@ -15,13 +15,13 @@ type SendInvoice struct {
 	OrderID int64 `json:"order_id"`
 }
 
-// While an order's task waits or runs, there is no second one.
+// An order has at most one waiting or running task.
 var sendInvoice = pgqueue.Define("send_invoice", pgqueue.TaskOptions[SendInvoice]{
 	Queue:             "billing",
 	UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },
 })
 
-// A whole program: it enqueues a task twice, and works.
+// A complete program: it enqueues the same task twice, and runs a worker.
 func Example() {
 	ctx := context.Background()
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
@@ -44,8 +44,8 @@ func Example() {
 
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
 		Queues:        []string{"billing"},
-		Concurrency:   4,    // no more than the pool has connections, if handlers use it
-		ExitWhenEmpty: true, // without it, Run works until ctx ends
+		Concurrency:   4,    // at most the pool's size, if handlers use the pool
+		ExitWhenEmpty: true, // otherwise Run continues until ctx ends
 	})
 	pgqueue.Handle(worker, sendInvoice, func(_ context.Context, t *pgqueue.Task[SendInvoice]) error {
 		fmt.Println("invoice for order", t.Args.OrderID)

@@ -18,7 +18,7 @@ type Fetch struct {
 
 var fetch = pgqueue.Define("fetch", pgqueue.TaskOptions[Fetch]{Queue: "web", MaxAttempts: 3, Timeout: time.Minute})
 
-// What a handler returns decides what becomes of the task.
+// A handler's return value decides the outcome of its task.
 func ExampleHandle() {
 	ctx := context.Background()
 	_, client := connect()
@@ -26,15 +26,15 @@ func ExampleHandle() {
 	pgqueue.Handle(worker, fetch, func(_ context.Context, t *pgqueue.Task[Fetch]) error {
 		switch t.Args.URL {
 		case "/ok":
-			return t.SetResult(map[string]int{"bytes": 512}) // done, with a result
+			return t.SetResult(map[string]int{"bytes": 512}) // success, with a result
 		case "/busy":
-			return pgqueue.RetryAfter(time.Hour, errors.New("429 Too Many Requests")) // a failed attempt, and the next one in an hour
+			return pgqueue.RetryAfter(time.Hour, errors.New("429 Too Many Requests")) // uses an attempt; retry in an hour
 		case "/not-yet":
-			return pgqueue.Snooze(time.Hour) // again in an hour, and no attempt is lost
+			return pgqueue.Snooze(time.Hour) // runs again in an hour, without using an attempt
 		case "/gone":
-			return pgqueue.Discard(errors.New("410 Gone")) // never again
+			return pgqueue.Discard(errors.New("410 Gone")) // no retry
 		}
-		return errors.New("no answer") // a failed attempt, and the next one after the backoff
+		return errors.New("no answer") // uses an attempt; retry after the backoff
 	})
 
 	var ids []pgqueue.TaskID
@@ -68,8 +68,8 @@ type Credit struct {
 	Cents   int `json:"cents"`
 }
 
-// What the handler writes and the end of its task are one transaction. If the task was given to another worker meanwhile, nothing is
-// written: so the account is credited once, although the handler may run twice.
+// The handler's writes and the completion of its task commit together. If the task was reassigned meanwhile, nothing is written, so the
+// account is credited once even if the handler runs twice.
 func ExampleTask_CompleteTx() {
 	ctx := context.Background()
 	pool, client := connect()
@@ -103,7 +103,7 @@ func ExampleTask_CompleteTx() {
 	// Output: 500
 }
 
-// A test of your own takes a namespace for itself: it meets no other test's tasks and keys, and its worker ends when all is done.
+// Give each test its own namespace. It then sees no other test's tasks or keys, and its worker exits when its tasks are done.
 func Example_testing() {
 	ctx := context.Background()
 	pool, _ := connect()

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// P1, Case60: the client refuses what PostgreSQL's jsonb cannot hold, and says what it is. That the database agrees is shown in
-// integration/fuzz_payload_test.go.
+// P1, Case60: the client rejects what PostgreSQL's jsonb cannot store, and says why. integration/fuzz_payload_test.go checks that the
+// database agrees.
 func TestP1_Case60_CheckJSON(t *testing.T) {
 	for text, want := range map[string]string{
 		`null`: "", `{"a": [1, 1.0, -0, 1e2, "é 😀", "\u00e9", "\ud83d\ude00", "\\u0000", "\"\\ud800"]}`: "",
@@ -46,7 +46,7 @@ func TestP1_Case60_CheckJSON(t *testing.T) {
 
 var replacement = regexp.MustCompile(`(?i)\x{fffd}|\\ufffd`)
 
-// P1: any bytes: checkJSON agrees with what Go's own decoder finds in the strings.
+// P1: for any input, checkJSON agrees with what Go's decoder finds in the strings.
 func FuzzCheckJSON(f *testing.F) {
 	for _, seed := range []string{`{"a": "\ud83d\ude00"}`, `"\ud83d"`, `"\\ud83d"`, `"\u0000"`, `[1e5, -0.1]`, `"\\\u0000"`, "\xff", `"\"`, `"\ud83d\u`} {
 		f.Add([]byte(seed))
@@ -72,14 +72,14 @@ func FuzzCheckJSON(f *testing.F) {
 			}
 			switch v := token.(type) {
 			case string:
-				// The decoder makes U+FFFD of a lone surrogate.
+				// The decoder replaces a lone surrogate with U+FFFD.
 				bad = bad || strings.ContainsRune(v, 0) || strings.ContainsRune(v, utf8.RuneError) && !replacement.Match(text)
 			case json.Number:
 				large = large || len(v) > 1000 || strings.ContainsAny(string(v), "eE")
 			}
 		}
 		if replacement.Match(text) || large {
-			return // the decoder does not tell
+			return // the decoder cannot decide these
 		}
 		if bad != (err != nil) {
 			t.Fatalf("%q: %v, the decoder finds bad strings: %v", text, err, bad)
@@ -87,7 +87,7 @@ func FuzzCheckJSON(f *testing.F) {
 	})
 }
 
-// L4, Case60: whatever a handler says can be stored.
+// L4, Case60: any error text from a handler can be stored.
 func FuzzCleanText(f *testing.F) {
 	for _, seed := range []string{"plain", "a\x00b", "\xff\xfe", "\xed\xa0\x80", "é\x00\xc3"} {
 		f.Add(seed)

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	os.Exit(pgqueuetest.Main(m, pgqueuetest.Options{URLEnv: "DATABASE_URL"}))
 }
 
-// connect is what the package's own example does at its beginning.
+// connect does the same setup as the package example.
 func connect() (*pgxpool.Pool, *pgqueue.Client) {
 	connectOnce.Do(func() {
 		ctx := context.Background()
@@ -25,7 +25,7 @@ func connect() (*pgxpool.Pool, *pgqueue.Client) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		config.MaxConns = 10 // a worker runs so many tasks at once
+		config.MaxConns = 10 // a worker's default concurrency
 		if pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 			log.Fatal(err)
 		}

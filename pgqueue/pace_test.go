@@ -11,8 +11,8 @@ func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wake := newSignal()
 		p := pace{wake: wake, poll: 2 * time.Second, pause: 2 * time.Second}
-		woken := false // by a notification that comes during the next look
-		// look tells how long the worker pauses after a look, which takes a millisecond, and what the look says of it.
+		woken := false // by a notification that arrives during the next poll
+		// look simulates a poll that takes a millisecond. It returns the pause that follows, and the wait that the poll announced.
 		look := func(tasks int) (pause, waitFor time.Duration) {
 			waitFor = *p.waitFor()
 			begun := time.Now()

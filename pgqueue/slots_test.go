@@ -23,7 +23,7 @@ func TestSlots(t *testing.T) {
 	begun.Add(most)
 	s := newSlots(most, func(*run) {
 		begun.Done()
-		begun.Wait() // until all run at once
+		begun.Wait() // until all run concurrently
 		runtime.Goexit()
 	})
 	for range 3 { // a handler that ends its goroutine costs no slot
@@ -40,7 +40,7 @@ func TestSlots(t *testing.T) {
 	}
 }
 
-// What was claimed ahead waits for a slot, or is withdrawn.
+// A prefetched task waits for a slot, or is withdrawn.
 func TestSlotsAhead(t *testing.T) {
 	t.Parallel()
 	const most, ahead = 3, 20

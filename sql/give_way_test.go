@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// altered is a database in use, with a next release that changes the task table, and a transaction that has read this table.
+// altered returns a database in use, a next release that alters the task table, and an open transaction that has read that table.
 func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
 	t.Helper()
 	loaded, err := load()
@@ -28,7 +28,7 @@ func altered(t *testing.T) (s site, next []migration, reader *pgx.Conn) {
 	return s, nextRelease(t, loaded), reader
 }
 
-// waitBehind waits until a session waits for a lock that another one has, or wants first.
+// waitBehind blocks until waiter waits for a lock that other holds or is queued for.
 func waitBehind(t *testing.T, look, waiter, other *pgx.Conn) {
 	t.Helper()
 	behind := fmt.Sprintf("select %d = any (pg_blocking_pids(%d)) from pg_sleep(0.005)", other.PgConn().PID(), waiter.PgConn().PID())
@@ -36,7 +36,7 @@ func waitBehind(t *testing.T, look, waiter, other *pgx.Conn) {
 	}
 }
 
-// wantBlamed looks for all that one needs to know of a session that is in the way.
+// wantBlamed checks that text identifies the blocking session.
 func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
 	t.Helper()
 	pid := reader.PgConn().PID()
@@ -53,8 +53,8 @@ func wantBlamed(t *testing.T, text string, reader *pgx.Conn) {
 	}
 }
 
-// An upgrade changes the table of tasks while tasks are enqueued, and beside a transaction that never ends: no enqueue waits until that has
-// ended, and then the upgrade goes through.
+// An upgrade alters the task table while tasks are enqueued and a long transaction is open. No enqueue has to wait for that transaction,
+// and the upgrade succeeds once it ends.
 func TestU1_MigrateGivesWay(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -88,7 +88,7 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 			waitBehind(t, look, producer, migrator)
 		}
 	}
-	for range 2 { // tries
+	for range 2 { // attempts of the migration
 		select {
 		case text := <-notes:
 			wantBlamed(t, text, reader)
@@ -112,14 +112,15 @@ func TestU1_MigrateGivesWay(t *testing.T) {
 	}
 }
 
-// A transaction that locks two tables in another order than the migration makes a deadlock with it. The migration begins anew when that ends its try.
+// A transaction that locks two tables in a different order than the migration deadlocks with it. If the server aborts the migration, it
+// starts over.
 func TestMigrateAfterDeadlock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s, next, reader := altered(t)
 	execute(t, reader, "commit")
 	other := s.as("postgres").connect(t)
-	execute(t, other, "set deadlock_timeout = '1h'; begin; lock table pgqueue.lease") // so it is not the one that the server ends
+	execute(t, other, "set deadlock_timeout = '1h'; begin; lock table pgqueue.lease") // so that the server aborts the migration instead
 	migrator := s.connect(t)
 	var migration errgroup.Group
 	migration.Go(func() error { return migrateTo(t.Context(), migrator, next, func(string) {}) })
@@ -130,7 +131,7 @@ func TestMigrateAfterDeadlock(t *testing.T) {
 	}
 }
 
-// Whoever gives a migration a limit learns why it was not enough.
+// A migration that is cancelled reports what blocked it.
 func TestMigrateGivesUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -144,7 +145,7 @@ func TestMigrateGivesUp(t *testing.T) {
 	wantBlamed(t, err.Error(), reader)
 }
 
-// The scripts have no time to try again, and say who is in the way. So does an uninstallation, which goes on when that has ended.
+// The scripts cannot retry, so they report the blocking session. Uninstall reports it too, and continues once it has ended.
 func TestScriptsGiveWay(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -185,7 +186,7 @@ func TestExtensionUpdateGivesWay(t *testing.T) {
 	}
 }
 
-// A forgotten prepared transaction is no session that pg_stat_activity would show.
+// A forgotten prepared transaction does not appear in pg_stat_activity.
 func TestPreparedTransactionInTheWay(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

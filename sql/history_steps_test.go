@@ -45,7 +45,7 @@ func TestHistorySuspendedTasks(t *testing.T) {
 		execute(t, conn, endSleeps)
 		run(current, "late ship, sleep ship, timeout ship, ")
 
-		// Schema 13 does not know stored errors, and must not take one for a result.
+		// Schema 13 has no stored errors, and must not mistake one for a result.
 		execute(t, conn, `select pgqueue.enqueue('order', '"fallback"', active_key => 'fallback')`)
 		run(current, "fallback card, fallback charge, ")
 		execute(t, conn, endSleeps)

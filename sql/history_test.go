@@ -125,7 +125,7 @@ func TestHistoryUpgrade(t *testing.T) {
 				if version == legacyVersion {
 					wantLegacyBehavior(t, conn)
 				}
-				execute(t, conn, "select pgqueue.resume_queue('paused'), pgqueue.revoke_grants('tenant')") // or doctor warns
+				execute(t, conn, "select pgqueue.resume_queue('paused'), pgqueue.revoke_grants('tenant')") // otherwise doctor warns
 				failed := value[string](t, conn, "select id::text from pgqueue.task where name = 'failed'")
 				for _, line := range []string{"migrate", "enqueue old", "work --exec true --drain", "stats", "tasks", "task " + failed, "retry " + failed,
 					"workers", "windows", "reap", "prune --failed-retention 30d", "doctor"} {
@@ -157,7 +157,7 @@ func (s site) installRelease(t testing.TB, program string, version int, way stri
 	}
 }
 
-// upgradeRelease returns what the operator is told.
+// upgradeRelease upgrades the database and returns the output that the operator sees.
 func (s site) upgradeRelease(t testing.TB, program string, version int, way string) string {
 	t.Helper()
 	if way == "migrate" {

@@ -15,7 +15,8 @@ const releasedFile = "released.txt"
 
 var update = flag.Bool("update", false, "note the migrations as released")
 
-// A released migration has been run, and functions reach a database only by a migration: neither changes without a new number.
+// Databases have already run a released migration, and functions are installed only by migrations, so changing either needs a new migration
+// number.
 func TestReleased(t *testing.T) {
 	loaded, err := load()
 	if err != nil {
@@ -70,7 +71,7 @@ func releaseLine(m migration) string {
 	return strings.Join(fields, " ")
 }
 
-// noteReleased keeps the lines that are there.
+// noteReleased appends lines for new migrations, and keeps the existing ones.
 func noteReleased(text string, loaded []migration) string {
 	noted := len(releasedLines(text))
 	if noted >= len(loaded) {
@@ -102,7 +103,7 @@ func releaseProblems(text string, loaded []migration) []string {
 			problems = append(problems, fmt.Sprintf("released migration %s: its number has %s", line[0], loaded[i].name))
 		case line[1] != digest(loaded[i].source):
 			problems = append(problems, fmt.Sprintf("%s was changed after its release: undo that, and write a new migration", line[0]))
-		// A migration that a newer one has relieved of the functions installs none any more.
+		// A migration no longer installs functions once a newer one does.
 		case loaded[i].functions != "" && (len(line) < 3 || line[2] != digest(loaded[i].functions)):
 			problems = append(problems, fmt.Sprintf("functions/ was changed after the release of %s: add a migration %03d_functions.sql with the line %s",
 				line[0], len(loaded)+1, functionsHere))
@@ -125,7 +126,7 @@ func TestReleaseProblems(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		loaded []migration
-		want   string // of the one problem; "" for none
+		want   string // part of the only problem, or "" for none
 	}{
 		"unchanged":                      {[]migration{tables, functions}, ""},
 		"new table":                      {[]migration{tables, functions, {name: "003_more.sql", source: "x"}}, ""},

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// R1: a restore without ACLs leaves every function open to everybody who may use the schema. Whatever gives the roles their rights again, no producer
-// can make itself an admin, and renew_grants brings back the rights that there were.
+// R1: a restore without ACLs leaves every function executable by any role that can use the schema. However privileges are then restored, no
+// producer can make itself an admin, and renew_grants restores the original privileges.
 func TestR1_RestoreWithoutACLs(t *testing.T) {
 	slow.Test(t)
 	s := newDatabase(t)

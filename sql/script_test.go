@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// must takes the text of a script.
+// must returns a function that unwraps a script's text, or fails the test.
 func must(t testing.TB) func(text string, err error) string {
 	t.Helper()
 	return func(text string, err error) string {
@@ -50,7 +50,7 @@ func differ(t testing.TB, what, got, want string) {
 	t.Errorf("%s: the dumps differ:\n%.3000s", what, b.String())
 }
 
-// Whoever installs in whatever way, as an ordinary role: the dump of the database is the same.
+// Every installation method, run as an ordinary role, gives the same database dump.
 func TestEveryWayMakesTheSameSchema(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -112,7 +112,7 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 	}
 }
 
-// A script says what is wrong, once, and what to do.
+// A script that cannot run reports the problem and the fix, once.
 func TestScriptsRefuse(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -168,7 +168,7 @@ func TestScriptsRefuse(t *testing.T) {
 	}
 }
 
-// After a failure in the middle nothing is half installed, also where psql has no -1 and goes on after an error.
+// A failure midway leaves nothing half installed, even if psql runs without -1 and continues after an error.
 func TestScriptFailsAsAWhole(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -187,7 +187,7 @@ func TestScriptFailsAsAWhole(t *testing.T) {
 	}
 }
 
-// The settings of a transaction that goes on after the script are as they were.
+// A script leaves the settings of the surrounding transaction unchanged.
 func TestScriptsKeepSettings(t *testing.T) {
 	slow.Test(t)
 	s := newDatabase(t)

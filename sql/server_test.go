@@ -32,8 +32,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// local is a server of this machine's own programs, for what needs pg_dump of the server's version and a server that finds extensions
-// where a test may put them.
+// local is a server that runs from the local binaries. It serves tests that need a matching pg_dump, or a writable extension directory.
 var local localServer
 
 type localServer struct {
@@ -41,7 +40,7 @@ type localServer struct {
 	err       error
 	dir       string
 	programs  devserver.Programs
-	extension string // the folder of the extensions
+	extension string // the extension directory
 	server    *devserver.Server
 	databases atomic.Int64
 }
@@ -86,8 +85,8 @@ func (l *localServer) start(ctx context.Context) error {
 	return err
 }
 
-// relocate makes an installation of links but for the server's program, which looks for everything else relative to its own place, and
-// for the folder of the extensions.
+// relocate mirrors the installation with symlinks. It copies the server binary, which finds all other files relative to its own path, and
+// creates a real extension directory.
 func (l *localServer) relocate(ctx context.Context, installed devserver.Programs) error {
 	place := map[string]string{}
 	for _, name := range []string{"bindir", "sharedir", "pkglibdir"} {
@@ -113,7 +112,7 @@ func (l *localServer) relocate(ctx context.Context, installed devserver.Programs
 	)
 }
 
-// linkAll makes a folder of links to all that is in another, but for one name.
+// linkAll creates a directory with a symlink to each entry of another, with one exception.
 func linkAll(from, to, except string) error {
 	entries, err := os.ReadDir(from)
 	if err := errors.Join(err, os.MkdirAll(to, 0o755)); err != nil {
@@ -144,13 +143,13 @@ func copyFile(from, to string) error {
 	return errors.Join(err, target.Close())
 }
 
-// site is a database of a test, and a role to work as.
+// site is a test's database and the role to connect as.
 type site struct {
 	*localServer
 	name, role string
 }
 
-// newDatabase makes an empty database that belongs to an ordinary role, and works as that role.
+// newDatabase creates an empty database that an ordinary role owns, and connects as that role.
 func newDatabase(t testing.TB) site {
 	t.Helper()
 	l := local.use(t)
@@ -199,7 +198,7 @@ func (s site) run(t testing.TB, stdin, program string, args ...string) (stdout, 
 	return out.String(), errs.String(), err
 }
 
-// psql runs a script that must succeed without a word.
+// psql runs a script that must succeed without output.
 func (s site) psql(t testing.TB, script string, args ...string) {
 	t.Helper()
 	stdout, stderr, err := s.run(t, script, "psql", append([]string{"-Xq", "-v", "ON_ERROR_STOP=1"}, args...)...)
@@ -208,7 +207,7 @@ func (s site) psql(t testing.TB, script string, args ...string) {
 	}
 }
 
-// dump returns what pg_dump writes, without comments and what is new each time.
+// dump returns the output of pg_dump, without comments and lines that differ between runs.
 func (s site) dump(t testing.TB, args ...string) string {
 	t.Helper()
 	stdout, stderr, err := s.run(t, "", "pg_dump", args...)

@@ -17,7 +17,7 @@ import (
 func TestServerCheck(t *testing.T) {
 	for name, test := range map[string]struct {
 		server server
-		want   string // "" for a server that will do
+		want   string // "" for a supported server
 	}{
 		"oldest":       {server{number: 140000, version: "14.0", encoding: "UTF8"}, ""},
 		"newer":        {server{number: 190001, version: "19.1", encoding: "UTF8"}, ""},
@@ -39,7 +39,7 @@ func TestServerCheck(t *testing.T) {
 	}
 }
 
-// A mistake in a migration is found by its line in the file that people edit.
+// An error in a migration is reported with its line number in the source file.
 func TestExplain(t *testing.T) {
 	text := pinned + "-- head\ncreate table a ();\ncreate index on b (c);\n"
 	failed := migrate.MigrationPgError{

@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// runTern does what "tern migrate" does in the folder of TernFiles. docs/migration-tools.md runs the real command.
+// runTern does what "tern migrate" does in the directory of TernFiles. docs/migration-tools.md runs the real command.
 func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 	files, err := ternFiles(loaded)
 	if err != nil {

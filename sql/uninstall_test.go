@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// Nothing that an installation made, or that its functions granted, stays in the database.
+// Uninstall removes everything that the installation created or that its functions granted.
 func TestUninstall(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestUninstall(t *testing.T) {
 	}
 }
 
-// What others have built on the queue does not go with it.
+// Uninstall does not drop other objects that depend on the queue.
 func TestUninstallRefuses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -57,7 +57,7 @@ func TestUninstallRefuses(t *testing.T) {
 		if _, err := Uninstall(t.Context(), conn, nil); err == nil || !strings.Contains(err.Error(), "depend on pgqueue: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", create, err, want)
 		}
-		execute(t, conn, "select from pgqueue.task_view") // is there still
+		execute(t, conn, "select from pgqueue.task_view") // still exists
 		kind, _, _ := strings.Cut(create, " mine")
 		execute(t, conn, "drop "+kind+" public.mine")
 	}
@@ -73,7 +73,7 @@ func TestUninstallRefuses(t *testing.T) {
 	}
 }
 
-// The foreign server of docs/isolation.md goes too, if the role may drop it.
+// Uninstall also drops the foreign server from docs/isolation.md, if the role may drop it.
 func TestUninstallLoopback(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// nextRelease adds a table, a column and a function, and changes one.
+// nextRelease adds a table, a column and a function, and changes a function.
 func nextRelease(t testing.TB, loaded []migration) []migration {
 	t.Helper()
 	next := slices.Clone(loaded)
@@ -31,7 +31,7 @@ alter table pgqueue.task add column made_up integer;`
 		migration{name: fmt.Sprintf("%03d_next_functions.sql", len(loaded)+2), source: functionsHere, text: pinned + functions, functions: functions})
 }
 
-// The next release reaches a database in use by three ways, and makes the same of it: rows and R1, the rights of roles, included.
+// All three ways to upgrade a database in use give the same result, including rows and role privileges (R1).
 func TestEveryWayUpgradesTheSame(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()
@@ -97,7 +97,7 @@ func TestEveryWayUpgradesTheSame(t *testing.T) {
 	})
 }
 
-// Migrate holds to the same rule: the functions of two owners could not call each other.
+// Migrate follows the same rule, because functions with different owners could not call each other.
 func TestMigrateByAnother(t *testing.T) {
 	slow.Test(t)
 	loaded, err := load()

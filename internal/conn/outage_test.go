@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// L16: however many calls notice an outage of 17 s, it is three lines. In a long one the lines become rare, and a connection that comes and
-// goes all the time does not fill the log either.
+// L16: an outage of 17 s logs three lines, however many calls notice it. A long outage logs less and less often, and a flapping connection
+// does not fill the log either.
 func TestL16_LinesOfAnOutage(t *testing.T) {
 	for name, c := range map[string]struct {
 		away, between time.Duration
@@ -35,7 +35,7 @@ func TestL16_LinesOfAnOutage(t *testing.T) {
 						for range 3 {
 							outage.Fail(begun, errors.New("refused"))
 						}
-						outage.Succeed(hanging) // it was answered before the first failed
+						outage.Succeed(hanging) // its response predates the first failure
 					}
 					outage.Succeed(time.Now())
 					outage.Fail(hanging, errors.New("timeout"))

@@ -142,7 +142,7 @@ func TestErrorThatCannotBeRestored(t *testing.T) {
 	}
 }
 
-// E11
+// E11: a result that cannot be stored ends the task.
 func TestUnstorableResultEndsTheTask(t *testing.T) {
 	for want, result := range map[string]any{
 		"at most 1048576": make([]int, 400_000), `\u0000`: "a\x00", "unsupported type": func() {}, "cannot be read back": time.Second,
@@ -169,7 +169,7 @@ func TestUnstorableResultEndsTheTask(t *testing.T) {
 	}
 }
 
-// E10
+// E10: a failure takes precedence over a suspension.
 func TestFailureWinsOverSuspension(t *testing.T) {
 	for i, c := range []struct {
 		outcome func(suspended error) error
@@ -222,7 +222,7 @@ func TestCrash(t *testing.T) {
 	}
 	s.finish("SUCCESSFUL in 2: card invoice invoice")
 
-	// A result that was not stored is no reason for the fallback.
+	// A result that was lost before it was stored must not trigger the fallback.
 	s = newScript(t, nil, handler, pgqueue.WithMaxAttempts(1))
 	if o := s.Crash("card"); o.Status != pgqueue.Lost || len(s.calls) != 1 {
 		t.Errorf("%+v after %q", o, s.calls)

@@ -83,7 +83,7 @@ func TestDatabaseIsDropped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		name = conn.Config().Database // and the test forgets the session
+		name = conn.Config().Database // the test deliberately leaves the session open
 	})
 	if n := value[int](t, New(t), "select count(*) from pg_database where datname = $1", name); name == "" || n != 0 {
 		t.Errorf("the database %q is still there", name)

@@ -51,7 +51,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A task that a test makes by hand can do all that a handler asks of it.
+// A task that a test constructs directly supports every call that a handler makes.
 func TestTaskByHand(t *testing.T) {
 	t.Parallel()
 	task := &pgqueue.Task[order]{Args: order{1}}
@@ -151,7 +151,7 @@ func (f *failing) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// failure returns the words with which a test would end.
+// failure returns the message with which test fails.
 func failure(t *testing.T, test func(t testing.TB)) string {
 	t.Helper()
 	f := &failing{TB: t}

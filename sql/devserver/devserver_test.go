@@ -20,7 +20,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// helperEnv makes the test binary play a program that uses the package.
+// helperEnv makes the test binary act as an application that uses the package.
 const helperEnv = "PGQUEUE_DEVSERVER_HELPER"
 
 func TestMain(m *testing.M) {
@@ -190,7 +190,7 @@ func TestKilledOwnerLeavesNoServer(t *testing.T) {
 	}
 	killHelper(t, cmd)
 	waitGone(t, pid)
-	// The folder is left, and the next start there removes it.
+	// The directory remains, and the next start there removes it.
 	s, err := StartTemporary(t.Context(), Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
@@ -305,7 +305,7 @@ func TestOpenRecovers(t *testing.T) {
 
 func TestOpenConcurrently(t *testing.T) {
 	slow.Test(t)
-	// Odd names must survive URL, shell and settings; a path too long for a socket moves the socket only.
+	// Unusual names must survive quoting in URLs, the shell and settings. A path that is too long for a socket moves only the socket.
 	for _, name := range []string{"it's `\"a\"` $HOME b+c", "a, b", strings.Repeat("d", 90)} {
 		dir := filepath.Join(sharedDir(t), name)
 		var group sync.WaitGroup

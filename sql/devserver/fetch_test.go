@@ -30,7 +30,7 @@ import (
 type repository struct {
 	archives map[string][]byte
 	requests atomic.Int64
-	half     chan struct{} // unless it is nil, an answer stops in the middle and says so here
+	half     chan struct{} // if set, a response stalls halfway and signals here
 }
 
 func (r *repository) ServeHTTP(w http.ResponseWriter, request *http.Request) {
@@ -75,8 +75,8 @@ func archiveOf(t *testing.T, folder string) []byte {
 	return archive.Bytes()
 }
 
-// trusting builds this test with a library that knows the checksums of the repository's archives, which it fills: what a test packs can
-// not have the checksum of the real archive.
+// trusting fills the repository with archives, and builds this test against a library that has their checksums. The real checksums cannot
+// match archives that a test creates.
 func trusting(t *testing.T, r *repository) (test string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -151,7 +151,7 @@ func TestFetch(t *testing.T) {
 	r.half = nil
 	r.requests.Store(0)
 
-	// As go test ./... does it: several processes find nothing at the same time.
+	// As in go test ./..., several processes start concurrently with an empty cache.
 	const processes = 5
 	var found, said [processes]strings.Builder
 	var group sync.WaitGroup
@@ -186,7 +186,7 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// The checksums are those of the real archives here.
+// This test uses the real checksums, which its archives do not match.
 func TestFetchFails(t *testing.T) {
 	slow.Test(t)
 	r := &repository{}
@@ -194,7 +194,7 @@ func TestFetchFails(t *testing.T) {
 	for address, want := range map[string]string{url: "SHA-256 mismatch", "http://127.0.0.1:1": "connection refused"} {
 		t.Setenv(name, address)
 		dir := sharedDir(t)
-		for range 2 { // the first try leaves nothing that the second one takes for the programs
+		for range 2 { // the first try must leave nothing that the second mistakes for the binaries
 			if found, err := fetchInto(t.Context(), dir); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, %v; want %s", address, found, err, want)
 			}

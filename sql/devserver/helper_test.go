@@ -37,7 +37,7 @@ func helperCommand(t *testing.T, role string, env ...string) *exec.Cmd {
 	return cmd
 }
 
-// startHelper starts a helper that prints its server's process id and folder, and waits for that line.
+// startHelper starts a helper that prints its server's process ID and directory, and waits for that line.
 func startHelper(t *testing.T, role string, env ...string) (cmd *exec.Cmd, pid int, dir string) {
 	t.Helper()
 	cmd = helperCommand(t, role, env...)
@@ -74,7 +74,7 @@ func waitGone(t *testing.T, pid int) {
 	}
 }
 
-// alive counts a process that ended and that nobody has waited for as gone.
+// alive reports whether a process is running. A zombie counts as gone.
 func alive(pid int) bool {
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	if err != nil { // the process is gone, or the system has no /proc
@@ -110,7 +110,7 @@ func openQueryClose(dir string) error {
 	return errors.Join(err, h.Close())
 }
 
-// sharedDir is a folder that the server's account may enter, which t.TempDir is not when we are root.
+// sharedDir returns a directory that the server's account can access. When the test runs as root, t.TempDir is not one.
 func sharedDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "devserver-test-")

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// fakePrograms makes a folder whose programs print a version.
+// fakePrograms creates a directory of executables that print a version.
 func fakePrograms(t *testing.T, dir, version string, names ...string) string {
 	t.Helper()
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -59,7 +59,7 @@ func TestFindPrograms(t *testing.T) {
 	} {
 		got, err := test.search.find(t.Context())
 		if resolved, e := filepath.EvalSymlinks(test.want.Dir); e == nil && got.Dir == resolved {
-			got.Dir = test.want.Dir // the temporary folder itself may be behind a link
+			got.Dir = test.want.Dir // the temporary directory may be behind a symlink
 		}
 		if err != nil || got != test.want {
 			t.Errorf("%s: %+v, %v", name, got, err)

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate})
 }
 
-// small is a demo of the shipped deliveries that ends soon.
+// small returns the options for a short demo of the embedded deliveries.
 func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 	t.Helper()
 	self, err := os.Executable()
@@ -45,7 +45,7 @@ func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 	}
 }
 
-// wantNobody checks that all processes of the demo have left the database.
+// wantNobody checks that all of the demo's processes have disconnected.
 func wantNobody(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	conn := db.Conn(t)
@@ -94,7 +94,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A check that cannot fail is none: each of these must be found.
+// Each of these corruptions must fail the demo's final check.
 func TestCheckFinds(t *testing.T) {
 	slow.Test(t)
 	const first = "(select namespace, id from pgqueue.task where namespace = $1 order by id limit 1)"

@@ -115,7 +115,7 @@ func TestReadNDJSON(t *testing.T) {
 	}
 }
 
-// The deliveries that come with the program must have all that the demo shows.
+// The embedded deliveries must include every case that the demo shows.
 func TestWebhooks(t *testing.T) {
 	in, err := choose(Options{}, nil)
 	if err != nil {

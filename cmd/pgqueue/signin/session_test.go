@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A session ends when it is idle for too long, and after its longest time however busy it is.
+// A session ends when it has been idle for too long, and at its maximum age even if it is in use.
 func TestSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := sessions{open: map[string]session{}}
