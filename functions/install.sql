@@ -24,6 +24,7 @@
 -- common
 {{ template "common/_now.sql" . }}
 {{ template "common/_later.sql" . }}
+{{ template "common/_lane.sql" . }}
 {{ template "common/_nominal.sql" . }}
 {{ template "common/_new_id.sql" . }}
 {{ template "common/_first_id.sql" . }}
@@ -75,7 +76,6 @@
 {{ template "wait/_check_floors.sql" . }}
 {{ template "wait/_move_floors.sql" . }}
 {{ template "wait/_wake_first.sql" . }}
-{{ template "fairness/_lane.sql" . }}
 {{ template "fairness/_lanes_indexed.sql" . }}
 {{ template "wait/_step_wait.sql" . }}
 {{ template "wait/_let_wait.sql" . }}
@@ -92,6 +92,7 @@
 {{ template "wait/_key_wait.sql" . }}
 {{ template "wait/_member_wait.sql" . }}
 {{ template "wait/_ordered_waits.sql" . }}
+{{ template "wait/_inherit_backoff.sql" . }}
 {{ template "wait/_release_followers.sql" . }}
 {{ template "wait/_set_waits.sql" . }}
 {{ template "wait/_task_wait.sql" . }}
@@ -158,10 +159,13 @@
 {{ template "request/_resolve_keys.sql" . }}
 {{ template "request/_resolve.sql" . }}
 {{ template "request/_resolve_all.sql" . }}
+{{ template "request/_create_tasks.sql" . }}
 
 -- type
 {{ template "type/_selector.sql" . }}
+{{ template "type/_check_on_failure.sql" . }}
 {{ template "type/declare_task.sql" . }}
+{{ template "type/list_failure_types.sql" . }}
 {{ template "type/adopt_pending.sql" . }}
 
 -- group
@@ -207,7 +211,15 @@
 {{ template "outcome/set_progress.sql" . }}
 {{ template "outcome/_deleted.sql" . }}
 {{ template "outcome/_delete_steps.sql" . }}
+{{ template "outcome/_superseded_failure.sql" . }}
 {{ template "outcome/_end_tasks.sql" . }}
+{{ template "outcome/_step_results.sql" . }}
+{{ template "outcome/_may_have_run.sql" . }}
+{{ template "outcome/_update_failure_records.sql" . }}
+{{ template "outcome/_failure_request.sql" . }}
+{{ template "outcome/_enqueue_failure_tasks.sql" . }}
+{{ template "outcome/_withdraw_failure_task.sql" . }}
+{{ template "outcome/get_failure.sql" . }}
 {{ template "outcome/_revive.sql" . }}
 
 -- enqueue
@@ -245,7 +257,6 @@
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}
 {{ template "batch/_array_length.sql" . }}
-{{ template "batch/_create_tasks.sql" . }}
 {{ template "batch/enqueue_arrays.sql" . }}
 {{ template "batch/enqueue_many.sql" . }}
 {{ template "batch/_batch_size_error.sql" . }}
@@ -329,6 +340,7 @@
 {{ template "task/list_causes.sql" . }}
 {{ template "task/list_errors.sql" . }}
 {{ template "task/list_tasks.sql" . }}
+{{ template "task/list_failure_links.sql" . }}
 {{ template "task/list_attempts.sql" . }}
 {{ template "task/_force_cancel.sql" . }}
 {{ template "task/cancel.sql" . }}
@@ -447,6 +459,8 @@
 {{ template "diagnose/_diagnose_dead_rows.sql" . }}
 {{ template "diagnose/_each_found.sql" . }}
 {{ template "diagnose/_diagnose_failures.sql" . }}
+{{ template "diagnose/_diagnose_failure_tasks.sql" . }}
+{{ template "diagnose/_diagnose_failing_keys.sql" . }}
 {{ template "diagnose/_diagnose_groups.sql" . }}
 {{ template "diagnose/_diagnose_crashes.sql" . }}
 {{ template "diagnose/_stuck_handlers.sql" . }}

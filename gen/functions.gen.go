@@ -354,7 +354,7 @@ type ErrorCause struct {
 	Example string
 	// The number of tasks that wait for another attempt.
 	Retrying int64
-	// The number of FAILED and LOST tasks.
+	// The number of FAILED and LOST tasks, and of those that were superseded after a failed attempt.
 	Failed int64
 	// The earliest of the tasks' last failures.
 	FirstAt time.Time
@@ -429,6 +429,53 @@ const failureColumns = "r.task_id, r.result, r.status, r.run_after"
 func failureTargets(r *Failure) []any {
 	return []any{
 		(*[16]byte)(&r.TaskID), &r.Result, (*label)(&r.Status), &r.RunAfter,
+	}
+}
+
+// FailureLink is a row of pgqueue.failure_link.
+//
+// The failure task of a task, and the task that it is the failure task of.
+type FailureLink struct {
+	// The task ID.
+	TaskID uuid.UUID
+	// The failure task that was enqueued when this task ended; null if none.
+	FailureTaskID *uuid.UUID
+	// That task's state; null if it was pruned.
+	FailureTaskStatus TaskStatus
+	// True if that task has started or ended, so that retry needs ignore_failure_task.
+	FailureTaskStarted bool
+	// If this is a failure task, the task that it was enqueued for.
+	FailedTaskID *uuid.UUID
+	// True if that task has been retried, so that this one cannot run again.
+	Outdated bool
+}
+
+const failureLinkColumns = "r.task_id, r.failure_task_id, r.failure_task_status, r.failure_task_started, r.failed_task_id, r.outdated"
+
+func failureLinkTargets(r *FailureLink) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), nullUUID{&r.FailureTaskID}, (*label)(&r.FailureTaskStatus), &r.FailureTaskStarted,
+		nullUUID{&r.FailedTaskID}, &r.Outdated,
+	}
+}
+
+// FailureType is a row of pgqueue.failure_type.
+//
+// A task type and the type of its failure tasks.
+type FailureType struct {
+	// The task type.
+	TaskName string
+	// The type of its failure tasks.
+	OnFailure string
+	// Whether DISCARDED tasks get a failure task too.
+	OnFailureDiscarded bool
+}
+
+const failureTypeColumns = "r.task_name, r.on_failure, r.on_failure_discarded"
+
+func failureTypeTargets(r *FailureType) []any {
+	return []any{
+		&r.TaskName, &r.OnFailure, &r.OnFailureDiscarded,
 	}
 }
 
@@ -1112,6 +1159,46 @@ func taskExplanationTargets(r *TaskExplanation) []any {
 	}
 }
 
+// TaskFailure is a row of pgqueue.task_failure.
+//
+// How the task ended that a failure task was enqueued for.
+type TaskFailure struct {
+	// The failed task. It may have been pruned.
+	FailedTaskID uuid.UUID
+	// Its type.
+	TaskName string
+	// Its queue.
+	Queue string
+	// FAILED, LOST or DISCARDED.
+	Status TaskStatus
+	// The number of attempts that it used.
+	Attempt int
+	// When it ended.
+	FailedAt time.Time
+	// The error of the attempt that ended it, or why it was discarded.
+	Error *string
+	// The error class, if the worker reported one.
+	ErrorType *string
+	// The stack trace, if the worker reported one.
+	ErrorTrace *string
+	// The last value given to set_progress.
+	Progress json.RawMessage
+	// An object that maps the name of each step, sleep and wait to its kind, state and result.
+	Steps json.RawMessage
+	// The basis of its steps' idempotency keys; see get_checkpoint.
+	Generation uuid.UUID
+}
+
+const taskFailureColumns = "r.failed_task_id, r.task_name, r.queue, r.status, r.attempt, r.failed_at, r.error, r.error_type, r.error_trace, " +
+	"r.progress, r.steps, r.generation"
+
+func taskFailureTargets(r *TaskFailure) []any {
+	return []any{
+		(*[16]byte)(&r.FailedTaskID), &r.TaskName, &r.Queue, &r.Status, &r.Attempt, &r.FailedAt, &r.Error, &r.ErrorType,
+		&r.ErrorTrace, (*[]byte)(&r.Progress), (*[]byte)(&r.Steps), (*[16]byte)(&r.Generation),
+	}
+}
+
 // TaskPage is a row of pgqueue.task_page.
 //
 // A page of find_tasks results.
@@ -1474,7 +1561,7 @@ type AdoptPendingParams struct {
 //
 // Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest
 // gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no
-// key. Tasks that have a key are skipped, so it is safe to repeat. namespace: default 'default'.
+// key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. namespace: default 'default'.
 //
 // Errors: 22023 the type has no active_key_selector.
 func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption, error) {
@@ -1765,7 +1852,7 @@ type CompleteParams struct {
 // with the task.
 //
 // Returns OK, or LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker can still complete a
-// LOST task until it is retried. Errors: 22023 result too large.
+// LOST task until it is retried, unless it has a failure task. Errors: 22023 result too large.
 func Complete(ctx context.Context, db DB, p CompleteParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -1952,24 +2039,26 @@ func DeclareScope(ctx context.Context, db DB, p DeclareScopeParams) error {
 type DeclareTaskParams struct {
 	TaskName string
 
-	Queue             *string
-	Priority          *int
-	MaxAttempts       *int
-	Backoff           *time.Duration
-	MaxBackoff        *time.Duration
-	Timeout           *time.Duration
-	Lease             *time.Duration
-	ActiveKeyRequired *bool
-	ActiveKeySelector *string
-	WindowKeyRequired *bool
-	WindowKeySelector *string
-	WindowLength      *time.Duration
-	MaxPayloadBytes   *int
-	ResourceKeys      []string
-	OnDuplicate       *string
-	Namespace         *string
-	KeepLimits        *bool
-	FairnessKey       *string
+	Queue              *string
+	Priority           *int
+	MaxAttempts        *int
+	Backoff            *time.Duration
+	MaxBackoff         *time.Duration
+	Timeout            *time.Duration
+	Lease              *time.Duration
+	ActiveKeyRequired  *bool
+	ActiveKeySelector  *string
+	WindowKeyRequired  *bool
+	WindowKeySelector  *string
+	WindowLength       *time.Duration
+	MaxPayloadBytes    *int
+	ResourceKeys       []string
+	OnDuplicate        *string
+	Namespace          *string
+	KeepLimits         *bool
+	FairnessKey        *string
+	OnFailure          *string
+	OnFailureDiscarded *bool
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -1995,11 +2084,16 @@ type DeclareTaskParams struct {
 // fairness_key: the key of tasks that are enqueued without one, written like an element of resource_keys. A path must select
 // exactly one value.
 //
+// on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST.
+// It applies to existing tasks too. That failure task gets the same payload and metadata, and no active or window key; see
+// get_failure. If this call omits on_failure, the stored one is kept; ” removes it. on_failure_discarded: with on_failure,
+// also enqueue it for DISCARDED tasks, except superseded ones; default false.
+//
 // keep_limits: if true, keep the stored resource_keys, fairness_key and max_payload_bytes when this call omits them; default
 // false.
 //
-// Errors: 22023 and 22004 bad argument or selector, PQ006 bad fairness key, PQ007 bad window, PQ009 active_key_selector changed
-// while pending tasks have keys from the old one.
+// Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad
+// fairness key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2021,6 +2115,8 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "keep_limits", "boolean", p.KeepLimits)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "on_failure", "text", p.OnFailure)
+	optional(&a, "on_failure_discarded", "boolean", p.OnFailureDiscarded)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
@@ -2573,15 +2669,16 @@ type FailParams struct {
 //
 // Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or
 // its exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard =>
-// true, or after a cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY.
+// true, or after a cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY, and
+// the follower waits for the backoff. If the task ends, its type's on_failure is enqueued.
 //
 // error, error_trace: stored with the attempt, each truncated to 65,536 characters. error_type: the error class, such as
 // 'TimeoutError', truncated to 200 characters; default none. lease_number: from claim. wait: if false, do not wait for a
 // transaction that has locked the task, such as a stuck handler's; default true.
 //
 // Returns the new status, or result = LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker
-// can still report an error for a LOST task, which then becomes FAILED and is not retried. Errors: 22023 negative retry_after,
-// 55P03 the task is locked and wait is false.
+// can still report an error for a LOST task, which then becomes FAILED and is not retried, unless it has a failure task.
+// Errors: 22023 negative retry_after, 55P03 the task is locked and wait is false.
 func Fail(ctx context.Context, db DB, p FailParams) (Failure, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2782,6 +2879,27 @@ func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheck
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "errors", "boolean", p.Errors)
 	return one(ctx, db, taskCheckpointColumns, "pgqueue.get_checkpoint", &a, taskCheckpointTargets)
+}
+
+// GetFailureParams are the arguments of pgqueue.get_failure. What is nil is left out and takes the function's default.
+type GetFailureParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// GetFailure calls pgqueue.get_failure.
+//
+// Returns what a failure task is for: the failed task's ID, status, error, progress and steps. They are kept as long as the
+// failure task, even if the failed task is pruned. The failed task's payload and metadata are the failure task's own. Returns
+// no row for any other task; see on_failure in declare_task.
+//
+// task_id: the failure task. namespace: default 'default'.
+func GetFailure(ctx context.Context, db DB, p GetFailureParams) ([]TaskFailure, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskFailureColumns, "pgqueue.get_failure", &a, taskFailureTargets)
 }
 
 // GetResultParams are the arguments of pgqueue.get_result. What is nil is left out and takes the function's default.
@@ -3083,9 +3201,9 @@ type ListCausesParams struct {
 
 // ListCauses calls pgqueue.list_causes.
 //
-// Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. Errors that differ only in IDs,
-// addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to
-// get its tasks.
+// Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded
+// after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status
+// codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
 //
 // since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any.
 // max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many
@@ -3142,9 +3260,9 @@ type ListErrorsParams struct {
 
 // ListErrors calls pgqueue.list_errors.
 //
-// Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers up to 10,000
-// tasks, preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to
-// get its tasks.
+// Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was
+// superseded after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more
+// precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
 //
 // since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace:
 // default 'default'.
@@ -3155,6 +3273,41 @@ func ListErrors(ctx context.Context, db DB, p ListErrorsParams) ([]ErrorGroup, e
 	optional(&a, "queue", "text", p.Queue)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, errorGroupColumns, "pgqueue.list_errors", &a, errorGroupTargets)
+}
+
+// ListFailureLinksParams are the arguments of pgqueue.list_failure_links. What is nil is left out and takes the function's
+// default.
+type ListFailureLinksParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ListFailureLinks calls pgqueue.list_failure_links.
+//
+// Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or
+// discard many tasks. namespace: default 'default'.
+func ListFailureLinks(ctx context.Context, db DB, p ListFailureLinksParams) ([]FailureLink, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, failureLinkColumns, "pgqueue.list_failure_links", &a, failureLinkTargets)
+}
+
+// ListFailureTypesParams are the arguments of pgqueue.list_failure_types. What is nil is left out and takes the function's
+// default.
+type ListFailureTypesParams struct {
+	Namespace *string
+}
+
+// ListFailureTypes calls pgqueue.list_failure_types.
+//
+// Lists the task types that declare on_failure, by name. A worker can check with it that the failure tasks it relies on are
+// declared. namespace: default 'default'.
+func ListFailureTypes(ctx context.Context, db DB, p ListFailureTypesParams) ([]FailureType, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, failureTypeColumns, "pgqueue.list_failure_types", &a, failureTypeTargets)
 }
 
 // ListFairnessKeysParams are the arguments of pgqueue.list_fairness_keys. What is nil is left out and takes the function's
@@ -3947,9 +4100,10 @@ func ResumeSchedule(ctx context.Context, db DB, p ResumeScheduleParams) (time.Ti
 type RetryParams struct {
 	TaskID uuid.UUID
 
-	Namespace     *string
-	IgnoreMembers *bool
-	StartOver     *bool
+	Namespace         *string
+	IgnoreMembers     *bool
+	StartOver         *bool
+	IgnoreFailureTask *bool
 }
 
 // Retry calls pgqueue.retry.
@@ -3961,17 +4115,25 @@ type RetryParams struct {
 // A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
 // the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
 //
+// A task and its failure task never both run: the retry discards a failure task that has not started, and that cannot be
+// retried afterwards.
+//
+// ignore_failure_task: if true, retry the task although its failure task has started or ended, and may have undone its work;
+// default false. A READY failure task is then discarded, but a RUNNING one must end first.
+//
 // ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if
 // true, delete the task's steps, signals and progress, and change its idempotency keys; by default it continues after its saved
 // steps. namespace: default 'default'.
 //
-// Errors: PQ008 unknown task, PQ009 the task is in another state.
+// Errors: PQ008 unknown task, PQ009 the task is in another state, its failure task has started, or it is the failure task of a
+// retried task.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "ignore_members", "boolean", p.IgnoreMembers)
 	optional(&a, "start_over", "boolean", p.StartOver)
+	optional(&a, "ignore_failure_task", "boolean", p.IgnoreFailureTask)
 	return one(ctx, db, retriedColumns, "pgqueue.retry", &a, retriedTargets)
 }
 

@@ -167,7 +167,7 @@ create table pgqueue.error_cause ( -- type
 	example text not null,
 	-- The number of tasks that wait for another attempt.
 	retrying bigint not null,
-	-- The number of FAILED and LOST tasks.
+	-- The number of FAILED and LOST tasks, and of those that were superseded after a failed attempt.
 	failed bigint not null,
 	-- The earliest of the tasks' last failures.
 	first_at timestamptz not null,
@@ -213,6 +213,32 @@ create table pgqueue.failure ( -- type
 	status pgqueue.task_status,
 	-- When a READY task's next attempt is due. Null after LEASE_LOST.
 	run_after timestamptz
+);
+
+-- The failure task of a task, and the task that it is the failure task of.
+create table pgqueue.failure_link ( -- type
+	-- The task ID.
+	task_id uuid not null,
+	-- The failure task that was enqueued when this task ended; null if none.
+	failure_task_id uuid,
+	-- That task's state; null if it was pruned.
+	failure_task_status pgqueue.task_status,
+	-- True if that task has started or ended, so that retry needs ignore_failure_task.
+	failure_task_started boolean not null,
+	-- If this is a failure task, the task that it was enqueued for.
+	failed_task_id uuid,
+	-- True if that task has been retried, so that this one cannot run again.
+	outdated boolean not null
+);
+
+-- A task type and the type of its failure tasks.
+create table pgqueue.failure_type ( -- type
+	-- The task type.
+	task_name text not null,
+	-- The type of its failure tasks.
+	on_failure text not null,
+	-- Whether DISCARDED tasks get a failure task too.
+	on_failure_discarded boolean not null
 );
 
 -- The pending tasks of one fairness key in one queue, see list_fairness_keys. key is null for the tasks without one.
@@ -616,6 +642,34 @@ create table pgqueue.task_explanation ( -- type
 	fairness_key text
 );
 
+-- How the task ended that a failure task was enqueued for.
+create table pgqueue.task_failure ( -- type
+	-- The failed task. It may have been pruned.
+	failed_task_id uuid not null,
+	-- Its type.
+	task_name text not null,
+	-- Its queue.
+	queue text not null,
+	-- FAILED, LOST or DISCARDED.
+	status pgqueue.task_status not null,
+	-- The number of attempts that it used.
+	attempt integer not null,
+	-- When it ended.
+	failed_at timestamptz not null,
+	-- The error of the attempt that ended it, or why it was discarded.
+	error text,
+	-- The error class, if the worker reported one.
+	error_type text,
+	-- The stack trace, if the worker reported one.
+	error_trace text,
+	-- The last value given to set_progress.
+	progress jsonb,
+	-- An object that maps the name of each step, sleep and wait to its kind, state and result.
+	steps jsonb not null,
+	-- The basis of its steps' idempotency keys; see get_checkpoint.
+	generation uuid not null
+);
+
 -- A page of find_tasks results.
 create table pgqueue.task_page ( -- type
 	-- The matching tasks, newest first.
@@ -801,11 +855,11 @@ create table pgqueue.counters ( -- view
 	task_name text,
 	-- Tasks that finished as SUCCESSFUL.
 	successful_total bigint,
-	-- Tasks that finished as FAILED.
+	-- Tasks that finished as FAILED, or were superseded after a failed attempt.
 	failed_total bigint,
 	-- Tasks that finished as LOST.
 	lost_total bigint,
-	-- Pending tasks that were discarded or cancelled.
+	-- Pending tasks that were discarded or cancelled, except those in failed_total.
 	discarded_total bigint,
 	-- Finished tasks that had started. Divide the next two columns by it for means.
 	timed_total bigint,
@@ -840,7 +894,7 @@ create table pgqueue.metrics ( -- view
 	discarded_tasks bigint,
 	-- Tasks that finished in the last minute.
 	settled_last_minute bigint,
-	-- Tasks that became FAILED or LOST in the last minute.
+	-- Tasks that became FAILED or LOST, or were superseded after a failed attempt, in the last minute.
 	failed_last_minute bigint,
 	-- How long the oldest claimable task has been due, or 0. Blocked tasks are excluded, because more workers would not help them.
 	oldest_ready_seconds double precision,
@@ -914,8 +968,8 @@ create table pgqueue.task_view ( -- view
 -- =========================================================================================================================================
 
 -- Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it.
--- Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Tasks that have
--- a key are skipped, so it is safe to repeat. namespace: default 'default'.
+-- Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks
+-- and tasks that have a key are skipped, so it is safe to repeat. namespace: default 'default'.
 create function pgqueue.adopt_pending(task_name text, namespace text default null) returns setof pgqueue.adoption;
 
 -- Moves one batch of finished tasks to the history and adds them to the statistics. No task is deleted, and every function still finds
@@ -1068,7 +1122,9 @@ create function pgqueue.declare_task(
 	on_duplicate text default null,
 	namespace text default null,
 	keep_limits boolean default null,
-	fairness_key text default null
+	fairness_key text default null,
+	on_failure text default null,
+	on_failure_discarded boolean default null
 ) returns void;
 
 -- Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules,
@@ -1231,7 +1287,8 @@ create function pgqueue.explain_task(task_id uuid, namespace text default null) 
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
 -- exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard => true, or after a
--- cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY.
+-- cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY, and the follower waits for the
+-- backoff. If the task ends, its type's on_failure is enqueued.
 create function pgqueue.fail(
 	task_id uuid,
 	lease_number integer,
@@ -1311,6 +1368,11 @@ create function pgqueue.get_checkpoint(
 	errors boolean default null
 ) returns pgqueue.task_checkpoint;
 
+-- Returns what a failure task is for: the failed task's ID, status, error, progress and steps. They are kept as long as the failure task,
+-- even if the failed task is pruned. The failed task's payload and metadata are the failure task's own. Returns no row for any other task;
+-- see on_failure in declare_task.
+create function pgqueue.get_failure(task_id uuid, namespace text default null) returns setof pgqueue.task_failure;
+
 -- Returns a task's status, result and last error, without its payload. Returns no row if the task is unknown, pruned or uncommitted.
 -- Knowing the ID is enough, so a producer whose enqueue was deduplicated can read the result too.
 create function pgqueue.get_result(task_id uuid, namespace text default null) returns setof pgqueue.task_result;
@@ -1374,8 +1436,9 @@ create function pgqueue.list_abandoned_sessions(namespace text default null) ret
 -- Lists a task's unsuccessful attempts, oldest first.
 create function pgqueue.list_attempts(task_id uuid, namespace text default null) returns setof pgqueue.attempt;
 
--- Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. Errors that differ only in IDs, addresses
--- or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
+-- Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded after a failed
+-- attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and
+-- 503 stay apart. Pass a cause to find_tasks to get its tasks.
 create function pgqueue.list_causes(
 	since timestamptz default null,
 	task_name text default null,
@@ -1396,14 +1459,23 @@ create function pgqueue.list_children(
 	namespace text default null
 ) returns setof pgqueue.child_task;
 
--- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. Covers up to 10,000 tasks,
--- preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
+-- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded after a
+-- failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and includes retrying
+-- tasks. Pass an error to find_tasks to get its tasks.
 create function pgqueue.list_errors(
 	since timestamptz default null,
 	task_name text default null,
 	queue text default null,
 	namespace text default null
 ) returns setof pgqueue.error_group;
+
+-- Returns a row for each of these tasks that has a failure task or is one, in input order. Check it before you retry, cancel or discard
+-- many tasks. namespace: default 'default'.
+create function pgqueue.list_failure_links(task_ids uuid[], namespace text default null) returns setof pgqueue.failure_link;
+
+-- Lists the task types that declare on_failure, by name. A worker can check with it that the failure tasks it relies on are declared.
+-- namespace: default 'default'.
+create function pgqueue.list_failure_types(namespace text default null) returns setof pgqueue.failure_type;
 
 -- Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys, the tasks
 -- without one get a row too. The counts are exact, so it reads all pending tasks of the namespace.
@@ -1627,7 +1699,8 @@ create function pgqueue.retry(
 	task_id uuid,
 	namespace text default null,
 	ignore_members boolean default null,
-	start_over boolean default null
+	start_over boolean default null,
+	ignore_failure_task boolean default null
 ) returns pgqueue.retried;
 
 -- Revokes a role's producer, worker, reader and admin grants, and any other privilege it has in schema pgqueue. Remaining grants keep their
@@ -1950,6 +2023,27 @@ create table pgqueue.count_log ( -- table
 	namespace text not null,
 	id uuid not null,
 	tallies pgqueue._tally[] not null
+);
+
+-- One row per failure task (task_id), deleted with it. It has a copy of what get_failure returns, because the failed task may be pruned
+-- first.
+create table pgqueue.failure_record ( -- table
+	namespace text not null,
+	task_id uuid not null,
+	failed_task_id uuid not null,
+	generation uuid not null,
+	failed_at timestamptz not null,
+	status pgqueue.task_status not null,
+	attempt integer not null,
+	-- The failed task was retried, so the failure task must not run again. Written under the lock on the failure task.
+	outdated boolean not null,
+	task_name text not null,
+	queue text not null,
+	error text,
+	error_type text,
+	error_trace text,
+	progress jsonb,
+	steps jsonb not null
 );
 
 -- Weights of fairness keys and of classes such as tenant:*. Write it with set_fairness_weight.
@@ -2293,7 +2387,13 @@ create table pgqueue.task ( -- table
 	suspended_in integer,
 	-- When an update last made the task claimable or moved it in task_claim_idx, so that claims find it behind their position.
 	-- Also set on a new task whose ID is older than its insert. Null in task_history.
-	requeued_at timestamptz
+	requeued_at timestamptz,
+	-- The failure task that was enqueued when this task ended. A retry clears it.
+	failure_task_id uuid,
+	-- The consecutive failed attempts of the tasks that this LATEST follower took over from.
+	earlier_failures integer,
+	-- Set if the last run failed or was lost: when the next one may start. A LATEST follower inherits it, and a replacement respects it.
+	backoff_until timestamptz
 );
 
 -- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed
@@ -2351,7 +2451,10 @@ create table pgqueue.task_history ( -- table
 	lane text not null,
 	generation uuid,
 	suspended_in integer,
-	requeued_at timestamptz
+	requeued_at timestamptz,
+	failure_task_id uuid,
+	earlier_failures integer,
+	backoff_until timestamptz
 );
 
 -- Pending tasks, and finished tasks that maintenance has not archived yet.
@@ -2416,7 +2519,10 @@ create table pgqueue.task_live ( -- table
 	lane text not null,
 	generation uuid,
 	suspended_in integer,
-	requeued_at timestamptz
+	requeued_at timestamptz,
+	failure_task_id uuid,
+	earlier_failures integer,
+	backoff_until timestamptz
 );
 
 -- Declared task types, with their defaults and key rules. Change them with declare_task.
@@ -2461,7 +2567,11 @@ create table pgqueue.task_type ( -- table
 	fairness_key text,
 	-- backoff, max_backoff, timeout and lease as tasks store them. Null if all have their default, or if the type was declared before schema
 	-- 14.
-	policy jsonb
+	policy jsonb,
+	-- The type of the task to enqueue when a task of this type becomes FAILED or LOST.
+	on_failure text,
+	-- Whether on_failure also applies to DISCARDED tasks.
+	on_failure_discarded boolean not null
 );
 
 -- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next

@@ -80,6 +80,7 @@ var bystanderCalls = map[string][]string{
 
 	"spawn_children": {`'{run 1}', 1, 'h', '[{"task_name": "{type}"}, {"task_name": "{type}", "active_key": "{lock}"}]'`},
 	"await_children": {`'{run 1}', 1, 'i', 'children', '1 hour'`}, "list_children": {`'{run 1}'`}, "list_namespaces": {``},
+	"get_failure": {`'{run 1}'`}, "list_failure_links": {`array['{run 1}']::uuid[]`}, "list_failure_types": {``},
 
 	"save_step_error": {`'{run 1}', 1, 'e', jsonb_build_object('message', 'm')`}, "delete_step_errors": {`'{run 1}', 1`},
 	"await_any_signal": {`'{run 1}', 1, 'f', array['g'], '1 hour'`},

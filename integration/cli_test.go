@@ -36,6 +36,7 @@ func TestCommandLine(t *testing.T) {
 		"environment":    cliEnvironment,
 		"errors":         cliErrors,
 		"exit codes":     cliExitCodes,
+		"failure tasks":  cliFailureTasks,
 		"file forms":     cliFileForms,
 		"paste remedies": cliPasteRemedies,
 		"paste values":   cliPasteValues,

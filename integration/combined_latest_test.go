@@ -99,6 +99,7 @@ func TestF2_Superseded(t *testing.T) {
 			if by := value[uuid.UUID](t, e.pool, "select superseded_by from pgqueue.explain_task($1, $2)", ids[0], e.ns); by != follower {
 				t.Errorf("superseded by %s, want %s", by, follower)
 			}
+			e.endBackoff(t, follower)
 			e.completeWith(t, e.pool, e.wantDue(t, follower)[0], "2")
 			e.wantDue(t, ids[1])
 			e.wantOutcomes(t, ids[1], "SUCCESSFUL:2")

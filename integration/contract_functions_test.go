@@ -179,6 +179,7 @@ var bodyRules = map[string]string{
 			and f.name <> '_take_rotation' -- it never waits, and takes its lock in a statement without tables
 			and f.name not in ('_mark_claim', '_unchanged') -- they never wait, and run on the node that has the row
 			and exists (select from function g where not g.public and g.prosrc ~ ('pgqueue\.' || f.name || '\(')
+				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task') -- their callers know only the tasks that they were given
 				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- a receipt cannot say that the start moved earlier`,
 	"nobody looks at the name of a constraint or a table": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '(constraint_name|table_name)\M' and f.prosrc ~ 'get stacked diagnostics'`,

@@ -79,6 +79,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 			e.wake(t)
 			e.checkScope(t)
 			stop(t, e, running, gen.TaskStatusDiscarded)
+			e.endBackoff(t, follower)
 			next := e.claim(t, e.pool, e.lease(t, time.Hour), follower)
 			if string(running.Payload) != "2" || string(next.Payload) != "4" {
 				t.Errorf("payloads %s and %s ran, want 2 and 4", running.Payload, next.Payload)
@@ -166,6 +167,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 				t.Fatal(err)
 			}
 			e.wake(t)
+			e.endBackoff(t, follower)
 			e.claim(t, e.pool, e.lease(t, time.Hour), follower)
 			e.checkScope(t)
 		})

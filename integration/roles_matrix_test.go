@@ -41,6 +41,7 @@ var rolesMatrix = map[string]string{
 	"forget_window": "---A", "adopt_pending": "---A", "declare_task": "---A", "delete_namespace": "---A", "set_retention": "---A", "declare_scope": "---A", "pause_schedule": "---A", "resume_schedule": "---A", "run_schedule_now": "---A",
 
 	"spawn_children": "-W-A", "await_children": "-W-A", "list_children": "-WRA", "list_namespaces": "--RA",
+	"get_failure": "-WRA", "list_failure_types": "-WRA", "list_failure_links": "--RA",
 
 	"save_step_error": "-W-A", "delete_step_errors": "-W-A", "await_any_signal": "-W-A",
 	"save_step": "-W-A", "get_checkpoint": "-W-A", "sleep": "-W-A", "await_signal": "-W-A", "list_steps": "-WRA", "send_signal": "P--A",

@@ -74,6 +74,7 @@ func emptyKey(name, what string) error {
 // Definition is a [TaskType] with any argument type, for [Client.Register].
 type Definition interface {
 	declaration() gen.DeclareTaskParams
+	failureType() Definition
 }
 
 func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
@@ -93,6 +94,9 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	if o.UniqueRequest != nil {
 		p.WindowKeyRequired = &yes
 	}
+	if o.OnFailure != nil {
+		p.OnFailure, p.OnFailureDiscarded = new(o.OnFailure.declaration().TaskName), optional(o.OnFailureDiscarded)
+	}
 	p.OnDuplicate = (&Request{Latest: o.Latest}).onDuplicate()
 	return p
 }
@@ -100,8 +104,14 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 // Register declares the types in the database: their defaults, and that their active and window keys are required, also of enqueues from
 // SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys, fairness_key and max_payload_bytes, which only
 // pgqueue.declare_task can set. TaskOptions.ResourceKeys and FairnessKey are Go functions, so they apply only to enqueues through the Go type.
+// It also declares the type of each OnFailure. Without an OnFailure, it keeps the declared one; see [NoFailureTask].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
+		if next := t.failureType(); next != nil {
+			if err := c.Register(ctx, next); err != nil {
+				return err
+			}
+		}
 		p := t.declaration()
 		p.Namespace = &c.namespace
 		_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareTask(ctx, db, p) })

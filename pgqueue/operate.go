@@ -18,12 +18,18 @@ type RetryOptions struct {
 	IgnoreMembers bool
 	// StartOver deletes the task's steps, signals and progress, and changes its idempotency keys.
 	StartOver bool
+	// IgnoreFailureTask retries a task although its failure task has started, and may have undone its work. Otherwise that is ErrInvalidState.
+	// A READY failure task is discarded, and a RUNNING one must end first.
+	IgnoreFailureTask bool
 }
 
 // RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
 func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
 	return call(ctx, c, func(db gen.DB) (Retried, error) {
-		return gen.Retry(ctx, db, gen.RetryParams{TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), StartOver: optional(options.StartOver), Namespace: &c.namespace})
+		return gen.Retry(ctx, db, gen.RetryParams{
+			TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), StartOver: optional(options.StartOver), Namespace: &c.namespace,
+			IgnoreFailureTask: optional(options.IgnoreFailureTask),
+		})
 	})
 }
 

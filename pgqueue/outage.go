@@ -58,7 +58,7 @@ type Cause struct {
 	ID string
 	// Pattern is the error with # for the parts that vary. Example is the start of the error of LastTaskID.
 	Pattern, Example string
-	// Failed includes LOST tasks.
+	// Failed includes LOST tasks, and those that were superseded after a failed attempt.
 	Retrying, Failed  int64
 	FirstAt, LastAt   time.Time
 	TaskNames, Queues []string

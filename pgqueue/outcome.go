@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -69,6 +70,7 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 		if c := (closes{}); errors.As(r.err, &c) {
 			for _, key := range c.keys {
 				longest[key] = max(longest[key], c.delay)
+				o.warnOfForeignKey(r, key)
 			}
 		}
 	}
@@ -87,6 +89,18 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 		}
 	}
 	return nil
+}
+
+// warnOfForeignKey warns, once per task type, that closing a key does not hold back tasks like the one that closes it.
+func (o *outcomes) warnOfForeignKey(r *run, key string) {
+	class, isClass := strings.CutSuffix(key, "*")
+	if slices.ContainsFunc(r.ResourceKeys, func(own string) bool { return own == key || isClass && strings.HasPrefix(own, class) }) {
+		return
+	}
+	if _, warned := o.w.foreignKeys.LoadOrStore(r.Name, true); !warned {
+		o.w.log.Warn("task closed a resource key that it does not have, which holds back only tasks that have it: add the key to ResourceKeys",
+			"task", r.ID, "name", r.Name, "key", key)
+	}
 }
 
 func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, err error) {
@@ -128,6 +142,12 @@ func (o *outcomes) report(r *run, f gen.Failure) {
 	switch {
 	case f.Status == gen.TaskStatusFailed:
 		level, what = slog.LevelError, "task failed permanently"
+		o.w.failed.Add(1)
+	case f.Status == gen.TaskStatusDiscarded && !errors.As(r.err, new(discard)) && !errors.Is(r.err, ErrCancelled):
+		level, what = slog.LevelWarn, "task failed, and is not retried because it was superseded or cancelled"
+		if r.trace != "" {
+			level = slog.LevelError
+		}
 		o.w.failed.Add(1)
 	case f.Status == gen.TaskStatusDiscarded:
 		what = "task discarded"

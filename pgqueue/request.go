@@ -206,6 +206,12 @@ type TaskOptions[T any] struct {
 	ResourceKeys func(args T) []string
 	// FairnessKey returns whose work the task is, such as "tenant:42", or "" for no key. See Request.FairnessKey.
 	FairnessKey func(args T) string
+
+	// OnFailure is a type with the same arguments, or with json.RawMessage. The transaction that ends a task as FAILED or LOST enqueues a task of
+	// that type, with the same payload and metadata and without keys. Its handler calls [Task.Failure]. It needs [Client.Register].
+	OnFailure Definition
+	// OnFailureDiscarded also enqueues OnFailure for a task that is cancelled or discarded, unless it is superseded.
+	OnFailureDiscarded bool
 }
 
 // conflict describes the first conflict between the options, if any.
@@ -220,7 +226,7 @@ func (o *TaskOptions[T]) conflict() string {
 	case o.DelayAtMost != 0 && (!o.Latest || o.Delay <= 0 || o.Delay > o.DelayAtMost):
 		return "DelayAtMost needs Latest and a positive Delay that does not exceed it"
 	}
-	return ""
+	return o.failureConflict()
 }
 
 // fill makes a request where it is to stay: one is large, and a batch has many.

@@ -39,8 +39,9 @@ type Task[T any] struct {
 	// Waited is the time from when the task was due to its claim, both by the server's clock.
 	Waited time.Duration
 
-	client *Client
-	run    *run
+	client  *Client
+	run     *run
+	failure *gen.TaskFailure // set by pgqueuetest
 }
 
 // left is what the handler leaves. A task that was made by hand, in a test, has no run of a worker.
@@ -260,6 +261,8 @@ type handler func(ctx context.Context, r *run) error
 type registration struct {
 	run   handler
 	queue string // where its tasks go unless an enqueue says otherwise
+
+	definition Definition
 }
 
 // Handle registers the handler for a task type. It must be called before Run.
@@ -268,7 +271,7 @@ type registration struct {
 // period; context.Cause reports which. An error or panic fails the attempt. See also [Snooze], [Discard] and
 // [RetryAfter].
 func Handle[T any](w *Worker, t *TaskType[T], f func(ctx context.Context, task *Task[T]) error) {
-	w.handle(t.name, registration{run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue)})
+	w.handle(t.name, registration{run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue), definition: t})
 }
 
 // HandleOther registers a fallback handler for task types that have none.

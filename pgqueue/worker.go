@@ -104,6 +104,7 @@ type Worker struct {
 	tasksPerLease int                           // lowered in tests
 
 	ran, failed atomic.Int64 // tasks, for the log
+	foreignKeys sync.Map     // task types that have closed a resource key of other tasks
 	vitals      vitals
 	observer    observe.Observer // nil outside pgqueuetest
 
@@ -212,6 +213,9 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	}
 	defer release()
 	w.db, w.trouble = db, newTrouble(w)
+	if err := w.checkFailureTypes(ctx); err != nil {
+		return advise(err, w.db.Role, "grant_worker")
+	}
 	if err := w.leases.open(ctx); err != nil {
 		return advise(err, w.db.Role, "grant_worker")
 	}

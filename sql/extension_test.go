@@ -81,6 +81,8 @@ func (s site) fill(t testing.TB) {
 		declare
 			v_lease uuid := pgqueue.open_lease('busy');
 		begin
+			perform pgqueue.declare_task('refund', 'refunds'), pgqueue.declare_task('order', on_failure => 'refund', on_failure_discarded => true);
+			perform pgqueue.discard(r.task_id) from pgqueue.enqueue('order') r;
 			for i in 1 .. 9 loop -- enough for a row in resource_state
 				perform pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}');
 				perform pgqueue.complete(id, lease_number) from pgqueue.claim(v_lease, '{busy}');

@@ -23,7 +23,8 @@ func newErrorsCommand(a *app) *cobra.Command {
 		Long: `Groups retrying, FAILED and LOST tasks by the cause of their last error, most
 frequent first, with the most recent error as an example. Errors that differ
 only in IDs or numbers have the same cause, but status codes stay apart. Pass a
-CAUSE to --cause of pgqueue tasks, run-now, retry or discard.
+CAUSE to --cause of pgqueue tasks, run-now, retry or discard. FAILED includes
+the tasks that a LATEST follower superseded after a failed attempt.
 
 --causes=false lists only FAILED and LOST tasks, by the masked text that --error
 takes. For compatibility, that is the default with --json.`,

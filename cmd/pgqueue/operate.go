@@ -24,6 +24,8 @@ type operation struct {
 	// takes are the states that it is for; unasked are those that it takes where no state was asked for.
 	takes, unasked []pgqueue.TaskStatus
 	do             func(context.Context, *pgqueue.Client, pgqueue.TaskID) (operated, error)
+	// ends is set for an operation that keeps tasks from running.
+	ends bool
 	// retry is set instead of do for a retry; see sweep.prepare.
 	retry *pgqueue.RetryOptions
 	// batch is set instead of do for an operation that takes all tasks together.
@@ -39,13 +41,17 @@ filter selects FAILED and LOST tasks. For tasks in backoff, use pgqueue run-now.
 A task runs with its stored payload, even if a newer task has superseded it. If
 a newer task holds its active key, both run. A task that was waiting for others
 keeps its dependencies and its start time. Tasks that were discarded because of
-a retried task wait for it again.`,
+a retried task wait for it again.
+
+A retry discards the task's failure task if that has not started. If it has, it
+may have undone the task's work, and the retry needs --ignore-failure-task.`,
 		operation{
 			name: "retry", takes: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
 			unasked: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost}, retry: &options,
 		})
 	cmd.Flags().BoolVar(&options.IgnoreMembers, "ignore-members", false, "do not wait for the members of a sealed group")
 	cmd.Flags().BoolVar(&options.StartOver, "start-over", false, "delete saved steps, signals and progress, so that all steps run again")
+	cmd.Flags().BoolVar(&options.IgnoreFailureTask, "ignore-failure-task", false, "retry even if the task's failure task has started")
 	return cmd
 }
 
@@ -61,6 +67,7 @@ func (s *sweep) prepare(ctx context.Context, ids []pgqueue.TaskID) ([][]pgqueue.
 	if plan.Superseded > 0 {
 		s.app.note("warning: a retry runs the old payload of " + plural(int64(plan.Superseded), "superseded task"))
 	}
+	s.warnOfRetry(plan)
 	s.do = func(ctx context.Context, _ *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 		r, err := plan.Do(ctx, id)
 		return operated{
@@ -76,7 +83,7 @@ func newDiscardCommand(a *app) *cobra.Command {
 	return a.operation("Discard READY, FAILED or LOST tasks",
 		`Marks each task DISCARDED. Discarding a READY task releases its active key. To
 stop a RUNNING task, use pgqueue cancel.`,
-		operation{name: "discard", takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
+		operation{name: "discard", ends: true, takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 			return operated{ID: id, Done: "DISCARDED", Status: pgqueue.Discarded}, c.Discard(ctx, id)
 		}})
 }
@@ -92,7 +99,7 @@ first. A READY task is discarded immediately.
 For a stuck handler, --force discards a RUNNING task immediately too. Its active
 key and resource keys are released although the handler may still be running.
 Use pgqueue retry to run the task again.`,
-		operation{name: "cancel", takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
+		operation{name: "cancel", ends: true, takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 			if force {
 				return operated{ID: id, Done: "DISCARDED", Status: pgqueue.Discarded}, c.ForceCancel(ctx, id)
 			}

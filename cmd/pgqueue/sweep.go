@@ -39,6 +39,11 @@ func (s *sweep) run(ctx context.Context, ids []pgqueue.TaskID) error {
 			return err
 		}
 	}
+	if s.ends {
+		if err := s.warnOfFailureTasks(ctx, ids); err != nil {
+			return err
+		}
+	}
 	rounds, err := s.prepare(ctx, ids)
 	if err != nil || s.dryRun {
 		return err

@@ -113,6 +113,11 @@ type taskOut struct {
 	// StepErrors are the steps that failed and that the handler continued without.
 	StepErrors []stepOut  `json:"step_errors"`
 	Children   []childOut `json:"children"`
+	// FailureTaskID was enqueued when this task ended. FailedTaskID is the task that this one is the failure task of.
+	FailureTaskID     *pgqueue.TaskID     `json:"failure_task_id"`
+	FailureTaskStatus *pgqueue.TaskStatus `json:"failure_task_status"`
+	FailedTaskID      *pgqueue.TaskID     `json:"failed_task_id"`
+	FailedTaskRetried bool                `json:"failed_task_retried"`
 
 	childrenByStep []children.Step
 }
@@ -180,6 +185,14 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
 	if explained.FairnessKey != "" {
 		out.FairnessKey = &explained.FairnessKey
+	}
+	links, err := c.FailureLinks(ctx, []pgqueue.TaskID{id})
+	if err != nil {
+		return err
+	}
+	for _, l := range links {
+		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, given(l.FailureTaskStatus)
+		out.FailedTaskID, out.FailedTaskRetried = l.FailedTaskID, l.Outdated
 	}
 	if a.json {
 		return a.printJSON(out)

@@ -60,6 +60,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.SupersededBy != nil {
 		a.sentences("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
+	a.printFailureLinks(t)
 	line("attempts", "%d of %d", t.Attempt, t.MaxAttempts)
 	if t.Priority != 0 {
 		line("priority", "%d", t.Priority)

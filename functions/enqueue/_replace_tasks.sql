@@ -25,7 +25,8 @@ begin
 			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
 			cross join lateral (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1) l
 			cross join lateral (
-				select o.ctid as place, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended
+				select o.ctid as place, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
+					case when o.backoff_until < o.run_after then o.backoff_until when o.backoff_until is not null then o.run_after end as earliest
 				from pgqueue.task_live o
 				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 				limit 1
@@ -36,11 +37,12 @@ begin
 		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys, policy = i.policy,
 			max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
 			suspended_in = nullif(t.suspended_in, t.lease_number),
-			run_after = case when i.start is null then i.kept_start else least(i.start, pgqueue._later(t.created_at, i.at_most)) end,
+			run_after = case when i.start is null then i.kept_start
+				else greatest(least(i.start, pgqueue._later(t.created_at, i.at_most)), i.earliest) end,
 			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
-			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), coalesce(i.start, i.kept_start) <= v_now),
+			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
 			-- A task that keeps its place in the index gets a HOT update.
 			requeued_at = case when i.start is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),

@@ -35,6 +35,10 @@ begin
 			else (select count(o.crash_limit)::integer + 3 from dead o) / 4 end)
 	into v_ids, v_statuses, v_numbers, v_attempts, v_starts, v_suspects, v_limits
 	from dead d;
+	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
+	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now, v_error
+	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
+	on conflict do nothing;
 	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
 	if p_lease.suspects is not null then -- for _diagnose_crashes
 		perform from pgqueue.lease l where l.namespace = p_lease.namespace and l.id = p_lease.id for no key update skip locked;
@@ -42,10 +46,6 @@ begin
 			update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id;
 		end if;
 	end if;
-	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
-	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now, v_error
-	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
-	on conflict do nothing;
 	perform pgqueue._ended(p_lease.namespace, v_end.ended);
 	return v_end.statuses;
 end

@@ -9,6 +9,7 @@ declare
 	v_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
 	v_deleted pgqueue.member_result[];
 	v_ids uuid[];
+	v_failure_tasks uuid[];
 begin
 	if v_groups then
 		with needed as materialized (
@@ -34,9 +35,12 @@ begin
 	with gone as (
 		delete from pgqueue.task_history t
 		where t.namespace = p_namespace and t.ctid = any (p_places)
-		returning t.id, t.name, t.status, case when v_groups then t.result end as result, pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by) as reason
+		returning t.failure_task_id,
+			t.id, t.name, t.status, case when v_groups then t.result end as result, pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by) as reason
 	)
-	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id) into v_deleted, v_ids
+	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id),
+		array_agg(g.failure_task_id) filter (where g.failure_task_id is not null)
+	into v_deleted, v_ids, v_failure_tasks
 	from gone g
 	left join lateral (
 		select g.result
@@ -47,6 +51,7 @@ begin
 		order by m.task_id
 		limit 1
 	) n on true;
+	perform pgqueue._update_failure_records(p_namespace, v_failure_tasks);
 	perform pgqueue._deleted(p_namespace, v_deleted, v_ids);
 	return v_ids;
 end

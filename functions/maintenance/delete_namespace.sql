@@ -49,6 +49,7 @@ begin
 	delete from pgqueue.signal s where s.namespace = v_namespace;
 	delete from pgqueue.step_check s where s.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
+	delete from pgqueue.failure_record r where r.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;
 	delete from pgqueue.resource_state s where s.namespace = v_namespace;

@@ -15,6 +15,7 @@ declare
 	v_groups boolean;
 	v_windows boolean;
 	v_steps boolean;
+	v_failures boolean;
 begin
 	if p_tasks is null then
 		return;
@@ -23,13 +24,23 @@ begin
 		(select w.expires_at from pgqueue.unique_window w
 			where w.namespace = p_namespace and w.expires_at > v_now and isfinite(w.expires_at)
 			order by w.expires_at limit 1) is not null,
-		exists (select from pgqueue.step s where s.namespace = p_namespace)
-	into v_groups, v_windows, v_steps;
+		exists (select from pgqueue.step s where s.namespace = p_namespace),
+		exists (select from pgqueue.failure_record r where r.namespace = p_namespace)
+	into v_groups, v_windows, v_steps, v_failures;
 	if not v_steps and p_attempted is not null then
 		v_steps := exists (select from pgqueue.signal g where g.namespace = p_namespace);
 	end if;
 	if v_steps then
 		perform pgqueue._delete_steps(p_namespace, array(select d.task_id from unnest(p_tasks) d));
+	end if;
+	if v_failures then
+		delete from pgqueue.failure_record r
+		where r.namespace = p_namespace and r.ctid = any (array(
+			select k.place
+			from unnest(p_tasks) d
+			cross join lateral (
+				select o.ctid as place from pgqueue.failure_record o where o.namespace = p_namespace and o.task_id = d.task_id limit 1
+			) k));
 	end if;
 	if v_groups then
 		perform pgqueue._delete_groups(p_namespace, array(select d.task_id from unnest(p_tasks) d));

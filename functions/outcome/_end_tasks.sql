@@ -1,7 +1,8 @@
 -- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _ended.
 -- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key.
+-- It enqueues failure tasks, which copy the error: the caller has already recorded the attempt.
 --
--- p_run_afters: when READY tasks are due; null keeps the time. p_refund: the attempt does not count.
+-- p_run_afters: when READY tasks are due, or for a FAILED one its follower; null keeps the time. p_refund: the attempt does not count.
 -- p_fence: the task is taken from its worker, whose lease number must stop working. A LOST task keeps its number, so that its worker can still report.
 -- p_failed_member: the member that causes the discard. p_crash_limits: see _reap_lease. statuses: what the tasks became, in input order.
 create or replace function pgqueue._end_tasks(
@@ -16,12 +17,23 @@ set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
+declare
+	v_failed uuid[];
+	v_failure_types text[];
+	v_lease_numbers integer[];
+	v_tallies pgqueue._tally[];
 begin
 	with item as materialized (
-		select i.ordinal, t.place, i.run_after, i.crash_limit, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for
+		select i.ordinal, t.place, i.crash_limit, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
+			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
+			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
+			-- It is counted now, because archiving would count it by its status.
+			case when pgqueue._superseded_failure(f.id, s.backoff_until, t.attempt) then
+				pgqueue._uncounted(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
-			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits
+			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
+				o.name, o.queue, o.status, o.attempt, o.lease_number, o.backoff_until, o.counted, o.created_at, o.run_after, o.started_at
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id and i.status is not null
 			limit 1
@@ -33,7 +45,17 @@ begin
 				and o.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = t.lock_key)
 			limit 1
 		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id)
-		cross join lateral (select case when t.cancelled or f.id is not null then 'DISCARDED' else i.status end as status) s
+		cross join lateral (
+			select case when t.cancelled or f.id is not null then 'DISCARDED' else i.status end as status,
+				case when t.status <> 'RUNNING' then t.backoff_until when not p_refund then coalesce(i.run_after, p_now) end as backoff_until
+		) s
+		left join lateral (
+			select o.on_failure
+			from pgqueue.task_type o
+			where o.namespace = p_namespace and o.name = t.name and s.status <> 'READY' and t.status in ('READY', 'RUNNING') and f.id is null
+				and (s.status <> 'DISCARDED' or o.on_failure_discarded)
+			limit 1
+		) y on true
 		cross join lateral (
 			select case when t.waits <> '{}' then
 				pgqueue._ordered_waits(s.status, array_remove(t.waits, pgqueue._find_wait(t.waits, 'member')) || pgqueue._member_wait(p_failed_member)) end as waits
@@ -43,7 +65,8 @@ begin
 		update pgqueue.task_live t
 		set status = i.status, superseded_by = i.follower,
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
-			attempt = t.attempt - p_refund::integer,
+			attempt = t.attempt - p_refund::integer, backoff_until = i.backoff_until,
+			counted = case when (i.tally).status is null then t.counted else true end,
 			suspended_in = case when p_refund then t.suspended_in end, -- a signal does not shorten a backoff
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end, -- a task that reports an outcome has not crashed its worker
@@ -57,8 +80,18 @@ begin
 		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
 		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null) as ended
 	)
-	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null)
-	into statuses, ended
+	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null),
+		(select array_agg(i.tally order by i.ordinal) from item i where (i.tally).status is not null),
+		(select array_agg(i.id order by i.ordinal) from item i where i.on_failure is not null),
+		(select array_agg(i.on_failure order by i.ordinal) from item i where i.on_failure is not null),
+		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.on_failure is not null)
+	into statuses, ended, v_tallies, v_failed, v_failure_types, v_lease_numbers
 	from written w;
+	if v_tallies is not null then
+		perform pgqueue._count_later(p_namespace, v_tallies);
+	end if;
+	if v_failed is not null then
+		perform pgqueue._enqueue_failure_tasks(p_namespace, v_failed, v_failure_types, v_lease_numbers);
+	end if;
 end
 $$;

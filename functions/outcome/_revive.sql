@@ -2,8 +2,9 @@
 -- Returns null if the task is not in a state to be revived.
 --
 -- p_cause: RETRIED by an operator, or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is involved in the
--- last case, so the task must not run next to a newer holder of its key.
-create or replace function pgqueue._revive(p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false)
+-- last case, so the task must not run next to a newer holder of its key. Only an operator can revive a task whose failure task has started.
+create or replace function pgqueue._revive(p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
+	p_ignore_failure_task boolean default false)
 returns pgqueue.retried
 language plpgsql
 volatile
@@ -33,7 +34,8 @@ begin
 	v_member := pgqueue._find_wait(v_waits, 'member');
 	if p_cause <> 'RETRIED' and v_member is null then
 		return null;
-	elsif p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then
+	elsif (case when p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then true
+			else not pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
 		-- Dropping the group's reason makes this final: a later check must not revive the task once the key is free.
 		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
 		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
@@ -60,7 +62,7 @@ begin
 	end if;
 	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
-		lane = pgqueue._lane(t.fairness_key, false),
+		lane = pgqueue._lane(t.fairness_key, false), failure_task_id = null, backoff_until = null,
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false, lease_number = t.lease_number + 1
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);

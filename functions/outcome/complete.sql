@@ -57,4 +57,4 @@ end
 $$;
 comment on function pgqueue.complete is
 'Marks a task SUCCESSFUL and releases its active key. lease_number: from claim. result: any JSON value up to 1 MiB, stored with the task.
-Returns OK, or LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker can still complete a LOST task until it is retried. Errors: 22023 result too large.';
+Returns OK, or LEASE_LOST without changing anything if the task was reclaimed or has finished. A worker can still complete a LOST task until it is retried, unless it has a failure task. Errors: 22023 result too large.';

@@ -54,15 +54,16 @@ begin
 	loop
 		perform pgqueue._reopen(v_namespace, v_lost.id, '{LOST}', v_lost.number);
 	end loop;
-	select array_agg(e.status order by i.ordinal), array_agg(case when e.status = 'READY' then
-			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.attempt)), interval '3650 days')) end order by i.ordinal),
+	select array_agg(e.status order by i.ordinal), array_agg(case when e.status <> 'DISCARDED' then
+			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.failures)), interval '3650 days')) end order by i.ordinal),
 		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, coalesce(l.worker, t.worker), t.started_at, v_now,
 			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt) filter (where t.id is not null)
 	into v_statuses, v_run_afters, v_attempts
 	from unnest(fail_many.task_ids, fail_many.lease_numbers, fail_many.errors, fail_many.error_types, fail_many.error_traces,
 		fail_many.retry_after, fail_many.discard) with ordinality i (id, number, error, type, trace, retry_after, discard, ordinal)
 	left join lateral (
-		select o.id, o.status, o.attempt, o.max_attempts, o.policy, o.started_at, o.cancel_requested_at, o.lease_id, o.worker
+		select o.id, o.status, o.attempt, o.max_attempts, o.policy, o.started_at, o.cancel_requested_at, o.lease_id, o.worker,
+			o.attempt + coalesce(o.earlier_failures, 0) as failures
 		from pgqueue.task_live o
 		where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status in ('RUNNING', 'LOST')
 		limit 1
@@ -77,13 +78,13 @@ begin
 			else 'FAILED'
 		end::pgqueue.task_status as status
 	) e;
-	v_end := pgqueue._end_tasks(v_namespace, fail_many.task_ids, v_statuses, v_now, v_run_afters);
 	insert into pgqueue.attempt
 	select a.* from unnest(v_attempts) a
 	-- An attempt that was given up as LOST has a row already. Its worker reports after all.
 	on conflict on constraint attempt_pkey do update
 	set outcome = excluded.outcome, finished_at = excluded.finished_at, error = excluded.error, error_type = excluded.error_type,
 		error_trace = excluded.error_trace;
+	v_end := pgqueue._end_tasks(v_namespace, fail_many.task_ids, v_statuses, v_now, v_run_afters);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);

@@ -1,4 +1,5 @@
--- Up to p_limit FAILED and LOST tasks, preferring recent ones. In the history, each queue, type and status gets an equal share of the limit, and small
+-- Up to p_limit FAILED and LOST tasks, and as many superseded failures, preferring recent ones.
+-- In the history, each queue, type and status gets an equal share of the limit, and small
 -- ones pass on what they do not need, so a flood of one type does not hide the others.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[], out truncated boolean)
@@ -48,5 +49,21 @@ begin
 		tasks := tasks || v_part[:v_share];
 		truncated := truncated or cardinality(v_part) > v_share;
 	end loop;
+	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+	from (
+		select t.id, t.name, t.queue, t.status, t.finished_at
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.lease_id is not null and pgqueue._superseded_failure(t.superseded_by, t.backoff_until, t.attempt)
+			and t.finished_at >= v_since and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
+		union all
+		(select t.id, t.name, t.queue, t.status, t.finished_at
+		from pgqueue.task_history t
+		where t.namespace = p_namespace and pgqueue._superseded_failure(t.superseded_by, t.backoff_until, t.attempt)
+			and t.finished_at >= v_since and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
+		order by t.finished_at desc
+		limit p_limit + 1)
+	) f;
+	tasks := tasks || v_part[:p_limit];
+	truncated := truncated or cardinality(v_part) > p_limit;
 end
 $$;

@@ -77,25 +77,29 @@ begin
 		from (
 			select t.* from unnest(v_live) i (id)
 			cross join lateral (
-				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
+				o.earlier_failures
 				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
 			select t.* from unnest(v_history) i (id)
 			cross join lateral (
-				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
+				o.earlier_failures
 				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
-			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
+				o.earlier_failures
 			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 			union all
-			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key
+			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
+				o.earlier_failures
 			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 		) c
-		where pgqueue._in_states(v_statuses, c.status, c.attempt, c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)
+		where pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)
 			and (c.id >= v_inner_from or c.created_at >= v_since) and (c.id < v_inner_before or c.created_at < v_until)
 			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
 			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)

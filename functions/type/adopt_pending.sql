@@ -35,6 +35,7 @@ begin
 		left join lateral pgqueue._declared_key(v_type.name, 'active_key', v_type.active_selector, t.payload, null) d
 			on v_type.active_selector::text <> '$'
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
+			and (select true from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = t.id limit 1) is null
 		order by t.id
 		offset 0
 	) k
@@ -57,5 +58,5 @@ begin
 end
 $$;
 comment on function pgqueue.adopt_pending is
-'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Tasks that have a key are skipped, so it is safe to repeat. namespace: default ''default''.
+'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. namespace: default ''default''.
 Errors: 22023 the type has no active_key_selector.';

@@ -17,7 +17,9 @@ create or replace function pgqueue.declare_task(
 	on_duplicate text default null,
 	namespace text default null,
 	keep_limits boolean default null,
-	fairness_key text default null)
+	fairness_key text default null,
+	on_failure text default null,
+	on_failure_discarded boolean default null)
 returns void
 language plpgsql
 volatile
@@ -83,13 +85,20 @@ begin
 				to_jsonb(declare_task.task_name)),
 			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
 	end if;
+	if declare_task.on_failure <> '' then
+		perform pgqueue._check_on_failure(v_namespace, declare_task.task_name, declare_task.on_failure);
+	elsif declare_task.on_failure_discarded then
+		raise exception using errcode = '22023', message = 'on_failure_discarded needs on_failure';
+	end if;
 	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
-		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy)
+		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy,
+		on_failure, on_failure_discarded)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,
 		coalesce(declare_task.active_key_required, false) or v_active_selector is not null, v_active_selector,
 		v_window_required, v_window_selector, declare_task.window_length, declare_task.resource_keys, declare_task.on_duplicate, v_now,
-		declare_task.fairness_key, v_policy)
+		declare_task.fairness_key, v_policy,
+		nullif(declare_task.on_failure, ''), coalesce(declare_task.on_failure_discarded, false))
 	on conflict on constraint task_type_pkey do update
 	set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts,
 		backoff = excluded.backoff, max_backoff = excluded.max_backoff, timeout = excluded.timeout, lease = excluded.lease,
@@ -99,6 +108,9 @@ begin
 		active_required = excluded.active_required, active_selector = excluded.active_selector,
 		window_required = excluded.window_required, window_selector = excluded.window_selector,
 		window_length = excluded.window_length, on_duplicate = excluded.on_duplicate,
+		-- A client that does not know on_failure must not remove it.
+		on_failure = case when declare_task.on_failure is null then y.on_failure else excluded.on_failure end,
+		on_failure_discarded = case when declare_task.on_failure is null then y.on_failure_discarded else excluded.on_failure_discarded end,
 		policy = excluded.policy, declared_at = excluded.declared_at;
 end
 $$;
@@ -109,5 +121,6 @@ active_key_required: callers must pass active_key, or get PQ004. active_key_sele
 window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
 resource_keys: keys added to every task of the type; see declare_scope. ''api:acme'' is a literal key. In ''tenant:{$.tenant_id}'', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces a key, and anything else raises PQ005. on_duplicate: the type''s default, REUSE or LATEST; see enqueue. namespace: default ''default''.
 fairness_key: the key of tasks that are enqueued without one, written like an element of resource_keys. A path must select exactly one value.
+on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST. It applies to existing tasks too. That failure task gets the same payload and metadata, and no active or window key; see get_failure. If this call omits on_failure, the stored one is kept; '''' removes it. on_failure_discarded: with on_failure, also enqueue it for DISCARDED tasks, except superseded ones; default false.
 keep_limits: if true, keep the stored resource_keys, fairness_key and max_payload_bytes when this call omits them; default false.
-Errors: 22023 and 22004 bad argument or selector, PQ006 bad fairness key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';
+Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad fairness key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';

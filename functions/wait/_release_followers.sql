@@ -9,7 +9,7 @@ declare
 	v_woken text[];
 begin
 	for v_follower in
-		select f.id, f.also_waits_for
+		select f.id, f.also_waits_for, i.id as predecessor
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
 			select t.id, t.also_waits_for
@@ -20,6 +20,7 @@ begin
 			for no key update skip locked
 		) f
 	loop
+		perform pgqueue._inherit_backoff(p_namespace, v_follower.predecessor, v_follower.id);
 		v_woken := v_woken || pgqueue._set_waits(p_namespace, v_follower.id, v_follower.also_waits_for);
 	end loop;
 	return v_woken;

@@ -19,6 +19,8 @@ type slot struct {
 	name string
 	url  string
 	dir  string
+	// orders is as in workerSpec.
+	orders bool
 	// unasked is called when a process ends that nobody ended.
 	unasked func(error)
 
@@ -42,7 +44,7 @@ type process struct {
 func (s *slot) start() error {
 	s.generation++
 	name := fmt.Sprintf("%s.%d", s.name, s.generation)
-	spec, err := json.Marshal(workerSpec{URL: s.url, Name: name, Journal: filepath.Join(s.dir, name+journalSuffix)})
+	spec, err := json.Marshal(workerSpec{URL: s.url, Name: name, Journal: filepath.Join(s.dir, name+journalSuffix), Orders: s.orders})
 	if err != nil {
 		return err
 	}

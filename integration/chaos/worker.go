@@ -31,6 +31,8 @@ const (
 
 type workerSpec struct {
 	URL, Name, Journal string
+	// Orders adds the handlers of orders.go, whose types must have been registered.
+	Orders bool
 }
 
 // work is the payload of a task: what its handler does.
@@ -82,7 +84,7 @@ func workerMain(spec string, input io.Reader) error {
 	defer pool.Close()
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	for ctx.Err() == nil {
-		err := runWorker(ctx, pool, s.Name, j, log)
+		err := runWorker(ctx, pool, s, j, log)
 		if err == nil {
 			return nil
 		}
@@ -93,7 +95,7 @@ func workerMain(spec string, input io.Reader) error {
 	return nil
 }
 
-func runWorker(ctx context.Context, pool *pgxpool.Pool, name string, j *journal, log *slog.Logger) error {
+func runWorker(ctx context.Context, pool *pgxpool.Pool, s workerSpec, j *journal, log *slog.Logger) error {
 	connecting, cancel := context.WithTimeout(ctx, lease)
 	defer cancel()
 	client, err := pgqueue.NewClient(connecting, pool, pgqueue.Config{Logger: log})
@@ -101,11 +103,15 @@ func runWorker(ctx context.Context, pool *pgxpool.Pool, name string, j *journal,
 		return err
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{
-		Name: name, Concurrency: concurrency, Lease: lease, ReapInterval: reapInterval, PollInterval: 500 * time.Millisecond,
+		Name: s.Name, Concurrency: concurrency, Lease: lease, ReapInterval: reapInterval, PollInterval: 500 * time.Millisecond,
 		DrainTimeout: 3 * time.Second,
 	})
-	pgqueue.Handle(w, jobType, func(ctx context.Context, t *pgqueue.Task[work]) error { return handle(ctx, t, name, j) })
+	pgqueue.Handle(w, jobType, func(ctx context.Context, t *pgqueue.Task[work]) error { return handle(ctx, t, s.Name, j) })
 	pgqueue.Handle(w, steppedType, func(ctx context.Context, t *pgqueue.Task[int]) error { return handleSteps(ctx, t, j) })
+	if s.Orders {
+		pgqueue.Handle(w, orderType, shop{pool}.fulfill)
+		pgqueue.Handle(w, refundType, shop{pool}.refund)
+	}
 	return w.Run(ctx)
 }
 

@@ -11,6 +11,7 @@ import (
 var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
 	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
+	"failure tasks",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.

@@ -160,6 +160,7 @@ func (t *task) take(r args) {
 func (m *model) replace(t *task, r args) {
 	t.take(r)
 	m.startOver(t)
+	earliest, latest := t.remainingBackoff()
 	t.due = argOr(r, "run_after", t.due)
 	if r.has("delay") {
 		t.due = m.now.Add(arg[time.Duration](r, "delay"))
@@ -167,6 +168,7 @@ func (m *model) replace(t *task, r args) {
 			t.due = limit
 		}
 	}
+	t.postpone(earliest, latest)
 }
 
 // passKeys frees the keys of tasks that have ended (A3), or passes them to another pending task of that key (L7).

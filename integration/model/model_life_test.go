@@ -6,7 +6,11 @@ import (
 )
 
 func (m *model) end(t *task, status string) {
+	wasPending := t.pending()
 	t.status, t.finished, t.blames, m.ended[t] = status, m.now, nil, true
+	if wasPending {
+		m.enqueueFailureTask(t)
+	}
 	if m.strict {
 		m.unannounced[t] = true
 	}
@@ -27,7 +31,11 @@ func (m *model) handBack(t *task) {
 // revive makes a settled task READY with at least one more attempt (L7).
 func (m *model) revive(t *task) {
 	t.status, t.cancelled, t.blames, t.supersededBy, t.revival = ready, false, nil, nil, nil
-	t.maxAttempts = max(t.maxAttempts, t.attempt+1)
+	t.maxAttempts, t.backoff = max(t.maxAttempts, t.attempt+1), time.Time{}
+	m.withdrawFailureTask(t)
+	if !t.follows.pending() {
+		t.follows = nil
+	}
 	if t.key != "" && m.holders[t.activeKey()] == nil {
 		m.holders[t.activeKey()] = t
 	}
@@ -54,6 +62,7 @@ func (m *model) report(c *call, a answer) {
 			}
 		case c.outcome() == "snooze":
 			t.attempt, t.due = t.attempt-1, m.now.Add(arg[time.Duration](item, "delay"))
+			t.backoff = time.Time{}
 			m.suspend(t)
 			m.handBack(t)
 		default:
@@ -78,17 +87,16 @@ func accepted(c *call, a answer, i int) bool {
 }
 
 func (m *model) fail(t *task, item args) {
+	if t.status != lost {
+		m.backOff(t, item)
+	}
 	switch {
 	case t.status != lost && (t.cancelled || arg[bool](item, "discard")):
 		m.end(t, discarded)
 	case t.attempt >= t.maxAttempts:
 		m.end(t, failed)
-	case item.has("retry_after"):
-		t.due = m.now.Add(arg[time.Duration](item, "retry_after"))
-		m.handBack(t)
 	default:
-		backoff := min(5*time.Second<<min(t.attempt-1, 10), time.Hour)
-		t.due, t.slack = m.now.Add(backoff*9/10), backoff/5
+		t.due, t.slack = t.backoff, t.backoffSlack
 		m.handBack(t)
 	}
 }
@@ -107,7 +115,7 @@ func (m *model) changeLease(c *call, a answer) {
 	case "close_lease":
 		delete(m.leases, id)
 		for _, t := range m.where(func(t *task) bool { return t.is(running) && t.lease == id }) {
-			t.attempt, t.slack = t.attempt-1, m.now.Sub(t.due)
+			t.attempt, t.slack, t.backoff = t.attempt-1, m.now.Sub(t.due), time.Time{}
 			m.handBack(t)
 		}
 	}
@@ -122,7 +130,7 @@ func (m *model) reap() {
 	}
 	for _, t := range m.where(func(t *task) bool { return t.is(running) && m.leases[t.lease] == nil }) {
 		m.reached.add("reaped")
-		t.suspect = true
+		t.suspect, t.backoff, t.backoffSlack = true, m.now, 0
 		if t.attempt >= t.maxAttempts && !t.cancelled {
 			m.end(t, lost)
 		} else {

@@ -26,6 +26,7 @@ type task struct {
 	usedSteps                  bool
 	group
 	checkpoint
+	failures
 }
 
 func (t *task) pending() bool { return t != nil && !t.deleted && isPending(t.status) }
@@ -61,6 +62,9 @@ type model struct {
 	// unannounced holds the tasks that ended above READ COMMITTED or were deleted by hand since the last maintenance (G2).
 	unannounced map[*task]bool
 
+	onFailure map[string]args // the declarations, by task name
+	newLinks  []failureLink   // of the failure tasks that the current call has enqueued
+
 	reached counts
 	// askHolder returns the database's choice among several tasks that may inherit a key.
 	askHolder func(scoped) string
@@ -82,6 +86,7 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 		byID: map[string]*task{}, holders: map[scoped]*task{}, windows: map[scoped]window{}, leases: map[string]*lease{},
 		paused: map[string]bool{}, retention: map[scoped]args{}, limits: newLimits(), reached: reached, askHolder: askHolder,
 		unannounced: map[*task]bool{}, turns: newTurns(),
+		onFailure: map[string]args{},
 	}
 }
 
@@ -116,6 +121,7 @@ func (m *model) rejections(c *call) []string {
 			return []string{"PQ008"}
 		}
 		valid = t.is(operatorStatuses[c.function]...)
+		valid = valid && (c.function != "retry" || !t.heldByFailureTask(arg[bool](c.args, "ignore_failure_task")))
 	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
 		return m.stepRejections(c)
 	case "seal_group":
@@ -171,6 +177,7 @@ func (m *model) perform(c *call, a answer) {
 		delete(m.windows, scoped{arg[string](c.args, "task_name"), arg[string](c.args, "window_key")})
 	case "declare_task":
 		m.adopting = m.adopting || c.args["task_name"] == adoptedType
+		m.declareOnFailure(c.args)
 	case "adopt_pending":
 		m.adopt()
 	case "declare_scope", "close_scope":

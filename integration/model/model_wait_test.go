@@ -113,6 +113,7 @@ func (m *model) advanceFollower(t *task) bool {
 		m.supersede(ahead, t)
 	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict || m.seen[t.id].reason("task") == ""):
 		t.follows = nil
+		m.inheritBackoff(t, ahead)
 	default:
 		return false
 	}
@@ -121,8 +122,8 @@ func (m *model) advanceFollower(t *task) bool {
 
 // supersede discards a task in favour of its follower, which replaces it in its groups (F2, G5).
 func (m *model) supersede(t, follower *task) {
-	m.end(t, discarded)
 	t.supersededBy = follower
+	m.end(t, discarded)
 	m.supersedeChild(t, follower)
 	m.reached.add("superseded")
 	m.reached.when(len(t.resources) > 0, "superseded with a resource key")
@@ -190,7 +191,7 @@ func (m *model) awaitsAnnouncement(t *task) bool {
 
 // dependents returns the tasks that were discarded because of a member.
 func (m *model) dependents(of *task) []*task {
-	tasks := m.where(func(t *task) bool { return t.is(discarded) && t.blames == of })
+	tasks := m.where(func(t *task) bool { return t.is(discarded) && t.blames == of && !t.heldByFailureTask(false) })
 	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
 	return tasks
 }
@@ -226,7 +227,7 @@ func (m *model) advanceRevival(t *task) bool {
 	r.optional = r.optional || held
 	rival := slices.ContainsFunc(m.tasks, func(u *task) bool { return u != t && u.revival != nil && t.key != "" && u.activeKey() == t.activeKey() })
 	switch shown := seen != nil && !seen.FinishedAt.Equal(t.finished); {
-	case !held && (shown || due && seen != nil && !r.optional && !rival):
+	case !held && !t.heldByFailureTask(false) && (shown || due && seen != nil && !r.optional && !rival):
 		m.revive(t)
 		m.scheduleRevivals(t, false)
 		m.reached.add("dependent revived by a late success")

@@ -46,6 +46,9 @@ func (s *sequential) step() {
 	if s.with("steps", 15) && *schemaFile == "" {
 		s.useChildren(level)
 	}
+	if s.with("failure tasks", 5) && *schemaFile == "" {
+		s.useFailureTasks(level)
+	}
 	if audit {
 		s.audit()
 	}
@@ -82,6 +85,7 @@ func (s *sequential) doAt(level string, c *call) answer {
 	a := answers[len(answers)-2]
 	s.record(who, c, statement, a)
 	s.observe(s.db.view(answers[len(answers)-1]))
+	s.learnFailureTasks()
 	s.model.apply(c, level, s.now, a, s.view)
 	if c.function == "claim" {
 		for _, r := range decode[row](a) {
@@ -110,6 +114,7 @@ func (s *sequential) audit() {
 		s.checkResults(t)
 		s.checkSteps(t)
 		s.checkChildren(t)
+		s.checkFailure(t)
 	}
 }
 

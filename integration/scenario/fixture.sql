@@ -45,6 +45,7 @@ declare
 	signalled uuid;
 	spawner uuid;
 	open_group uuid;
+	compensated uuid;
 begin
 	perform set_config('scenario.ahead', '-10 minutes', true);
 	lease := pgqueue.open_lease('stalled', '30 minutes', namespace => ns);
@@ -97,10 +98,15 @@ begin
 	perform pgqueue.declare_task('declared', active_key_selector => '$.id', namespace => ns), pgqueue.pause_queue('paused', ns),
 		pgqueue.declare_schedule('due', '{"task_name": "t", "queue": "shared"}', every => '9 minutes', namespace => ns),
 		pgqueue.claim(healthy, '{idle}', 1, '11 minutes', ns);
+	perform pgqueue.declare_task('refund', 'refunds', namespace => ns), pgqueue.declare_task('order', on_failure => 'refund', namespace => ns);
+	compensated := scenario.start(ns, healthy, '{"task_name": "order", "max_attempts": 1}');
+	perform pgqueue.fail(compensated, 1, 'boom', namespace => ns);
 	if tuned then
 		perform scenario.tune(ns);
 	end if;
 	return jsonb_build_object('ns', ns, 'lease', lease, 'healthy', healthy, 'late', late, 'running', running, 'running2', running2,
+		'compensated', compensated, 'failure_task', (select l.failure_task_id from pgqueue.list_failure_links(array[compensated], ns) l),
+		'order', scenario.start(ns, lease, '{"task_name": "order", "max_attempts": 1}'),
 		'ready', scenario.add(ns, '{}'), 'failed', failed, 'asleep', asleep, 'group', open_group, 'parent', parent);
 end
 $$;

@@ -57,7 +57,7 @@ var arguments = map[string][]string{
 
 	"complete":       {`'{running}', 1`},
 	"complete_many":  {`array['{running}', '{running2}']::uuid[], '{1,1}'`},
-	"fail":           {`'{running}', 1, 'boom'`, `'{running}', 1, 'boom', discard => true`},
+	"fail":           {`'{running}', 1, 'boom'`, `'{running}', 1, 'boom', discard => true`, `'{order}', 1, 'boom'`},
 	"fail_many":      {`array['{running}', '{running2}']::uuid[], '{1,1}', '{a,b}'`},
 	"snooze":         {`'{running}', 1, '0'`},
 	"snooze_many":    {`array['{running}', '{running2}']::uuid[], '{1,1}', '{0,0}'`},
@@ -90,7 +90,7 @@ var arguments = map[string][]string{
 	"recount_tasks": {``},
 	"run_schedules": {``},
 
-	"retry":      {`'{failed}'`},
+	"retry":      {`'{failed}'`, `'{compensated}'`},
 	"discard":    {`'{ready}'`},
 	"cancel":     {`'{ready}'`, `'{running}'`, `'{running}', force => true`},
 	"reschedule": {`'{ready}', delay => '1 hour'`},
@@ -102,7 +102,7 @@ var arguments = map[string][]string{
 	"close_scope":         {`'theirs', delay => '1 hour'`},
 	"set_fairness_weight": {`'a', 3`},
 	"set_retention":       {`'1 day'`},
-	"declare_task":        {`'t', max_attempts => 3`},
+	"declare_task":        {`'t', max_attempts => 3`, `'order', on_failure => 'declared'`},
 	"adopt_pending":       {`'declared'`},
 	"forget_window":       {`'t', 'open'`},
 	"delete_namespace":    {`namespace => 'another'`},
@@ -134,6 +134,10 @@ var arguments = map[string][]string{
 	"find_tasks":    {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`},
 	"group_graph":   {`'{parent}'`},
 	"group_results": {`'{parent}'`},
+
+	"get_failure":        {`'{failure_task}'`},
+	"list_failure_links": {`array['{failure_task}', '{compensated}']::uuid[]`},
+	"list_failure_types": {``},
 
 	"pending_holder": {`'t', 'held'`},
 	"explain_key":    {`'t', 'held', 'open'`, `'t', 'failed', 'unknown'`},

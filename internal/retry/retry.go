@@ -26,6 +26,10 @@ type Plan struct {
 	Superseded int
 	// Dependent counts the tasks that would wait for their group.
 	Dependent int
+	// Compensated counts the tasks whose failure task has started, which need RetryOptions.IgnoreFailureTask.
+	Compensated int
+	// Withdrawn counts the tasks whose failure task has not started, and would be discarded.
+	Withdrawn int
 
 	client    *pgqueue.Client
 	options   pgqueue.RetryOptions
@@ -72,6 +76,9 @@ func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, optio
 		if slices.ContainsFunc(waits.ParseAll(t.WaitsFor), waits.Reason.OfGroup) {
 			p.Dependent++
 		}
+	}
+	if err := p.countLinks(ctx, ids); err != nil {
+		return nil, err
 	}
 	p.order(ids)
 	return p, nil
@@ -158,7 +165,7 @@ func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgq
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
 	// A cascade can also reach it through tasks outside the plan.
-	if errors.Is(err, pgqueue.ErrInvalidState) && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
+	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}
 	return retried, err

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/checkpoint"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -21,6 +22,10 @@ type Task[T any] struct {
 	next    pgqueue.Task[T]
 	timeout time.Duration
 	memory  *checkpoint.Memory
+
+	declared gen.DeclareTaskParams
+	last     Outcome
+	failure  *gen.TaskFailure // of a failure task
 }
 
 // NewTask takes the same arguments as [Run], but does not run the handler yet.
@@ -32,6 +37,11 @@ func NewTask[T any](
 	if err := r.Check(); err != nil {
 		t.Fatalf("pgqueuetest: %v", err)
 	}
+	return newTask(t, taskType, handler, r)
+}
+
+func newTask[T any](t testing.TB, taskType *pgqueue.TaskType[T], handler func(context.Context, *pgqueue.Task[T]) error, r pgqueue.Request) *Task[T] {
+	t.Helper()
 	first := pgqueue.Task[T]{
 		ID: uuid.Must(uuid.NewV7()), Name: r.TaskName, Queue: cmp.Or(r.Queue, "default"), Payload: r.Payload, Metadata: r.Metadata, ResourceKeys: r.ResourceKeys,
 		Attempt: 1, MaxAttempts: cmp.Or(r.MaxAttempts, 10), LeaseNumber: 1, CreatedAt: time.Now(), //nolint:mnd // the queue's default
@@ -39,7 +49,9 @@ func NewTask[T any](
 	if r.Priority != nil {
 		first.Priority = *r.Priority
 	}
-	return &Task[T]{t: t, handler: handler, next: first, timeout: r.Timeout, memory: checkpoint.NewMemory(first.ID)}
+	return &Task[T]{
+		t: t, handler: handler, next: first, timeout: r.Timeout, memory: checkpoint.NewMemory(first.ID), declared: checkpoint.Declaration(taskType),
+	}
 }
 
 // Run runs the handler once more. If it sleeps or waits, the outcome is Snoozed, with the remaining time as Delay.
@@ -60,12 +72,7 @@ func (k *Task[T]) Crash(name string) Outcome {
 	if !store.dead.Load() {
 		k.t.Fatalf("pgqueuetest: the handler did not reach %q, or skipped it: %s, %v", name, o.Status, o.Err)
 	}
-	k.next.Attempt = before + 1
-	lost := Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}
-	if before >= k.next.MaxAttempts {
-		lost.Status = pgqueue.Lost
-	}
-	return lost
+	return k.lost(o, before)
 }
 
 func (k *Task[T]) run(store checkpoint.Store) Outcome {
@@ -75,6 +82,7 @@ func (k *Task[T]) run(store checkpoint.Store) Outcome {
 	if err := json.Unmarshal(task.Payload, &task.Args); err != nil {
 		k.t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
 	}
+	checkpoint.SetFailure(task, k.failure)
 	ctx := k.t.Context()
 	if k.timeout > 0 {
 		timed, cancel := context.WithTimeoutCause(ctx, k.timeout, pgqueue.ErrTimeout)
@@ -87,10 +95,11 @@ func (k *Task[T]) run(store checkpoint.Store) Outcome {
 	if !pgqueue.IsSnooze(err) {
 		k.next.Attempt++
 	}
-	return Outcome{
+	k.last = Outcome{
 		Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress(),
 		Snoozed: pgqueue.IsSnooze(err), Delay: pgqueue.RequestedDelay(err), TaskID: task.ID, Name: task.Name,
 	}
+	return k.last
 }
 
 // Signal sends a signal to the task.

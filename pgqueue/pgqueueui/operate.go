@@ -107,8 +107,8 @@ func (s *Handler) apply(ctx context.Context, o order, form url.Values, concurren
 	return ctx.Err()
 }
 
-// warnings count the tasks whose retry needs a note before it is confirmed; see retry.Plan.
-type warnings struct{ Superseded, Dependent int }
+// warnings count the tasks that need a note before an action is confirmed; see retry.Plan. FailureTasks would be cancelled or discarded.
+type warnings struct{ Superseded, Dependent, Compensated, Withdrawn, FailureTasks int }
 
 // prepared is an action that is ready to be applied to its tasks, round by round.
 type prepared struct {
@@ -123,13 +123,19 @@ func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.Ta
 		return prepared{}, nil
 	}
 	if a.do != nil {
-		return prepared{rounds: [][]pgqueue.TaskID{ids}, do: func(id pgqueue.TaskID) (retry.Result, error) { return retry.Result{}, a.do(c, ctx, id) }}, nil
+		stopped, err := retry.CountFailureTasks(ctx, c, ids)
+		do := func(id pgqueue.TaskID) (retry.Result, error) { return retry.Result{}, a.do(c, ctx, id) }
+		return prepared{[][]pgqueue.TaskID{ids}, warnings{FailureTasks: stopped}, do}, err
 	}
-	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{IgnoreMembers: form.Get("ignore_members") == "true", StartOver: form.Get("start_over") == "true"})
+	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{
+		IgnoreMembers: form.Get("ignore_members") == "true", StartOver: form.Get("start_over") == "true",
+		IgnoreFailureTask: form.Get("ignore_failure_task") == "true",
+	})
 	if err != nil {
 		return prepared{}, err
 	}
-	return prepared{plan.Rounds, warnings{plan.Superseded, plan.Dependent}, func(id pgqueue.TaskID) (retry.Result, error) { return plan.Do(ctx, id) }}, nil
+	notes := warnings{Superseded: plan.Superseded, Dependent: plan.Dependent, Compensated: plan.Compensated, Withdrawn: plan.Withdrawn}
+	return prepared{plan.Rounds, notes, func(id pgqueue.TaskID) (retry.Result, error) { return plan.Do(ctx, id) }}, nil
 }
 
 // actionsFor lists what can be done to tasks that are in one of these states, or in any where none is named.

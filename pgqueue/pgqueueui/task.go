@@ -28,6 +28,7 @@ type taskData struct {
 	Reasons      []waits.Reason
 	SupersededBy *pgqueue.TaskID
 	FairnessKey  string
+	Failure      pgqueue.FailureLink
 	// KeptBack is the resource key that the task waits for.
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
@@ -83,6 +84,13 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	data.SupersededBy, data.FairnessKey = explained.SupersededBy, explained.FairnessKey
 	if info.Status == pgqueue.Ready {
 		data.Reasons = waits.ParseAll(explained.WaitsFor)
+	}
+	links, err := s.client.FailureLinks(r.Context(), []pgqueue.TaskID{id})
+	if err != nil {
+		return view{}, err
+	}
+	if len(links) > 0 {
+		data.Failure = links[0]
 	}
 	steps, err := s.client.StepsWithErrors(r.Context(), id)
 	if err != nil {

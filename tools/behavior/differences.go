@@ -9,4 +9,11 @@ var differences = []difference{
 		Old:    "update pgqueue.lease set closed_at = now()",
 		New:    "update pgqueue.lease set closed_at = now(), expires_at = null",
 	},
+	{
+		Release: "025e4659453e", Kind: corrected, File: "integration/model/model_test.go",
+		Reason: "A LATEST request after a failure of its key started without the backoff. It may now start up to the longest backoff later.",
+		Old:    "r.RunAfter.After(t.due.Add(t.slack))) {",
+		New: `r.RunAfter.After(t.due.Add(t.slack)) && (r.RunAfter.After(m.now.Add(66*time.Minute)) ||
+			!slices.ContainsFunc(m.tasks, func(u *task) bool { return t.key != "" && u.activeKey() == t.activeKey() && u.attempt > 0 }))) {`,
+	},
 }

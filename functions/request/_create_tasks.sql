@@ -1,4 +1,4 @@
--- Inserts the tasks of a batch, and returns p_receipts with theirs filled in. p_creates: which requests create one; null for all.
+-- Inserts the tasks of resolved requests, and returns p_receipts with theirs filled in. p_creates: which requests create one; null for all.
 create or replace function pgqueue._create_tasks(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_creates boolean[], p_receipts pgqueue.receipt[], p_now timestamptz)
 returns pgqueue.receipt[]

@@ -1,0 +1,28 @@
+-- Types with a LATEST key that has failed at least five times in a row, lately within the last hour. New requests give such a task more attempts
+-- or a follower, so it may never become FAILED, and its backoff keeps it below the rate that _diagnose_failures needs.
+create or replace function pgqueue._diagnose_failing_keys(p_namespace text, p_now timestamptz)
+returns setof pgqueue.finding
+language sql
+stable
+as $$
+select distinct on (t.name) 'failures', 'WARNING'::pgqueue.severity, p_namespace,
+	format('Tasks of type %s with one active key have failed %s times in a row. Last error: %s', t.name, t.failures,
+		regexp_replace(e.error, '^(.{200}).+', '\1...')),
+	format('`pgqueue task %s` shows the failure. Fix the cause. To end the backoff early, pass the type to `pgqueue run-now --name`.', t.id)
+from (
+	select distinct s.task_id
+	from (select o.task_id from pgqueue.attempt o where o.namespace = p_namespace order by o.task_id desc limit 1000) s
+) a
+cross join lateral (
+	select o.id, o.name, o.attempt + coalesce(o.earlier_failures, 0) as failures
+	from pgqueue.task o
+	where o.namespace = p_namespace and o.id = a.task_id and o.lock_key is not null and o.status <> 'SUCCESSFUL'
+		and num_nonnulls(o.earlier_failures, o.generation) > 0 and o.backoff_until >= p_now - interval '1 hour'
+	limit 1
+) t
+cross join lateral (
+	select o.error from pgqueue.attempt o where o.namespace = p_namespace and o.task_id = t.id order by o.lease_number desc limit 1
+) e
+where t.failures >= 5
+order by t.name, t.failures desc, t.id desc
+$$;

@@ -1,0 +1,30 @@
+-- Types that are declared as on_failure and have FAILED or LOST tasks. Each is a compensation that has not happened, so one is enough.
+create or replace function pgqueue._diagnose_failure_tasks(p_namespace text)
+returns setof pgqueue.finding
+language plpgsql
+stable
+as $$
+declare
+	v_names text[];
+begin
+	select array_agg(distinct y.on_failure) into v_names from pgqueue.task_type y where y.namespace = p_namespace and y.on_failure is not null;
+	if v_names is null then
+		return;
+	end if;
+	return query
+	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
+		format('Failure tasks of type %s did not succeed (%s FAILED or LOST), so the failures that they are for remain unhandled.',
+			f.name, sum(f.tasks)) collate "default",
+		format('`pgqueue errors` shows the cause. Fix it and retry them, or discard those that you have handled: %s.',
+			pgqueue._each_found('retry', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
+	from (
+		select t.name, 1::bigint as tasks
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.lease_id is not null and t.status in ('FAILED', 'LOST') and t.name = any (v_names)
+		union all
+		select a.name, a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.status in ('FAILED', 'LOST') and a.name = any (v_names)
+	) f
+	group by f.name
+	order by f.name;
+end
+$$;

@@ -1,0 +1,64 @@
+-- For _end_tasks: enqueues a failure task for each of the locked tasks that it has just ended. It writes only new rows and those tasks, so
+-- it waits for no lock. The tasks go one by one, because their payloads and steps together may not fit in an array.
+-- p_task_names: the types of the failure tasks. p_lease_numbers: the attempt that ended each task; null if none did.
+create or replace function pgqueue._enqueue_failure_tasks(
+	p_namespace text, p_task_ids uuid[], p_task_names text[], p_lease_numbers integer[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_failed record;
+	v_new record;
+	v_now timestamptz;
+	v_id uuid;
+	v_receipt pgqueue.receipt;
+	v_queues text[];
+	v_rejected uuid[];
+	v_end record;
+begin
+	for v_failed in
+		select i.id, i.name, i.number
+		from unnest(p_task_ids, p_task_names, p_lease_numbers) i (id, name, number)
+		-- A failure task that a retry has withdrawn has not failed.
+		where (select r.outdated from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = i.id limit 1) is not true
+		order by i.id
+	loop
+		v_new := pgqueue._failure_request(p_namespace, v_failed.id, v_failed.name);
+		v_now := pgqueue._now();
+		v_id := pgqueue._new_id(v_now);
+		v_receipt := (pgqueue._create_tasks(p_namespace, array[v_new.request], array[v_id], null, null, v_now))[1];
+		insert into pgqueue.failure_record (namespace, task_id, failed_task_id, generation, failed_at, status, attempt, outdated, task_name, queue,
+			error, error_type, error_trace, progress, steps)
+		select t.namespace, v_id, t.id, coalesce(t.generation, t.id), t.finished_at, t.status, t.attempt, false, t.name, t.queue,
+			coalesce(pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by), a.error, case
+				when t.cancel_requested_at is not null then 'cancelled' when t.status = 'DISCARDED' then 'discarded' end),
+			a.error_type, a.error_trace, t.progress, v_new.steps
+		from pgqueue.task_live t
+		left join lateral (
+			select o.error, o.error_type, o.error_trace
+			from pgqueue.attempt o
+			where o.namespace = p_namespace and o.task_id = t.id and o.lease_number = v_failed.number
+			limit 1
+		) a on true
+		where t.namespace = p_namespace and t.id = v_failed.id;
+		-- LOST becomes final: its worker can no longer report a success that the failure task would undo.
+		update pgqueue.task_live t
+		set failure_task_id = v_id, lease_number = t.lease_number + (t.status = 'LOST')::integer
+		where t.namespace = p_namespace and t.id = v_failed.id;
+		if v_new.error is null then
+			v_queues := array_remove(v_queues, v_receipt.queue) || v_receipt.queue;
+		else
+			v_rejected := v_rejected || v_id;
+			insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, finished_at, error, error_type)
+			values (p_namespace, v_id, 0, 0, 'FAILED', v_now, 'failure task rejected by its type: ' || v_new.error, 'pgqueue.Rejected');
+		end if;
+	end loop;
+	if v_rejected is not null then
+		-- The recursion ends, because declare_task allows no loop.
+		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]), v_now);
+		perform pgqueue._notify(p_namespace, q) from pgqueue._ended(p_namespace, v_end.ended) q;
+	end if;
+	perform pgqueue._notify(p_namespace, q) from unnest(v_queues) n (queue), pgqueue._listened(p_namespace, n.queue, v_now, v_now) q;
+end
+$$;

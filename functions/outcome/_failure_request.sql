@@ -1,0 +1,41 @@
+-- Resolves the request for a failure task, and reads the steps of the failed task. If the failure task's type rejects the payload, `error`
+-- says why, and the request is resolved without the rules that depend on the payload.
+--
+-- Only the settings that are copied here apply. A key would make an outcome wait for producers, or merge the tasks of two endings.
+create or replace function pgqueue._failure_request(
+	p_namespace text, p_failed_id uuid, p_task_name text, out request pgqueue._request, out steps jsonb, out error text)
+returns record
+language plpgsql
+stable
+as $$
+declare
+	v_no_limit constant integer := 268435455;
+	v_type pgqueue.task_type;
+	v_failed record;
+begin
+	select y.queue, y.priority, y.max_attempts, y.backoff, y.max_backoff, y.timeout, y.lease, y.policy, y.resource_keys, y.fairness_key,
+		y.max_payload_bytes
+	into v_type.queue, v_type.priority, v_type.max_attempts, v_type.backoff, v_type.max_backoff, v_type.timeout, v_type.lease, v_type.policy,
+		v_type.resource_keys, v_type.fairness_key, v_type.max_payload_bytes
+	from pgqueue.task_type y
+	where y.namespace = p_namespace and y.name = p_task_name;
+	select t.payload, t.metadata, t.fairness_key::text into v_failed from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_failed_id;
+	v_type.max_payload_bytes := coalesce(v_type.max_payload_bytes, v_no_limit);
+	begin
+		steps := pgqueue._step_results(p_namespace, p_failed_id);
+		request := pgqueue._resolve(p_namespace, pgqueue._new_request(p_task_name, v_failed.payload, p_metadata => v_failed.metadata,
+			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end), v_type);
+		error := (request.refusal).error_message;
+	exception when data_exception or undefined_object or program_limit_exceeded then -- undefined_object: a path with a variable
+		error := sqlerrm;
+	end;
+	if error is not null then
+		v_type.resource_keys := null;
+		v_type.fairness_key := null;
+		request := pgqueue._resolve(p_namespace, pgqueue._new_request(p_task_name, p_fairness_key => v_failed.fairness_key), v_type);
+		request.payload := v_failed.payload;
+		request.metadata := v_failed.metadata;
+		steps := coalesce(steps, '{}');
+	end if;
+end
+$$;

@@ -1,0 +1,15 @@
+-- A task's steps, as task_failure.steps has them.
+create or replace function pgqueue._step_results(p_namespace text, p_task_id uuid)
+returns jsonb
+language plpgsql
+stable
+as $$
+declare
+	v_steps jsonb;
+begin
+	select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)), '{}') into v_steps
+	from pgqueue.step s
+	where s.namespace = p_namespace and s.task_id = p_task_id;
+	return v_steps;
+end
+$$;

@@ -1,0 +1,65 @@
+-- For _revive: makes sure that a locked task and its failure task never both run. It discards the failure task if that is READY, and marks it
+-- as outdated. If the task must not be revived, it changes nothing and returns false, or for an operator raises the reason.
+create or replace function pgqueue._withdraw_failure_task(p_namespace text, p_task_id uuid, p_by_operator boolean, p_even_started boolean)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_outdated boolean;
+	v_id uuid;
+	v_status pgqueue.task_status;
+	v_started boolean;
+	v_locked boolean := false;
+	v_detail text;
+begin
+	-- Above READ COMMITTED, the lock fails if the flag was set after the snapshot.
+	select r.outdated, r.failed_task_id into v_outdated, v_id
+	from pgqueue.failure_record r
+	where r.namespace = p_namespace and r.task_id = p_task_id
+	for share;
+	if v_outdated then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot retry task %s, it is the failure task of a task that has been retried', p_task_id),
+			detail = jsonb_build_object('task_id', p_task_id, 'cause', 'failure_task', 'failed_task_id', v_id)::text,
+			hint = 'If that task fails again, it gets a new failure task.';
+	end if;
+	select t.failure_task_id into v_id from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_task_id;
+	if v_id is null then
+		return true;
+	end if;
+	begin
+		-- The first check takes no lock, because a running handler may hold its task for long.
+		loop
+			select t.status, pgqueue._may_have_run(t.status, t.lease_number) into v_status, v_started
+			from pgqueue.task t
+			where t.namespace = p_namespace and t.id = v_id;
+			if v_status = 'RUNNING' or v_started is not false and p_even_started is not true then
+				raise sqlstate 'PQP00'; -- releases the lock
+			end if;
+			exit when v_locked or v_status is null;
+			v_locked := pgqueue._reopen(p_namespace, v_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}');
+		end loop;
+	exception when sqlstate 'PQP00' then
+		v_detail := jsonb_build_object('task_id', p_task_id, 'cause', 'failure_task', 'failure_task_id', v_id)::text;
+	end;
+	if v_detail is null then
+		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started); -- its own failure task
+		update pgqueue.failure_record r set outdated = true where r.namespace = p_namespace and r.task_id = v_id;
+		if v_status = 'READY' then
+			perform pgqueue._notify(p_namespace, q)
+			from pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', v_now) e, pgqueue._ended(p_namespace, e.ended) q;
+		end if;
+		return true;
+	elsif not p_by_operator then
+		return false;
+	elsif v_status = 'RUNNING' then
+		raise exception using errcode = 'PQ009', message = format('invalid state: cannot retry task %s, its failure task is running', p_task_id),
+			detail = v_detail, hint = 'Wait until the failure task has ended, or cancel it.';
+	end if;
+	raise exception using errcode = 'PQ009',
+		message = format('invalid state: cannot retry task %s, its failure task may have undone its work', p_task_id), detail = v_detail,
+		hint = 'To retry it anyway, pass ignore_failure_task (--ignore-failure-task). Add start_over (--start-over) to repeat its steps.';
+end
+$$;

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// An order is charged and shipped, or else refunded by its failure task. It has few attempts, so that faults make it LOST.
+var (
+	refundType = pgqueue.Define("refund", pgqueue.TaskOptions[int]{MaxAttempts: 100, Backoff: 10 * time.Millisecond})
+	orderType  = pgqueue.Define("order", pgqueue.TaskOptions[int]{Backoff: 10 * time.Millisecond, OnFailure: refundType})
+
+	errOutOfStock = errors.New("out of stock")
+)
+
+// shop stands in for a payment provider, whose writes commit by themselves and are deduplicated by key. Shipments and refunds are not.
+type shop struct{ pool *pgxpool.Pool }
+
+const outOfStockEvery = 10
+
+func (s shop) fulfill(ctx context.Context, t *pgqueue.Task[int]) error {
+	_, err := pgqueue.Step(ctx, t, "charge", func(ctx context.Context, key string) (bool, error) {
+		_, err := s.pool.Exec(ctx, "insert into chaos.payment values ($1, $2, true) on conflict do nothing", key, t.Args)
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+	if t.Args%outOfStockEvery == 0 && t.Attempt <= 2 { // an operator's retry can find it in stock
+		return errOutOfStock
+	}
+	return record(ctx, t, "ship")
+}
+
+func (s shop) refund(ctx context.Context, t *pgqueue.Task[int]) error {
+	failure, err := t.Failure(ctx)
+	if err != nil || failure.Saved("ship") {
+		return err
+	}
+	// The charge may have happened without being saved, or be on its way. Voiding its key covers both.
+	charged, err := pgqueue.Step(ctx, t, "void", func(ctx context.Context, _ string) (charged bool, err error) {
+		err = s.pool.QueryRow(ctx, `insert into chaos.payment as p values ($1, $2, false)
+			on conflict (key) do update set charged = p.charged returning charged`, failure.IdempotencyKey("charge"), t.Args).Scan(&charged)
+		return charged, err
+	})
+	if err != nil || !charged {
+		return err
+	}
+	return record(ctx, t, "refund")
+}
+
+func record(ctx context.Context, t *pgqueue.Task[int], effect string) error {
+	_, err := pgqueue.StepTx(ctx, t, effect, func(ctx context.Context, tx pgx.Tx) (bool, error) {
+		_, err := tx.Exec(ctx, "insert into chaos.ledger values ($1, $2)", t.Args, effect)
+		return true, err
+	})
+	return err
+}

@@ -1,0 +1,177 @@
+package model_test
+
+import (
+	"slices"
+	"time"
+)
+
+// The failure tasks of plainType are of undoType, and theirs of alertType.
+const (
+	undoType     = "undo"
+	alertType    = "alert"
+	undoAttempts = 2
+)
+
+// failures is what a task has for H1 to H6 and F8.
+type failures struct {
+	failureTask *task
+	// cause is set on a failure task: how the failed task ended.
+	cause    *failureCause
+	outdated bool
+	revived  bool
+
+	earlierFailures int
+	// The backoff of the last failure ends between backoff and backoff + backoffSlack. It is zero if the last run did not fail.
+	backoff      time.Time
+	backoffSlack time.Duration
+}
+
+type failureCause struct {
+	ID     string `json:"failed_task_id"`
+	Status string
+}
+
+type failureLink struct {
+	ID       string `json:"task_id"`
+	FailedID string `json:"failed_task_id"`
+	Outdated bool
+}
+
+func (m *model) declareOnFailure(a args) {
+	if a.has("on_failure") {
+		m.onFailure[arg[string](a, "task_name")] = a
+	}
+}
+
+// enqueueFailureTask implements H1 for a task that has just ended.
+func (m *model) enqueueFailureTask(t *task) {
+	rule := m.onFailure[t.name]
+	name := arg[string](rule, "on_failure")
+	if name == "" || t.status == successful || t.supersededBy != nil || t.outdated || t.status == discarded && !arg[bool](rule, "on_failure_discarded") {
+		return
+	}
+	i := slices.IndexFunc(m.newLinks, func(l failureLink) bool { return l.FailedID == t.id && m.byID[l.ID] == nil })
+	if i < 0 {
+		differ("H1 no failure task", "%s is %s", t.id, t.status)
+	}
+	t.failureTask = m.create(args{
+		"task_name": name, "payload": t.payload, "metadata": t.metadata, "max_attempts": undoAttempts, "fairness_key": t.fairnessKey,
+	}, m.newLinks[i].ID)
+	t.failureTask.cause = &failureCause{t.id, t.status}
+	if t.status == lost {
+		t.number = -1 // H5
+	}
+	m.reached.add("failure task after " + t.status)
+	m.reached.when(t.cause != nil, "failure task of a failure task")
+}
+
+// heldByFailureTask reports whether H4 forbids reviving the task.
+func (t *task) heldByFailureTask(evenStarted bool) bool {
+	f := t.failureTask
+	if t.outdated || f == nil {
+		return t.outdated
+	}
+	untouched := f.is(ready) && f.number == 0 && !f.revived
+	return f.is(running) || !untouched && !evenStarted || !f.deleted && f.heldByFailureTask(evenStarted)
+}
+
+// withdrawFailureTask implements H4 for a task that is revived.
+func (m *model) withdrawFailureTask(t *task) {
+	t.revived = true
+	if f := t.failureTask; f != nil {
+		t.failureTask, f.outdated = nil, true
+		if !f.deleted {
+			m.withdrawFailureTask(f)
+		}
+		m.reached.when(f.number != 0, "retry after the failure task started")
+		if f.is(ready) {
+			m.end(f, discarded)
+			m.reached.add("failure task withdrawn")
+		}
+	}
+}
+
+// backOff records the delay after a failed attempt (L4, F8).
+func (m *model) backOff(t *task, item args) {
+	delay := min(5*time.Second<<min(t.earlierFailures+t.attempt-1, 10), time.Hour)
+	t.backoff, t.backoffSlack = m.now.Add(delay*9/10), delay/5
+	if item.has("retry_after") {
+		t.backoff, t.backoffSlack = m.now.Add(arg[time.Duration](item, "retry_after")), 0
+	}
+}
+
+// inheritBackoff implements F8 when a follower is released. maintain may have pruned the task ahead just before.
+func (m *model) inheritBackoff(t, ahead *task) {
+	known := m.ended[ahead] || m.seen[ahead.id] != nil
+	if n := ahead.earlierFailures + ahead.attempt; known && n > 0 && (ahead.supersededBy != nil || ahead.is(failed, lost)) {
+		t.earlierFailures, t.backoff, t.backoffSlack = n, ahead.backoff, ahead.backoffSlack
+		t.postpone(t.backoff, t.backoff.Add(t.backoffSlack))
+		m.reached.when(t.backoff.After(m.now), "follower backs off")
+	}
+}
+
+// postpone moves the start to a time in the range, unless it is later.
+func (t *task) postpone(earliest, latest time.Time) {
+	latest = slices.MaxFunc([]time.Time{t.due.Add(t.slack), latest}, time.Time.Compare)
+	t.due = slices.MaxFunc([]time.Time{t.due, earliest}, time.Time.Compare)
+	t.slack = latest.Sub(t.due)
+}
+
+// remainingBackoff is the range of the earliest start that a replacement may set.
+func (t *task) remainingBackoff() (earliest, latest time.Time) {
+	return slices.MinFunc([]time.Time{t.backoff, t.due}, time.Time.Compare),
+		slices.MinFunc([]time.Time{t.backoff.Add(t.backoffSlack), t.due.Add(t.slack)}, time.Time.Compare)
+}
+
+// useFailureTasks declares or removes failure tasks, or makes an operator's explicit retry.
+func (s *sequential) useFailureTasks(level string) {
+	id, ok := s.task(func(r *row) bool { return s.model.byID[r.ID].heldByFailureTask(false) })
+	if s.chance(50) && ok {
+		s.doAt(level, newCall("retry", args{"task_id": id, "ignore_failure_task": true}))
+		return
+	}
+	if len(s.model.onFailure) == 0 {
+		s.do(newCall("declare_task", args{"task_name": alertType, "max_attempts": undoAttempts}))
+		s.do(newCall("declare_task", args{
+			"task_name": undoType, "max_attempts": undoAttempts, "on_failure": alertType, "on_failure_discarded": s.chance(50),
+		}))
+	}
+	declaration := args{"task_name": plainType, "on_failure": undoType, "on_failure_discarded": s.chance(60)}
+	if s.chance(20) {
+		declaration = oneOf(s.generator, args{"task_name": plainType}, args{"task_name": plainType, "on_failure": ""})
+	}
+	s.doAt(level, newCall("declare_task", declaration))
+}
+
+// learnFailureTasks tells the model and the generator the IDs of the failure tasks that a call has enqueued.
+func (s *sequential) learnFailureTasks() {
+	var ids []string
+	for id, r := range s.view {
+		if s.model.byID[id] == nil && (r.Name == undoType || r.Name == alertType) {
+			ids = append(ids, id)
+		}
+	}
+	s.model.newLinks = nil
+	if ids == nil {
+		return
+	}
+	slices.Sort(ids)
+	links := decode[failureLink](s.db.query(newCall("list_failure_links", args{"task_ids": ids}).sql()))
+	for _, outdated := range []bool{true, false} { // a task can end, be revived and end again in one call
+		for _, link := range links {
+			if link.Outdated == outdated {
+				s.model.newLinks = append(s.model.newLinks, link)
+				remember(s.generator, &s.tasks, link.ID)
+			}
+		}
+	}
+}
+
+// checkFailure checks H2.
+func (s *sequential) checkFailure(t *task) {
+	if t.cause != nil && !t.deleted {
+		got := decode[failureCause](s.db.query(newCall("get_failure", args{"task_id": t.id}).sql()))
+		same("H2 get_failure", t.id, text(got), text([]failureCause{*t.cause}))
+		s.reached.when(s.model.byID[t.cause.ID].deleted, "failure of a pruned task read")
+	}
+}

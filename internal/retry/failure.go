@@ -1,0 +1,37 @@
+package retry
+
+import (
+	"context"
+	"errors"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// countLinks sets Compensated and Withdrawn.
+func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
+	links, err := p.client.FailureLinks(ctx, ids)
+	for _, link := range links {
+		if link.FailureTaskStarted {
+			p.Compensated++
+		} else if link.FailureTaskStatus == pgqueue.Ready {
+			p.Withdrawn++
+		}
+	}
+	return err
+}
+
+// CountFailureTasks returns how many of the tasks are failure tasks whose failed task has not been retried.
+func CountFailureTasks(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (n int, err error) {
+	links, err := c.FailureLinks(ctx, ids)
+	for _, link := range links {
+		if link.FailedTaskID != nil && !link.Outdated {
+			n++
+		}
+	}
+	return n, err
+}
+
+func rejectedForFailureTask(err error) bool {
+	rejected, ok := errors.AsType[*pgqueue.Error](err)
+	return ok && rejected.Cause == "failure_task"
+}

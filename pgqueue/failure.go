@@ -1,0 +1,185 @@
+package pgqueue
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/checkpoint"
+	"github.com/pgqueue/pgqueue/internal/conn"
+)
+
+// NoFailureTask, as TaskOptions.OnFailure, makes [Client.Register] remove a type's failure task. A nil OnFailure keeps the declared one.
+var NoFailureTask Definition = &TaskType[json.RawMessage]{}
+
+// Failure describes the task that a failure task was enqueued for; see TaskOptions.OnFailure.
+type Failure struct {
+	// TaskID, Name and Queue identify the failed task, which may have been pruned.
+	TaskID      TaskID
+	Name, Queue string
+	// Status is Failed, Lost or Discarded.
+	Status TaskStatus
+	// Attempt is the number of attempts that it used.
+	Attempt  int
+	FailedAt time.Time
+	// Error is that of the attempt that ended the task, or says why it was discarded. ErrorType and ErrorTrace may be empty.
+	Error, ErrorType, ErrorTrace string
+	// Progress is the last value that it passed to SetProgress, or nil.
+	Progress json.RawMessage
+
+	generation uuid.UUID
+	steps      map[string]checkpoint.Step
+}
+
+// Saved reports whether the failed task stored a result for the named step, or finished the named sleep or wait for a signal.
+// A [Step] can have had its effect without that; see [Failure.IdempotencyKey]. A [StepTx] cannot.
+func (f *Failure) Saved(name string) bool { return f.steps[name].State == gen.StepStateDone }
+
+// Step decodes the result of a saved step, or the value of a received signal, into the value that result points to. It reports whether there
+// was one.
+func (f *Failure) Step(name string, result any) (bool, error) {
+	if !f.Saved(name) {
+		return false, nil
+	}
+	if err := json.Unmarshal(f.steps[name].Result, result); err != nil {
+		return true, fmt.Errorf("pgqueue: decode the result of step %q of the failed task: %w", name, err)
+	}
+	return true, nil
+}
+
+// IdempotencyKey returns the key that the named [Step] of the failed task got, or would have got. Use it to find or undo an effect whose result
+// was lost in a crash or a timeout.
+func (f *Failure) IdempotencyKey(step string) string {
+	return uuid.NewSHA1(f.generation, []byte(step)).String()
+}
+
+// Failure returns what this failure task was enqueued for. Its Args and Metadata are those of the failed task. For a task that was enqueued
+// in any other way, it returns ErrInvalidState.
+func (t *Task[T]) Failure(ctx context.Context) (*Failure, error) {
+	if t.failure != nil {
+		return failureFrom(*t.failure)
+	}
+	if t.client != nil {
+		found, err := callFor(ctx, t.client.db, conn.Handler, func(db gen.DB) ([]gen.TaskFailure, error) {
+			return gen.GetFailure(ctx, db, gen.GetFailureParams{TaskID: t.ID, Namespace: &t.client.namespace})
+		})
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			return failureFrom(found[0])
+		}
+	}
+	return nil, &Error{Code: "PQ009", Message: fmt.Sprintf("invalid state: task %s is not a failure task", t.ID), err: ErrInvalidState}
+}
+
+func (t *Task[T]) setFailure(f *gen.TaskFailure) { t.failure = f }
+
+func init() {
+	checkpoint.SetFailure = func(task any, f *gen.TaskFailure) {
+		task.(interface{ setFailure(f *gen.TaskFailure) }).setFailure(f)
+	}
+	checkpoint.Declaration = func(taskType any) gen.DeclareTaskParams { return taskType.(Definition).declaration() }
+}
+
+func failureFrom(g gen.TaskFailure) (*Failure, error) {
+	f := &Failure{
+		TaskID: g.FailedTaskID, Name: g.TaskName, Queue: g.Queue, Status: g.Status, Attempt: g.Attempt, FailedAt: g.FailedAt,
+		Error: value(g.Error), ErrorType: value(g.ErrorType), ErrorTrace: value(g.ErrorTrace), Progress: g.Progress, generation: g.Generation,
+	}
+	if err := json.Unmarshal(g.Steps, &f.steps); err != nil {
+		return nil, fmt.Errorf("pgqueue: decode the steps of the failed task: %w", err)
+	}
+	return f, nil
+}
+
+// FailureLink connects a task with its failure task, and a failure task with the task that failed.
+// Fields of [gen.FailureLink]: TaskID, FailureTaskID, FailureTaskStatus, FailureTaskStarted, FailedTaskID, Outdated.
+type FailureLink = gen.FailureLink
+
+// FailureLinks returns a link for each of the tasks that has a failure task or is one; see pgqueue.list_failure_links.
+func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) (links []FailureLink, err error) {
+	const pageSize = 1000
+	for page := range slices.Chunk(ids, pageSize) {
+		found, err := call(ctx, c, func(db gen.DB) ([]FailureLink, error) {
+			return gen.ListFailureLinks(ctx, db, gen.ListFailureLinksParams{TaskIDs: page, Namespace: &c.namespace})
+		})
+		if err != nil {
+			return nil, err
+		}
+		links = append(links, found...)
+	}
+	return links, nil
+}
+
+// failureConflict describes what is wrong with OnFailure, if anything.
+func (o *TaskOptions[T]) failureConflict() string {
+	switch next := o.OnFailure.(type) {
+	case nil:
+	case *TaskType[T]:
+		return next.unfitForFailures(o.OnFailureDiscarded)
+	case *TaskType[json.RawMessage]:
+		return next.unfitForFailures(o.OnFailureDiscarded)
+	default:
+		return "OnFailure gets the failed task's arguments, so its type must have the same ones, or json.RawMessage"
+	}
+	if o.OnFailureDiscarded {
+		return "OnFailureDiscarded needs OnFailure"
+	}
+	return ""
+}
+
+func (t *TaskType[T]) unfitForFailures(discarded bool) string {
+	switch {
+	case t == nil:
+		return "OnFailure is a nil *TaskType: define that type first"
+	case t.name == "" && discarded:
+		return "OnFailureDiscarded needs OnFailure"
+	case t.options.ResourceKeys != nil:
+		return "the database enqueues OnFailure and cannot call its ResourceKeys function: declare resource_keys with pgqueue.declare_task instead"
+	}
+	return ""
+}
+
+func (t *TaskType[T]) failureType() Definition {
+	if t.options.OnFailure == NoFailureTask {
+		return nil
+	}
+	return t.options.OnFailure
+}
+
+// checkFailureTypes keeps a worker from running tasks whose OnFailure would silently never run. A different declaration is only a
+// warning, because a newer deployment may have made it.
+func (w *Worker) checkFailureTypes(ctx context.Context) error {
+	var wanted []gen.DeclareTaskParams
+	for _, h := range w.handlers {
+		if h.definition != nil && h.definition.failureType() != nil {
+			wanted = append(wanted, h.definition.declaration())
+		}
+	}
+	if wanted == nil {
+		return nil
+	}
+	declared, err := call(ctx, w.client, func(db gen.DB) ([]gen.FailureType, error) {
+		return gen.ListFailureTypes(ctx, db, gen.ListFailureTypesParams{Namespace: &w.client.namespace})
+	})
+	if err != nil {
+		return err
+	}
+	for _, p := range wanted {
+		i := slices.IndexFunc(declared, func(d gen.FailureType) bool { return d.TaskName == p.TaskName })
+		if i < 0 {
+			return fmt.Errorf("pgqueue: task type %q has OnFailure, but the database does not know it: call Client.Register with the type first", p.TaskName)
+		}
+		if d := declared[i]; d.OnFailure != *p.OnFailure || d.OnFailureDiscarded != value(p.OnFailureDiscarded) {
+			w.log.Warn("OnFailure differs from the declaration in the database, which applies: call Client.Register to change it",
+				"name", p.TaskName, "on_failure", d.OnFailure, "on_failure_discarded", d.OnFailureDiscarded)
+		}
+	}
+	return nil
+}
