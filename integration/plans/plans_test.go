@@ -76,6 +76,8 @@ var scans = map[string]scan{
 	"expand_id":               {8, "searches all IDs for a suffix"},
 	"adopt_pending":           {16, "searches the pending tasks for a type"},
 	"list_schedules":          {2, "returns every schedule"},
+	"list_failure_types":      {2, "searches the declared types"},
+	"declare_task":            {2, "locks the declared types when on_failure changes"},
 	"declare_schedules":       {3, "searches the schedules for an owner"},
 	"close_lease":             {3, "notifies the workers of every queue"},
 	"list_scopes":             {3, "ranks every resource key that has a limit or waiting tasks"},
