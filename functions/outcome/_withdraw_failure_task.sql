@@ -60,6 +60,6 @@ begin
 	end if;
 	raise exception using errcode = 'PQ009',
 		message = format('invalid state: cannot retry task %s, its failure task may have undone its work', p_task_id), detail = v_detail,
-		hint = 'To retry it anyway, pass ignore_failure_task (--ignore-failure-task). Add start_over (--start-over) to repeat its steps.';
+		hint = 'To retry it anyway, pass ignore_failure_task. Add start_over to repeat its steps.';
 end
 $$;
