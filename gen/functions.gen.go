@@ -2159,8 +2159,8 @@ type DeleteStepErrorsParams struct {
 // Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing
 // the attempt because of such an error. It never deletes a step's result.
 //
-// A wait for children that is listed in names is reopened and counted, so that await_children decides it again. It keeps its
-// deadline.
+// A wait for children that is listed in names is reopened and counted, so that await_children decides it again. If it had timed
+// out it keeps its deadline, and otherwise its timeout starts again.
 //
 // task_id, lease_number: from claim. names: the steps; default all. namespace: default 'default'.
 //

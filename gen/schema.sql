@@ -2306,7 +2306,7 @@ create table pgqueue.step ( -- table
 	signals text[],
 	-- The group of the children that this step spawned or waits for. No task has this ID.
 	group_id uuid,
-	-- Set for a wait for children.
+	-- Set for a wait for children. Its result is outside the size limit of steps, so only list_children reads it; see _child_outcomes.
 	until pgqueue.child_condition
 );
 

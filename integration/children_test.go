@@ -43,6 +43,7 @@ func TestE12_E16_ChildrenInSQL(t *testing.T) {
 		"E13 concurrent outcomes":    lastChildrenEndConcurrently,
 		"E14 first":                  keepsTheFirstChild,
 		"E14 timeout":                keepsTheTimeout,
+		"E14 reopened":               restartsTheTimeoutOfAReopenedWait,
 		"E15 shared":                 sharesAChild,
 		"E15 finished":               adoptsAFinishedChild,
 		"E15 superseded":             followsASupersededChild,
@@ -221,6 +222,20 @@ func keepsTheTimeout(p *parentTask, clock clock) {
 	p.want("select pgqueue.delete_step_errors(@, '{ALL}', $1)::text", "1")
 	p.await(p.pool, "ALL", "DONE")
 	p.wantChildren("ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
+}
+
+func restartsTheTimeoutOfAReopenedWait(p *parentTask, clock clock) {
+	p.spawn(p.pool, "")
+	p.failChild(0)
+	p.await(p.pool, "ALL", "DONE")
+	p.want("select (steps -> 'ALL' -> 'result')::text from pgqueue.get_checkpoint(@, $1)", "null")
+	p.want("select count(result)::text from pgqueue.list_steps(#, $1) where name = 'ALL'", "0")
+	p.must(p.pool, "select pgqueue.delete_step_errors(@, '{ALL}', $1)")
+	clock.forward(p.t, 2*time.Hour)
+	p.retry(p.t, p.pool, p.children[0])
+	p.await(p.pool, "ALL", "WAITING")
+	clock.forward(p.t, time.Hour)
+	p.await(p.pool, "ALL", "TIMED_OUT")
 }
 
 // The child runs before its second parent exists, and retention 0 deletes it as it ends.

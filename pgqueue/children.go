@@ -25,10 +25,10 @@ var ErrChildTimeout = errors.New("pgqueue: timed out waiting for children")
 // Children are the tasks of one [SpawnChildren] call. R is the type of their results.
 //
 // A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later runs get
-// the same outcome, even if a child has finished or was retried since. The exception is a wait whose error the handler returns without
-// starting another step: the next attempt checks the children again, so retrying a failed child repairs its parent.
+// the same outcome, even if a child has finished or was retried since. The exception is a handler that fails because of a wait, without
+// having started another step: the next attempt checks the children again, so retrying a failed child repairs its parent.
 //
-// A handler can wait several times, as after a timeout. The calls of each method are told apart by their order, so do not call one
+// A handler can wait again after a timeout. The calls of each method are told apart by their order, so do not call one
 // method concurrently.
 type Children[R any] struct {
 	// IDs has the task of each request. Requests with the same key have the same task.
@@ -36,7 +36,13 @@ type Children[R any] struct {
 
 	steps                    *runSteps
 	name                     string
-	all, first, firstSuccess atomic.Int32
+	all, first, firstSuccess childWaits
+}
+
+// childWaits are the calls of one method of Children.
+type childWaits struct {
+	calls    atomic.Int32
+	returned atomic.Bool // a first child
 }
 
 // Child is the outcome of a child when a wait ended.
@@ -153,23 +159,32 @@ func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Ch
 }
 
 // AwaitFirst waits until one child has finished and returns it, with its Err as the error. The others keep running. It returns
-// ErrChildTimeout if none finishes in time, and ErrUnsuccessful if there are no children.
+// ErrChildTimeout if none finishes in time, and ErrUnsuccessful if there are no children. Once it has returned a child,
+// another call is ErrInvalidArgument.
 func (c *Children[R]) AwaitFirst(ctx context.Context, timeout time.Duration) (Child[R], error) {
-	return c.awaitOne(ctx, c.waitName("first", &c.first), gen.ChildConditionFirst, timeout)
+	return c.awaitOne(ctx, "first", &c.first, gen.ChildConditionFirst, timeout)
 }
 
 // AwaitFirstSuccess is like AwaitFirst, but skips children that fail. It returns ErrUnsuccessful once none is left.
 func (c *Children[R]) AwaitFirstSuccess(ctx context.Context, timeout time.Duration) (Child[R], error) {
-	return c.awaitOne(ctx, c.waitName("first success", &c.firstSuccess), gen.ChildConditionFirstSuccess, timeout)
+	return c.awaitOne(ctx, "first success", &c.firstSuccess, gen.ChildConditionFirstSuccess, timeout)
 }
 
-func (c *Children[R]) awaitOne(ctx context.Context, name string, until gen.ChildCondition, timeout time.Duration) (child Child[R], err error) {
+func (c *Children[R]) awaitOne(
+	ctx context.Context, condition string, waits *childWaits, until gen.ChildCondition, timeout time.Duration,
+) (child Child[R], err error) {
+	if waits.returned.Load() {
+		return child, invalidArgument("the %s of step %q was already returned, and would be the same again; for the others, use AwaitAll",
+			condition, c.name)
+	}
+	name := c.waitName(condition, waits)
 	rows, timedOut, err := c.await(ctx, name, until, timeout)
 	if err != nil {
 		return child, err
 	}
 	for _, row := range rows {
 		if row.First {
+			waits.returned.Store(true)
 			if child, err = decodeChild[R](row); err == nil {
 				err = child.Err
 			}
@@ -182,8 +197,8 @@ func (c *Children[R]) awaitOne(ctx context.Context, name string, until gen.Child
 	return child, c.steps.childWaitFailed(name, err)
 }
 
-func (c *Children[R]) waitName(condition string, calls *atomic.Int32) string {
-	if n := calls.Add(1); n > 1 {
+func (c *Children[R]) waitName(condition string, waits *childWaits) string {
+	if n := waits.calls.Add(1); n > 1 {
 		return fmt.Sprintf("%s of %s (%d)", condition, c.name, n)
 	}
 	return condition + " of " + c.name

@@ -115,15 +115,21 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 			names = append(names, failure.name)
 		}
 	}
-	for _, wait := range s.failedWaits {
-		if reports(err, wait.err) {
-			names = append(names, wait.name)
-		}
-	}
 	// An error of the handler's own, such as "3 of 10 uploads failed", may stand for any of the failures.
 	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return reports(err, cause) })
 	if names != nil || unexplained && s.hasStoredFailures() {
 		if failed := s.deleteFailures(ctx, names); failed != nil {
+			return errors.Join(err, failed)
+		}
+	}
+	var waits []string
+	for _, wait := range s.failedWaits {
+		if unexplained || reports(err, wait.err) {
+			waits = append(waits, wait.name)
+		}
+	}
+	if waits != nil {
+		if failed := s.deleteFailures(ctx, waits); failed != nil {
 			return errors.Join(err, failed)
 		}
 	}

@@ -44,7 +44,7 @@ type runSteps struct {
 	unread      error   // why Progress could not load the stored value
 
 	// failedWaits are the waits for children that have returned an error since the last step began. The handler has not acted
-	// on them, so they can be decided again if it ends with their errors.
+	// on them, so they can be decided again if it ends with their errors or one of its own.
 	failedWaits []failedWait
 }
 

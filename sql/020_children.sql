@@ -13,7 +13,8 @@ alter table pgqueue.step
 	add column group_id uuid,
 	add column until pgqueue.child_condition;
 comment on column pgqueue.step.group_id is 'The group of the children that this step spawned or waits for. No task has this ID.';
-comment on column pgqueue.step.until is 'Set for a wait for children.';
+comment on column pgqueue.step.until is
+'Set for a wait for children. Its result is outside the size limit of steps, so only list_children reads it; see _child_outcomes.';
 
 alter table pgqueue.group_member
 	add column parent_id uuid,

@@ -25,7 +25,7 @@ begin
 		and (delete_step_errors.names is null or s.name = any (delete_step_errors.names));
 	get diagnostics v_deleted = row_count;
 	update pgqueue.step s
-	set state = 'WAITING', result = null, saved_at = null, lease_number = 0
+	set state = 'WAITING', result = null, saved_at = null, lease_number = 0, deadline = case when s.state = 'TIMED_OUT' then s.deadline end
 	where s.namespace = v_namespace and s.task_id = delete_step_errors.task_id and s.name = any (delete_step_errors.names)
 		and s.kind = 'CHILD_WAIT' and s.state <> 'WAITING';
 	get diagnostics v_reopened = row_count;
@@ -34,6 +34,6 @@ end
 $$;
 comment on function pgqueue.delete_step_errors is
 'Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt because of such an error. It never deletes a step''s result.
-A wait for children that is listed in names is reopened and counted, so that await_children decides it again. It keeps its deadline.
+A wait for children that is listed in names is reopened and counted, so that await_children decides it again. If it had timed out it keeps its deadline, and otherwise its timeout starts again.
 task_id, lease_number: from claim. names: the steps; default all. namespace: default ''default''.
 Errors: PQ011 the task is no longer running under this lease number.';

@@ -20,7 +20,8 @@ declare
 	v_checkpoint pgqueue.task_checkpoint;
 begin
 	select coalesce(t.generation, t.id), (
-			select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)
+			select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state,
+					'result', case when s.kind <> 'CHILD_WAIT' then s.result end)
 				|| case when s.signals is null then '{}' else jsonb_build_object('signals', s.signals) end), '{}')
 			from pgqueue.step s
 			where s.namespace = v_namespace and s.task_id = get_checkpoint.task_id and (s.state <> 'FAILED' or get_checkpoint.errors)

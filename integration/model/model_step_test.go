@@ -151,6 +151,9 @@ func (m *model) deleteStepErrors(c *call, a answer) {
 	m.reached.when(want > 0, "step error deleted")
 	for _, s := range t.steps {
 		if s.of != nil && s.State != stepWaiting && slices.Contains(names, s.Name) {
+			if s.State == stepDone {
+				s.deadline = time.Time{}
+			}
 			s.State, s.number, s.outcome = stepWaiting, 0, nil
 			want++
 			m.reached.add("wait for children reopened")
@@ -171,10 +174,12 @@ func (m *model) reachStep(c *call, a answer) {
 	s := t.savedStep(name)
 	created := s == nil
 	if created {
-		length := arg[time.Duration](c.args, "duration") + arg[time.Duration](c.args, "timeout")
-		s = &savedStep{Name: name, State: stepWaiting, Result: arg[int](c.args, "result"), deadline: m.now.Add(length)}
+		s = &savedStep{Name: name, State: stepWaiting, Result: arg[int](c.args, "result")}
 		s.of, s.until = t.savedStep(arg[string](c.args, "children")), arg[string](c.args, "until")
 		t.steps, t.usedSteps = append(t.steps, s), true
+	}
+	if s.deadline.IsZero() {
+		s.deadline = m.now.Add(arg[time.Duration](c.args, "duration") + arg[time.Duration](c.args, "timeout"))
 	}
 	s.number, s.signals = t.number, argOr(c.args, "signals", []string{name})
 	switch signal := t.firstSignal(s.signals); {

@@ -106,8 +106,11 @@ func (m *Memory) DeleteErrors(_ context.Context, names []string) error {
 		return step.State == gen.StepStateFailed && (names == nil || slices.Contains(names, name))
 	})
 	for _, name := range names {
-		if m.steps[name].Kind == gen.StepKindChildWait {
+		if step := m.steps[name]; step.Kind == gen.StepKindChildWait {
 			m.steps[name] = Step{Kind: gen.StepKindChildWait, State: gen.StepStateWaiting}
+			if step.State == gen.StepStateDone {
+				delete(m.deadlines, name)
+			}
 		}
 	}
 	return nil
@@ -141,7 +144,9 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
 	if _, begun := m.deadlines[wait.Name]; !begun {
-		m.deadlines[wait.Name], m.names = m.now+wait.Length, append(m.names, wait.Name)
+		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait { // unless it was reopened
+			m.names = append(m.names, wait.Name)
+		}
 	}
 	result.State = gen.StepStateDone
 	switch left := m.deadlines[wait.Name] - m.now; {

@@ -21,7 +21,7 @@ func StepError(s gen.TaskStep) (message string, failed bool) {
 
 // StepValue returns the result of a step or the value of a signal, or nil if there is none to show.
 func StepValue(s gen.TaskStep) json.RawMessage {
-	if s.Kind == gen.StepKindChildren || s.Kind == gen.StepKindChildWait || string(s.Result) == "null" {
+	if s.Kind == gen.StepKindChildren || string(s.Result) == "null" {
 		return nil
 	}
 	return s.Result

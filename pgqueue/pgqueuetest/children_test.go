@@ -107,6 +107,42 @@ func TestRetriedChild(t *testing.T) {
 	}
 }
 
+// An error of the handler's own reopens the wait too.
+func TestRetriedChildAfterOwnError(t *testing.T) {
+	s := withChildren(t, 1, func(s *script, children *pgqueue.Children[int]) error {
+		_, err := children.AwaitAll(s.ctx, time.Hour)
+		if errors.Is(err, pgqueue.ErrUnsuccessful) {
+			return errors.New("a quote is missing")
+		}
+		return err
+	})
+	s.Run()
+	s.Children("quotes")[0].Fail("no stock")
+	s.finish("FAILED in 2: ")
+	s.Advance(2 * time.Hour)
+	s.Children("quotes")[0].Complete(1)
+	s.finish("SUCCESSFUL in 3: ")
+	if want := []string{"quotes", "all of quotes"}; !slices.Equal(s.Steps(), want) {
+		t.Errorf("steps %q", s.Steps())
+	}
+}
+
+func TestFirstChildIsReturnedOnce(t *testing.T) {
+	s := withChildren(t, 2, func(s *script, children *pgqueue.Children[int]) error {
+		for range children.IDs {
+			if _, err := children.AwaitFirst(s.ctx, time.Hour); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	s.Run()
+	s.Children("quotes")[0].Complete(1)
+	if o := s.Run(); !errors.Is(o.Err, pgqueue.ErrInvalidArgument) {
+		t.Errorf("%+v", o)
+	}
+}
+
 func TestNoChildren(t *testing.T) {
 	withChildren(t, 0, func(s *script, children *pgqueue.Children[int]) error {
 		if _, err := children.AwaitFirst(s.ctx, time.Hour); !errors.Is(err, pgqueue.ErrUnsuccessful) {
