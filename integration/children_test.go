@@ -34,25 +34,26 @@ func runParents(t *testing.T, cases map[string]func(*parentTask, clock)) {
 
 func TestE12_E16_ChildrenInSQL(t *testing.T) {
 	runParents(t, map[string]func(*parentTask, clock){
-		"E12 once":                   spawnsOnce,
-		"E12 concurrent calls":       spawnsOnceConcurrently,
-		"E12 bad arguments":          rejectsBadChildren,
-		"E12 privileges":             spawningNeedsBothGrants,
-		"E13 all":                    waitsForAllChildren,
-		"E13 none":                   waitsForNoChildren,
-		"E13 concurrent outcomes":    lastChildrenEndConcurrently,
-		"E14 first":                  keepsTheFirstChild,
-		"E14 timeout":                keepsTheTimeout,
-		"E14 reopened":               restartsTheTimeoutOfAReopenedWait,
-		"E15 shared":                 sharesAChild,
-		"E15 finished":               adoptsAFinishedChild,
-		"E15 superseded":             followsASupersededChild,
-		"E15 own group":              keepsChildrenApartFromMembers,
-		"E16 retention":              keepsOutcomesWithoutRetention,
-		"E16 deleted by hand":        noticesADeletedChild,
-		"E16 cancel and retry":       survivesCancelAndRetry,
-		"E16 start over":             spawnsAgainAfterStartOver,
-		"E16 deleted beside outcome": deletesChildRowsBesideAnOutcome,
+		"E12 once":                     spawnsOnce,
+		"E12 concurrent calls":         spawnsOnceConcurrently,
+		"E12 bad arguments":            rejectsBadChildren,
+		"E12 privileges":               spawningNeedsBothGrants,
+		"E13 all":                      waitsForAllChildren,
+		"E13 none":                     waitsForNoChildren,
+		"E13 concurrent outcomes":      lastChildrenEndConcurrently,
+		"E14 first":                    keepsTheFirstChild,
+		"E14 timeout":                  keepsTheTimeout,
+		"E14 reopened":                 restartsTheTimeoutOfAReopenedWait,
+		"E15 shared":                   sharesAChild,
+		"E15 finished":                 adoptsAFinishedChild,
+		"E15 superseded":               followsASupersededChild,
+		"E15 own group":                keepsChildrenApartFromMembers,
+		"E16 retention":                keepsOutcomesWithoutRetention,
+		"E16 pruning after start over": prunesFormerChildren,
+		"E16 deleted by hand":          noticesADeletedChild,
+		"E16 cancel and retry":         survivesCancelAndRetry,
+		"E16 start over":               spawnsAgainAfterStartOver,
+		"E16 deleted beside outcome":   deletesChildRowsBesideAnOutcome,
 	})
 }
 
@@ -325,6 +326,17 @@ func keepsOutcomesWithoutRetention(p *parentTask, _ clock) {
 	p.resume()
 	p.await(p.pool, "FIRST", "DONE")
 	p.wantChildren("FIRST", "SUCCESSFUL 10, FAILED boom first")
+}
+
+func prunesFormerChildren(p *parentTask, _ clock) {
+	p.spawn(p.pool, "")
+	p.succeed(p.pool, 0)
+	p.suspend(p.pool)
+	before := p.prune(p.t, p.pool)
+	p.must(p.pool, "select pgqueue.enqueue('send', active_key => 'k', on_duplicate => 'LATEST', namespace => $1)")
+	if after := p.prune(p.t, p.pool); before.Tasks != 0 || after.Tasks != 1 {
+		p.t.Errorf("pruned %d tasks before the parent started over, and %d after", before.Tasks, after.Tasks)
+	}
 }
 
 func noticesADeletedChild(p *parentTask, _ clock) {

@@ -38,6 +38,7 @@ func TestExamples(t *testing.T) {
 	exampleImport(t, produced)
 	exampleService(t, produced)
 	exampleOrder(t, produced, "go run ./examples/go/order")
+	exampleRefund(t, produced)
 	if len(spoken) == len(languages) {
 		exampleGORM(t, produced)
 		exampleOrder(t, produced, "examples/python/order.py")

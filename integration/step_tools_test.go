@@ -82,3 +82,20 @@ func exampleOrder(t *testing.T, s shop, command string) {
 		t.Errorf("%s: orders are %s, the charge is %s", command, states, charge)
 	}
 }
+
+// exampleRefund runs an order with an item that cannot be packed, and one that is cancelled while it waits for its payment.
+func exampleRefund(t *testing.T, s shop) {
+	const command = "go run ./examples/go/order"
+	exec(t, s.pool, "delete from public.shop_reservation")
+	const place = "select task_id::text from pgqueue.enqueue('fulfill_order', $1::text::jsonb)"
+	unpackable := value[string](t, s.pool, place, `{"order_id": 1, "items": ["book", "unicorn"]}`)
+	cancelled := value[string](t, s.pool, place, `{"order_id": 2}`)
+	s.succeeds(t, command)
+	exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', $1), pgqueue.cancel($2)", unpackable, cancelled)
+	s.succeeds(t, command)
+	states := value[string](t, s.pool, "select string_agg(state, ' ' order by order_id) from public.shop_reservation")
+	children := value[string](t, s.pool, "select string_agg(status::text, ' ') from pgqueue.list_children($1)", unpackable)
+	if states != "refunded refunded" || children != "SUCCESSFUL DISCARDED" {
+		t.Errorf("orders are %s, the children %s", states, children)
+	}
+}

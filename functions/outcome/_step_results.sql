@@ -7,7 +7,9 @@ as $$
 declare
 	v_steps jsonb;
 begin
-	select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state, 'result', s.result)), '{}') into v_steps
+	select coalesce(jsonb_object_agg(s.name, jsonb_build_object('kind', s.kind, 'state', s.state,
+		'result', case when s.kind <> 'CHILD_WAIT' then s.result end)), '{}')
+	into v_steps
 	from pgqueue.step s
 	where s.namespace = p_namespace and s.task_id = p_task_id;
 	return v_steps;

@@ -56,7 +56,14 @@ func (t *task) firstSignal(signals []string) string {
 }
 
 // canContinue reports whether a wait would end before its deadline.
-func (t *task) canContinue(s *savedStep) bool { return t.firstSignal(s.signals) != "" || s.met() }
+func (t *task) canContinue(s *savedStep) bool {
+	return t.firstSignal(s.signals) != "" || t.anyClosed(s.signals) || s.met()
+}
+
+// anyClosed reports whether await_signal has timed out for one of the signals, which makes another wait for it an error.
+func (t *task) anyClosed(signals []string) bool {
+	return slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.State == stepTimedOut && slices.Contains(signals, s.Name) })
+}
 
 func (t *task) dueBy(at time.Time) {
 	if at.Before(t.due) {
@@ -111,14 +118,13 @@ func stepError(value int) string { return fmt.Sprintf(`{"message": "%d"}`, value
 func (m *model) stepRejections(c *call) []string {
 	t := m.byID[arg[string](c.args, "task_id")]
 	s, signals := t.savedStep(arg[string](c.args, "name")), arg[[]string](c.args, "signals")
-	closed := slices.ContainsFunc(t.steps, func(s *savedStep) bool { return s.State == stepTimedOut && slices.Contains(signals, s.Name) })
 	switch {
 	case !t.is(running) || t.number != c.args["lease_number"]:
 		return []string{"PQ011"}
 	case c.function == "spawn_children" && s == nil:
 		return m.enqueueRejections(c)
 	case c.function == "await_children" && t.savedStep(arg[string](c.args, "children")) == nil,
-		closed && t.firstSignal(signals) == "" && (s == nil || s.State == stepWaiting):
+		t.anyClosed(signals) && t.firstSignal(signals) == "" && (s == nil || s.State == stepWaiting):
 		return []string{"22023"}
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Command order fulfills orders in steps: reserve, charge, wait for the payment webhook, pack each item in a child task, ship.
-// It exits when no task is due.
+// An order that fails or is cancelled is refunded. The command exits when no task is due.
 package main
 
 import (
@@ -21,19 +21,22 @@ type order struct {
 }
 
 var (
-	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders"})
+	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders", OnFailure: refundOrder, OnFailureDiscarded: true})
+	refundOrder  = pgqueue.Define("refund_order", pgqueue.TaskOptions[order]{Queue: "orders"})
 	packItem     = pgqueue.Define("pack_item", pgqueue.TaskOptions[string]{Queue: "orders"})
 )
 
+// write runs a statement for the order exactly once.
+func write(ctx context.Context, task *pgqueue.Task[order], step, statement string) error {
+	_, err := pgqueue.StepTx(ctx, task, step, func(ctx context.Context, tx pgx.Tx) (int64, error) {
+		tag, err := tx.Exec(ctx, statement, task.Args.ID)
+		return tag.RowsAffected(), err
+	})
+	return err
+}
+
 func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
-	write := func(step, statement string) error {
-		_, err := pgqueue.StepTx(ctx, task, step, func(ctx context.Context, tx pgx.Tx) (int64, error) {
-			tag, err := tx.Exec(ctx, statement, task.Args.ID)
-			return tag.RowsAffected(), err
-		})
-		return err
-	}
-	if err := write("reserve", "insert into shop_reservation (order_id) values ($1)"); err != nil {
+	if err := write(ctx, task, "reserve", "insert into shop_reservation (order_id) values ($1)"); err != nil {
 		return err
 	}
 	if _, err := pgqueue.Step(ctx, task, "charge", charge); err != nil {
@@ -44,7 +47,7 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 		return err // this is also how the task starts waiting
 	}
 	if !paid {
-		return write("release", "update shop_reservation set state = 'released' where order_id = $1")
+		return write(ctx, task, "release", "update shop_reservation set state = 'released' where order_id = $1")
 	}
 	packing, err := pgqueue.SpawnChildren[string](ctx, task, "pack", packItem.Requests(task.Args.Items)...)
 	if err != nil {
@@ -59,7 +62,27 @@ func fulfill(ctx context.Context, task *pgqueue.Task[order]) error {
 	for _, parcel := range parcels {
 		log.Printf("shipping %s", parcel.Result)
 	}
-	return write("ship", "update shop_reservation set state = 'shipped' where order_id = $1")
+	// The parent ships, because children can outlive a parent that has been refunded.
+	return write(ctx, task, "ship", "update shop_reservation set state = 'shipped' where order_id = $1")
+}
+
+// refund runs when fulfill has ended without success, even if its worker was killed.
+func refund(ctx context.Context, task *pgqueue.Task[order]) error {
+	failure, err := task.Failure(ctx)
+	if err != nil {
+		return err
+	}
+	if failure.Saved("ship") || failure.Saved("release") {
+		return nil // it ended after its last step
+	}
+	// The key identifies the charge even if its result was lost in a crash. The provider ignores a key that it has not seen.
+	if _, err := pgqueue.Step(ctx, task, "refund", func(context.Context, string) (bool, error) {
+		log.Printf("refunding the charge with idempotency key %s", failure.IdempotencyKey("charge"))
+		return true, nil
+	}); err != nil {
+		return err
+	}
+	return write(ctx, task, "release", "update shop_reservation set state = 'refunded' where order_id = $1")
 }
 
 func pack(_ context.Context, task *pgqueue.Task[string]) error {
@@ -85,8 +108,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	if err := client.Register(ctx, fulfillOrder); err != nil {
+		log.Fatal(err)
+	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ExitWhenEmpty: true})
 	pgqueue.Handle(worker, fulfillOrder, fulfill)
+	pgqueue.Handle(worker, refundOrder, refund)
 	pgqueue.Handle(worker, packItem, pack)
 	if err := worker.Run(ctx); err != nil {
 		log.Fatal(err)
