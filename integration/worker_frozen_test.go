@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -255,4 +256,26 @@ func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
 	drainWith(t, w)
 	h.wantStatus(t, id, pgqueue.Successful)
+}
+
+// L29: a transaction can end between the reads of pg_locks and pg_stat_activity. Its session is then idle and must not be terminated.
+// A session-level lock keeps it in that state.
+func TestL29_IdleSessionIsNotAbandoned(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	lease := e.lease(t, 100*time.Millisecond)
+	key := int64(binary.BigEndian.Uint64(lease[8:]))
+	idle, open := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, idle, "select pg_advisory_lock_shared($1::bigint)", key)
+	exec(t, open, "begin")
+	exec(t, open, "select pg_advisory_xact_lock_shared($1::bigint)", key)
+	want := value[int](t, open, "select pg_backend_pid()")
+	var listed []int
+	eventually(t, func() bool {
+		listed = value[[]int](t, e.pool, "select array(select pgqueue.list_abandoned_sessions($1::text))", e.ns)
+		return slices.Contains(listed, want)
+	}, func() string { return "the open transaction is not listed" })
+	if len(listed) != 1 {
+		t.Errorf("the sessions %v are listed, want only %d", listed, want)
+	}
 }

@@ -30,6 +30,7 @@ begin
 			on right(replace(l.id::text, '-', ''), 16) = lpad(to_hex(k.classid::bigint), 8, '0') || lpad(to_hex(k.objid::bigint), 8, '0')
 		join pg_stat_activity a on a.pid = k.pid and a.datname = current_database()
 		where k.locktype = 'advisory' and k.objsubid = 1 and k.pid <> pg_backend_pid()
-			and (p_now - a.xact_start < l.length / 2) is not true);
+			-- The two views are read at different moments, so the session may be between transactions. Without a state, its age is hidden.
+			and (p_now - a.xact_start >= l.length / 2 or coalesce(a.state, 'disabled') = 'disabled'));
 end
 $$;
