@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// NoFailureTask, as TaskOptions.OnFailure, makes [Client.Register] remove a type's failure task. A nil OnFailure keeps the declared one.
+// NoFailureTask is an OnFailure that makes [Client.Register] remove a type's failure task. A nil OnFailure keeps the declared one.
 var NoFailureTask Definition = &TaskType[json.RawMessage]{}
 
 // Failure describes the task that a failure task was enqueued for; see TaskOptions.OnFailure.
