@@ -2571,7 +2571,7 @@ create table pgqueue.task_type ( -- table
 	-- The type of the task to enqueue when a task of this type becomes FAILED or LOST.
 	on_failure text,
 	-- Whether on_failure also applies to DISCARDED tasks.
-	on_failure_discarded boolean not null
+	on_failure_discarded boolean
 );
 
 -- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next

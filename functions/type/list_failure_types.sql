@@ -12,7 +12,7 @@ declare
 	v_namespace text := pgqueue._authorized('list_failure_types', list_failure_types.namespace);
 begin
 	return query
-	select y.name::text, y.on_failure::text, y.on_failure_discarded
+	select y.name::text, y.on_failure::text, y.on_failure_discarded is true
 	from pgqueue.task_type y
 	where y.namespace = v_namespace and y.on_failure is not null
 	order by y.name;
