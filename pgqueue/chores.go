@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -79,7 +80,11 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	})
 	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
 	if more {
-		w.log.Info("reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
+		level := slog.LevelInfo
+		if reaped.Lost > 0 {
+			level = slog.LevelWarn
+		}
+		w.log.Log(ctx, level, "reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
 		w.look.ring()
 	}
 	return next(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err

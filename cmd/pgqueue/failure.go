@@ -13,10 +13,10 @@ func (s *sweep) warnOfRetry(plan *retry.Plan) {
 	if plan.Withdrawn > 0 {
 		s.app.note("a retry discards the failure task, which has not started, of " + plural(int64(plan.Withdrawn), "task"))
 	}
-	if plan.Compensated == 0 {
+	if plan.Compensated == 0 || s.retry.IgnoreFailureTask && s.retry.StartOver {
 		return
 	}
-	consequence := "Those are retried only with --ignore-failure-task"
+	consequence := "Those will be refused: they are retried only with --ignore-failure-task"
 	if s.retry.IgnoreFailureTask {
 		consequence = "Without --start-over, a retry skips the saved steps, even if they were undone"
 	}

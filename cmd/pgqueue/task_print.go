@@ -77,7 +77,11 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	moment("created", &t.CreatedAt)
 	moment("started", t.StartedAt)
 	moment("finished", t.FinishedAt)
-	moment("to be stopped", t.CancelRequestedAt)
+	if t.Status == pgqueue.Discarded {
+		moment("cancelled", t.CancelRequestedAt)
+	} else {
+		moment("to be stopped", t.CancelRequestedAt)
+	}
 	if t.Worker != nil && t.Status == pgqueue.Running {
 		line("worker", "%s", *t.Worker)
 		moment("lease until", t.LeaseExpiresAt)
