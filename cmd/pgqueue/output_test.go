@@ -2,10 +2,12 @@ package main
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 func TestPrintedValuesReadBack(t *testing.T) {
@@ -18,6 +20,16 @@ func TestPrintedValuesReadBack(t *testing.T) {
 		at := time.UnixMilli(r.Int64N(4e12))
 		if got, err := parse.Time(when(at)); err != nil || !got.Equal(at) {
 			t.Fatalf("%q reads back as %v, %v", when(at), got, err)
+		}
+	}
+}
+
+// A task that was cancelled during a wait keeps its deadline as its start time.
+func TestOnlyReadyTasksAreShownAsDue(t *testing.T) {
+	for status, want := range map[pgqueue.TaskStatus]bool{pgqueue.Ready: true, pgqueue.Discarded: false} {
+		got := (&app{out: &output{}}).details(pgqueue.TaskSummary{Status: status, RunAfter: time.Now().Add(time.Hour), PayloadStart: "{}"})
+		if strings.HasPrefix(got, "due in") != want {
+			t.Errorf("a %s task has the details %q", status, got)
 		}
 	}
 }

@@ -197,7 +197,7 @@ func (a *app) printTaskTable(ctx context.Context, c *pgqueue.Client, ids []pgque
 func (a *app) details(t pgqueue.TaskSummary) string {
 	const recognizable = 70
 	due := "due"
-	if time.Until(t.RunAfter) > 0 {
+	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
 		due += " in " + age(time.Until(t.RunAfter))
 	}
 	if reason := waits.Parse(t.WaitsFor); reason.Kind == waits.Key {
