@@ -1,4 +1,4 @@
--- Whether maintenance last found that it has to wait for an old snapshot; see _defer_cleanup.
+-- Whether maintenance has deferred archiving and pruning until an old snapshot ends. See _defer_cleanup.
 create or replace function pgqueue._cleanup_deferred(p_namespace text)
 returns boolean
 language plpgsql

@@ -1,4 +1,5 @@
--- The beginning of a JSON value, for an error message. Of a large one only its type: its text may be much larger still, see _size_error.
+-- Returns the first 100 characters of a JSON value, for an error message. For a large value it returns only the type, because the text form
+-- can be far larger than the stored value (see _size_error).
 create or replace function pgqueue._excerpt(p_value jsonb)
 returns text
 language sql

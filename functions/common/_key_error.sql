@@ -1,4 +1,4 @@
--- The refusal of a key that breaks a rule; null for a key that breaks none.
+-- Validates a key. Returns an error receipt, or null if the key is valid. p_kind names the key in the message.
 create or replace function pgqueue._key_error(p_kind text, p_key text)
 returns pgqueue.receipt
 language plpgsql

@@ -1,5 +1,5 @@
--- The milliseconds of a window length, timeout or similar setting, or 0 if it is not valid (see _length_error).
--- It is strict and not inlined, so that an omitted setting costs nothing.
+-- Converts a window length, timeout or similar setting to milliseconds, or to 0 if it is invalid (see _length_error). It is strict and not
+-- inlined, so that an omitted setting costs nothing.
 create or replace function pgqueue._length(p_value interval)
 returns bigint
 language plpgsql

@@ -1,4 +1,4 @@
--- What is wrong with a length of time that is kept in milliseconds; null when nothing is.
+-- Validates a duration that is stored in milliseconds. Returns the error message, or null if it is valid.
 create or replace function pgqueue._length_error(p_what text, p_value interval)
 returns text
 language sql

@@ -1,5 +1,5 @@
--- Sets lock_timeout until the transaction ends or this is called again. An error in an exception block takes it back. On Citus this reaches the node where
--- the rows are, which set_config does not.
+-- Sets lock_timeout until the transaction ends or this function is called again. Rolling back an exception block restores the previous
+-- value. It uses SET LOCAL because Citus propagates that to the worker nodes, but not set_config.
 create or replace function pgqueue._limit_waits(p_limit text)
 returns void
 language plpgsql

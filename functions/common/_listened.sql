@@ -1,7 +1,8 @@
--- The queues to notify of a task in p_queue that is due at p_run_after: those for which a worker will still be waiting then, unless they
--- are paused. Notifying is not free: all commits that notify, in the whole server, wait for one lock. _announce notifies of later tasks
--- as their time approaches.
--- The subquery keeps it to two lookups: a list of names may be planned as a scan of all queues.
+-- The queues to notify about a task in p_queue that is due at p_run_after: p_queue and '*', if they are not paused and a worker will still
+-- be waiting on them at that time. Other notifications are omitted because all notifying commits on the server serialize on one lock.
+-- _announce notifies workers of later tasks as their due time approaches.
+--
+-- The subquery forces two index lookups. An IN list could be planned as a scan of all queues.
 create or replace function pgqueue._listened(p_namespace text, p_queue text, p_now timestamptz, p_run_after timestamptz)
 returns setof text
 language sql

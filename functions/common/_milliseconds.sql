@@ -1,5 +1,5 @@
--- Whole milliseconds of an interval, or null when it has months or years, a fraction of a millisecond,
--- or so many days that they could overflow a timestamp, even if negative hours offset them.
+-- Converts an interval to whole milliseconds. Returns null if it has months, years or a fraction of a millisecond, or so many days that
+-- they could overflow a timestamp, even if negative hours offset them.
 create or replace function pgqueue._milliseconds(p_value interval)
 returns bigint
 language sql

@@ -1,4 +1,4 @@
--- What is wrong with a namespace, task name, queue or worker name; null when nothing is.
+-- Validates a name, such as a namespace, task name, queue or worker name. Returns the error message, or null if it is valid.
 create or replace function pgqueue._name_error(p_what text, p_value text, p_max_bytes integer)
 returns text
 language sql

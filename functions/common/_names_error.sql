@@ -1,4 +1,4 @@
--- What is wrong with a list of queues or task names; null when nothing is.
+-- Validates a list of queues or task names. Returns the error message, or null if it is valid.
 create or replace function pgqueue._names_error(p_what text, p_values text[])
 returns text
 language sql
@@ -7,7 +7,8 @@ parallel safe
 as $$
 select case
 	when cardinality(p_values) not between 1 and 1000 or array_ndims(p_values) > 1 then
-		format('%s has %s names in %s dimensions, it must have 1 to 1000 in one', p_what, cardinality(p_values), coalesce(array_ndims(p_values), 0))
+		format('%s has %s names in %s dimensions, it must have 1 to 1000 in one', p_what, cardinality(p_values),
+			coalesce(array_ndims(p_values), 0))
 	else (
 		select pgqueue._name_error('an element of ' || p_what, v, 200)
 		from unnest(p_values) v

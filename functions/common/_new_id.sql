@@ -1,5 +1,5 @@
--- UUID version 7 for the given time: 48 bits of milliseconds over a random UUID.
--- Unpinned and touching no objects, so that it is inlined into its callers.
+-- Returns a version 7 UUID for p_time: a random UUID whose first 48 bits are replaced by milliseconds since 1970. Setting bits 52 and 53
+-- changes its version field from 4 to 7. The function has no SET clause and reads no table, so that the planner inlines it.
 create or replace function pgqueue._new_id(p_time timestamptz)
 returns uuid
 language sql

@@ -1,5 +1,5 @@
--- An interval as the length that comparisons give it, in which a month has 30 days and a day 24 hours. Limits are checked by comparison,
--- so only this length is known to be within them: the parts of '100000 years -36000000 days' overflow a timestamp.
+-- Normalizes an interval to the length that comparisons assign to it, with 30 days per month and 24 hours per day. Limits are checked by
+-- comparison, so only this length is known to be in range: the separate fields of '100000 years -36000000 days' overflow a timestamp.
 create or replace function pgqueue._nominal(p_value interval)
 returns interval
 language plpgsql
@@ -7,7 +7,7 @@ immutable
 parallel safe
 as $$
 begin
-	-- extract(epoch) gives a year 5.25 days more than 12 months have.
+	-- extract(epoch) counts a year as 365.25 days, which is 453600 seconds more than 12 months of 30 days.
 	return (extract(epoch from p_value) - extract(year from p_value) * 453600)::double precision * interval '1 second';
 end
 $$;

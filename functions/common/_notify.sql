@@ -1,5 +1,5 @@
--- Notifies the workers that wait for a queue. Not when the caller has turned notifications off: PREPARE TRANSACTION refuses a transaction that has
--- notified.
+-- Notifies the workers that wait on a queue, unless the setting pgqueue.notify is off. Callers that use two-phase commit turn it off,
+-- because PREPARE TRANSACTION rejects a transaction that has sent a notification.
 create or replace function pgqueue._notify(p_namespace text, p_queue text)
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- The one clock of the queue. Tests replace it in their own database; nothing else may read a clock.
+-- The current time. No other function may read a clock, so that tests can control time by replacing this one.
 create or replace function pgqueue._now()
 returns timestamptz
 language sql

@@ -1,4 +1,5 @@
--- A receipt that carries an error instead of a task.
+-- Builds an error receipt: a receipt that carries an error instead of a task. Internal functions return these instead of raising, so that
+-- try_enqueue leaves the caller's transaction usable.
 create or replace function pgqueue._refusal(
 	p_code text, p_message text, p_detail jsonb default null,
 	p_conflicting_task_id uuid default null, p_conflicting_holder_id uuid default null)

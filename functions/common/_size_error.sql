@@ -1,6 +1,8 @@
--- What is wrong with the size of a JSON value; null when nothing is. The size is that of its text, which for most values is quickly made. Not so with
--- numbers such as 1e131000 and 0e-16383: 16 bytes as jsonb, thousands as text. So in a value of more than 4000 bytes these are measured first. In a
--- smaller one they do little harm, and looking for them would take longer than writing the text. The operator #> gives the value uncompressed.
+-- Checks the size of a JSON value's text form. Returns the error message, or null if it is within the limit.
+--
+-- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So in a value
+-- of more than 4000 bytes, such numbers are measured first. In a smaller value they do little harm, and searching for them would cost more
+-- than the conversion. #> '{}' decompresses the value, so that pg_column_size reports its full size.
 create or replace function pgqueue._size_error(p_what text, p_value jsonb, p_max_bytes integer default 1048576)
 returns text
 language plpgsql
@@ -13,10 +15,10 @@ declare
 	v_extreme jsonb;
 	v_number jsonb;
 begin
-	-- The comparison is quick and rough: negative numbers pass it too. The query behind it is exact.
+	-- This predicate is a fast filter that also matches negative numbers. The query in the branch is exact.
 	if pg_column_size(p_value #> '{}') > 4000 and p_value @@ '$.**{last} > 1e100 || $.**{last} < 1e-100' then
 		v_extreme := jsonb_path_query_array(p_value, '$.**{last} ? (@.abs() > 1e100 || @.abs() < 1e-100)');
-		-- Zeros are common, and their scale gives their length.
+		-- Zeros are common, so their length is taken from their scale without converting each one.
 		select least(coalesce(sum(scale(n::numeric)), 0), p_max_bytes + 1)::integer into v_bytes
 		from jsonb_array_elements(v_extreme) n
 		where n::numeric = 0;

@@ -1,6 +1,6 @@
--- Whether another session, a prepared transaction or a standby may still see rows that transaction p_xid deleted, so that neither vacuum
--- nor an index scan can remove them. p_xid: a pg_current_xact_id(); one from the future, as after a restore, counts as past. On Citus it
--- sees only this node.
+-- Whether another session, a prepared transaction or a standby may still see rows that transaction p_xid deleted. If so, neither vacuum nor
+-- an index scan can remove them. p_xid is a value of pg_current_xact_id(). One that lies in the future, as after a restore, gives false. On
+-- Citus, only this node is checked.
 create or replace function pgqueue._snapshot_before(p_xid bigint)
 returns boolean
 language plpgsql

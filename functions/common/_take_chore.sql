@@ -1,8 +1,8 @@
--- Takes a maintenance job of a namespace until the transaction ends; null if it is not due by p_due_by, or another session has it.
--- The caller does the work and writes the next due time to the row that is returned.
+-- Locks a namespace's maintenance job (its row in chore) until the transaction ends, and returns the row. Returns null if the job is not
+-- due by p_due_by, or if another session has locked it. The caller does the work and writes the next due time to that row.
 --
--- If the job is locked and p_overdue late, its session counts as stalled. The caller then gets the row of a substitute, named "p_name 2"
--- and so on, and must do the work in a way that is safe while the other session continues.
+-- If the job is locked and more than p_overdue late, its session counts as stalled. The caller then gets the row of a substitute, named
+-- "p_name 2" up to "p_name 4", and must work in a way that is safe if the stalled session resumes.
 create or replace function pgqueue._take_chore(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
 returns pgqueue.chore
 language plpgsql
@@ -28,7 +28,8 @@ begin
 				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
 				perform pgqueue._limit_waits(v_lock_timeout);
 			exception when lock_not_available then
-				v_due := '-infinity'; -- the first session ever has not committed, and nothing tells for how long
+				-- The job's first session has not committed the row. There is no due time to show for how long, so treat it as stalled.
+				v_due := '-infinity';
 			end;
 		end if;
 		select c.* into v_chore

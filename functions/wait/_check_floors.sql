@@ -1,5 +1,5 @@
--- Gives floors to the resource keys that have reached a multiple of 128 writes, if a snapshot is older than the previous such check, and
--- otherwise removes their floors. p_rooms: as read before _save_holders. The caller has locked the keys.
+-- Turns the floors of resource keys on or off (see _move_floors), on every 128th write of a key. A key gets floors if a snapshot is older
+-- than its previous check, and loses them otherwise. p_rooms: as read before _save_holders. The caller has locked the keys.
 create or replace function pgqueue._check_floors(p_namespace text, p_rooms pgqueue._room[])
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- How many tasks wait for a resource key, or for the keys of a class; it stops at p_most.
+-- Counts the tasks that wait for a resource key, or for any key of a class such as tenant:*, up to p_most.
 create or replace function pgqueue._count_waiting(p_namespace text, p_key text, p_most bigint default null)
 returns bigint
 language sql
@@ -10,6 +10,7 @@ from (
 	select
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
+		-- ';' is the character after ':', so it bounds the range of a class.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- no other index than task_wait_idx has this order
 	limit p_most

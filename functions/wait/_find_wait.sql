@@ -1,4 +1,4 @@
--- The first reason of one kind; null if there is none.
+-- Returns the first wait reason of the given kind (see _is_wait), or null if there is none.
 create or replace function pgqueue._find_wait(p_waits text[], p_kind text)
 returns text
 language plpgsql

@@ -1,4 +1,5 @@
--- The first waiting task of each queue and priority of a resource key, as floors. It reads all dead entries of the key in task_wait_idx.
+-- Computes the initial floors of a resource key (see _move_floors): the due time of the first waiting task of each queue and priority. It
+-- is slow under an old snapshot, because it reads all of the key's dead entries in task_wait_idx.
 create or replace function pgqueue._first_floors(p_namespace text, p_key text)
 returns pgqueue._wait_floor[]
 language plpgsql

@@ -1,4 +1,5 @@
--- The reason of a task that waits for its group. p_state: open (for the seal), success (for all members to succeed) or end (for all to end).
+-- The wait reason of a task that waits for its group. p_state says until when: open (until the group is sealed), success (until all members
+-- have succeeded) or end (until all have ended).
 create or replace function pgqueue._group_wait(p_group_id uuid, p_state text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- The reason of a task that waits for capacity at a resource key.
+-- The wait reason of a task that needs a free slot of a resource key.
 create or replace function pgqueue._key_wait(p_key text)
 returns text
 language sql

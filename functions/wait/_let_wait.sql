@@ -1,5 +1,5 @@
--- Undoes the claim of tasks that may not start. They keep their attempts and their position in the queue. p_keys: the resource key that each must wait for;
--- null leaves them claimable.
+-- Undoes the claim of tasks that may not start. They spend no attempt and keep their position in the queue. p_keys: the resource key that
+-- each task must wait for, or null to leave it claimable.
 create or replace function pgqueue._let_wait(p_namespace text, p_task_ids uuid[], p_keys text[])
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- The reason of a task that needs the success of a member that ended unsuccessfully.
+-- The wait reason of a task that is blocked because a required member of its group did not succeed.
 create or replace function pgqueue._member_wait(p_member_id uuid)
 returns text
 language sql

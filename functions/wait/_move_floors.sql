@@ -1,10 +1,10 @@
--- Maintains the floors of resource keys that the caller has locked. p_rooms: as read before _save_holders. p_tasks: the claim's tasks.
--- p_blocked: some of them now wait.
+-- Updates the floors of resource keys that the caller has locked. A floor is the due time at which a scan of task_wait_idx starts, for one
+-- key, queue and priority. p_rooms: as read before _save_holders. p_tasks: the claim's tasks. p_blocked: some of them now wait.
 --
--- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones in task_wait_idx. Claims and outcomes then read
--- only the queues and priorities that have a floor, starting there. A floor is lowered to the claim's tasks, and rises to the first waiting
--- task with every fourth write. It rises one step late, because a claim that finds the key locked blocks its tasks without lowering it. A
--- task that still ends up below it is found by wake_step, which ignores floors.
+-- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones. Claims and outcomes then read only the queues
+-- and priorities that have a floor, starting at the floor. A floor is lowered to the claim's tasks, and raised to the first waiting task on
+-- every fourth write. Each raise is delayed until the next one (next_due), because a claim that finds the key locked blocks its tasks
+-- without lowering the floor. wake_step ignores floors, so it finds any task that still ends up below one.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_rooms pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void

@@ -1,5 +1,6 @@
--- A task's reasons in the order in which they are stored. Only the first is indexed, so a READY follower starts with its predecessor.
--- A task queues for a resource key only as the last step before it runs, so any change of its reasons drops that one: the next claim checks the key again.
+-- Sorts a task's wait reasons for storage. Only the first is indexed, so a READY follower lists its predecessor first, where
+-- _release_followers finds it. A resource key is dropped from the list: a task waits for one only as the last step before it runs, and the
+-- next claim checks the key again.
 create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,4 @@
--- Replaces the reasons of a READY task whose row the caller has locked. Returns the queues to notify.
+-- Replaces the wait reasons of a READY task whose row the caller has locked. Returns the queues to notify.
 create or replace function pgqueue._set_waits(p_namespace text, p_task_id uuid, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,4 @@
--- The reason of a LATEST follower, which waits until its predecessor has settled.
+-- The wait reason of a LATEST follower, which waits until its predecessor has settled.
 create or replace function pgqueue._task_wait(p_task_id uuid)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- The resource key that a reason names; null for other kinds.
+-- Extracts the resource key from a wait reason. Returns null for other kinds of reason.
 create or replace function pgqueue._waited_key(p_reason text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- The predecessor or member that a reason names; null for other kinds.
+-- Extracts the ID of the predecessor or member from a wait reason. Returns null for other kinds of reason.
 create or replace function pgqueue._waited_task(p_reason text)
 returns uuid
 language sql

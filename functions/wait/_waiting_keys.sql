@@ -1,4 +1,5 @@
--- The resource keys for which tasks wait, in order, from the one after p_after on. It jumps from one to the next through the index.
+-- Returns up to p_limit resource keys that have waiting tasks, in order, starting after p_after. The recursion is a loose index scan, which
+-- reads one entry of task_wait_idx per key.
 create or replace function pgqueue._waiting_keys(p_namespace text, p_after text, p_limit integer)
 returns setof text
 language sql
@@ -6,9 +7,13 @@ stable
 parallel safe
 as $$
 with recursive waiting (waits_for, number) as (
-	(select t.waits_for, 1 from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for > 'key ' || coalesce(p_after, '') order by t.waits_for limit 1)
+	(select t.waits_for, 1
+	from pgqueue.task_live t
+	where t.namespace = p_namespace and t.waits_for > 'key ' || coalesce(p_after, '')
+	order by t.waits_for limit 1)
 	union all
-	select (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for > w.waits_for order by t.waits_for limit 1), w.number + 1
+	select (select t.waits_for from pgqueue.task_live t
+		where t.namespace = p_namespace and t.waits_for > w.waits_for order by t.waits_for limit 1), w.number + 1
 	from waiting w
 	where w.number < p_limit and w.waits_for like 'key %'
 )

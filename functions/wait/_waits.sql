@@ -1,4 +1,4 @@
--- All reasons of a task, from the two columns that store them.
+-- Combines the two columns that store a task's wait reasons into one array.
 create or replace function pgqueue._waits(p_waits_for text, p_also_waits_for text[])
 returns text[]
 language sql

@@ -1,4 +1,4 @@
--- A task's reasons once it no longer waits for the members of its group.
+-- Removes the wait reasons that make a task wait for the members of its group.
 create or replace function pgqueue._without_members(p_task_id uuid, p_waits text[])
 returns text[]
 language sql
