@@ -38,7 +38,7 @@ begin
 		v_found[k.ordinal] := true;
 	end loop;
 	if (v_latest or p_windows is not null) and v_found @> '{true,false}' then
-		-- A receipt does not hold if an earlier request may change the holder of its active key.
+		-- Discard a receipt if an earlier request in the batch may change the holder of its active key.
 		v_receipts := array(
 			select case when i.lock_key is null or bool_and(i.reads) over (partition by i.lock_key order by i.ordinal) then i.receipt end
 			from (select generate_series(1, cardinality(v_found)), unnest(v_lock_keys), unnest(v_found), unnest(v_receipts))

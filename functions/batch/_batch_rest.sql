@@ -1,5 +1,5 @@
--- The last step of _batch: enqueues the unfinished requests one by one, in order. The batch has locked their keys, except for p_busy,
--- whose requests are refused with the error p_error. p_time is the due time of the tasks that it has created, or null if it holds no keys.
+-- The last step of _batch: enqueues the unfinished requests one by one, in order. The batch has locked their keys, except those in p_busy,
+-- whose requests are rejected with p_error. p_time: the due time of the tasks that the batch created, or null if it holds no keys.
 create or replace function pgqueue._batch_rest(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_time timestamptz,
 	p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)

@@ -4,4 +4,7 @@ returns text
 language sql
 stable
 parallel safe
-as $$ select case when p_count > 250000 then format('the batch has %s %s, at most 250000 are allowed: split it into several calls', p_count, p_what) end $$;
+as $$
+select case when p_count > 250000
+	then format('the batch has %s %s, at most 250000 are allowed: split it into several calls', p_count, p_what) end
+$$;

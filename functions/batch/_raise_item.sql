@@ -1,4 +1,4 @@
--- Fails a batch with the first refusal among its receipts, if there is one.
+-- Raises the first error among a batch's receipts, if there is one, with the number of its item.
 create or replace function pgqueue._raise_item(p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- The refusal of an element of enqueue_arrays' resource_keys that is not an array of strings; null if it is one.
+-- Validates an element of the resource_keys of enqueue_arrays. Returns an error receipt, or null if it is an array of strings.
 create or replace function pgqueue._strings_error(p_value jsonb)
 returns pgqueue.receipt
 language plpgsql

@@ -1,5 +1,5 @@
--- Whether a request of a batch still has to write: it has no receipt, or its new window key is yet to be linked to the holder that its
--- receipt names.
+-- Whether a request in a batch still has to write: it has no receipt yet, or its new window key must be linked to the holder in its
+-- receipt.
 create or replace function pgqueue._unfinished(p_window uuid, p_receipt pgqueue.receipt)
 returns boolean
 language sql

@@ -30,7 +30,7 @@ volatile
 parallel unsafe
 security definer
 set search_path = pg_catalog, pg_temp
--- Keep one plan. The server would otherwise plan anew for arrays of another length, which takes longer than the batch itself.
+-- Use a generic plan. Replanning for each array length would take longer than the batch itself.
 set enable_seqscan = off
 set cpu_index_tuple_cost = 100
 set plan_cache_mode = force_generic_plan
@@ -51,7 +51,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	-- In a select list the arrays stream. In FROM each would be copied first.
+	-- Set-returning functions stream their rows in a select list. In FROM, each would be materialized first.
 	v_receipts := pgqueue._batch(v_namespace, array(
 		select pgqueue._new_request(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key,
 			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._strings(i.resource_keys), i.metadata,

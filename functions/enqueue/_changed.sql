@@ -1,6 +1,5 @@
--- Has a pending holder, or a window, changed since this transaction's snapshot? For REPEATABLE READ and SERIALIZABLE, where PostgreSQL refuses to lock a row that
--- was changed after the snapshot: trying to lock it gives the answer. The lock is taken in a subtransaction that is rolled back at once, so it does
--- not stay.
+-- Whether a task or a window was changed after this transaction's snapshot, at REPEATABLE READ or SERIALIZABLE. It tries to lock the row,
+-- which fails with a serialization error in that case. The private error code PQP00 then rolls back the subtransaction, so no lock is kept.
 create or replace function pgqueue._changed(p_namespace text, p_task_id uuid, p_window uuid default null)
 returns boolean
 language plpgsql
@@ -12,8 +11,8 @@ begin
 	raise exception using errcode = 'PQP00', message = 'probe done';
 exception
 	when sqlstate 'PQP00' or lock_not_available then
-		-- PQP00: the lock was granted, so the row is unchanged. lock_not_available: another transaction is writing the row and has not committed, so
-		-- what this one sees still holds.
+		-- PQP00: the lock was granted, so the row is unchanged. lock_not_available: another transaction is writing the row but has not committed,
+		-- so the version in this snapshot is still current.
 		return false;
 	when serialization_failure then
 		return true;

@@ -22,7 +22,7 @@ begin
 	elsif r.window_hash is not null then
 		select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
 		from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder.task_id;
-		if found then -- otherwise it has ended and was pruned
+		if found then -- otherwise the holder has ended and was pruned
 			p_holder.policy_drift := v_policy_hash <> r.policy_hash;
 			r.policy_hash := v_policy_hash;
 		end if;

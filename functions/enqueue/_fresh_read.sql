@@ -1,8 +1,9 @@
--- Looks at an active key from another connection. A transaction at REPEATABLE READ or SERIALIZABLE can't see what was committed after its snapshot;
--- a new connection can. It is made with dblink, for one read-only transaction, if a DBA has created the foreign server pgqueue_loopback
--- (docs/isolation.md).
--- Returns the holder as a receipt. Null: the key is not held any more, there is no such server, or something went wrong. The caller then reports the
--- race.
+-- Reads the holder of an active key through a second connection, because a transaction at REPEATABLE READ or SERIALIZABLE cannot see
+-- commits after its snapshot. It uses dblink for one read-only transaction, if an administrator has created the foreign server
+-- pgqueue_loopback (see docs/isolation.md).
+--
+-- Returns the holder as a receipt. Returns null if the key is no longer held, the server does not exist, or the read fails. The caller then
+-- reports the race.
 create or replace function pgqueue._fresh_read(p_namespace text, p_task_name text, p_active_key text)
 returns pgqueue.receipt
 language plpgsql

@@ -1,6 +1,6 @@
--- Calls _enqueue within an exception block. At REPEATABLE READ and SERIALIZABLE, what another transaction did to the keys after the snapshot is an
--- error; with lock_timeout or wait => false, so is a wait that takes too long. The block undoes what the call has written, and the error is returned
--- as a refusal, so the caller's transaction stays usable.
+-- Calls _enqueue in an exception block, for the cases in which a concurrent transaction can make it fail: a key that changed after the
+-- snapshot at REPEATABLE READ or SERIALIZABLE, and a lock wait that exceeds lock_timeout or wait => false. The block rolls back the call's
+-- writes and the error is returned in the receipt, so the caller's transaction stays usable.
 create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql
@@ -9,15 +9,15 @@ as $$
 declare
 	v_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_lock_timeout text := current_setting('lock_timeout');
-	-- For wait => false: lock_timeout in milliseconds. An insert can't ask whether a key is held without waiting for it, so it waits as briefly as
-	-- the server allows. That may also end a wait for another lock, which says nothing about the key: then the call is repeated with more time.
+	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so it starts with the shortest timeout possible. That can
+	-- also abort a wait for an unrelated lock, in which case the call is repeated with a longer timeout.
 	v_patience integer := 1;
 	v_receipt pgqueue.receipt;
 	v_fresh pgqueue.receipt;
 	v_context text;
 begin
 	if pg_is_in_recovery() then
-		-- A duplicate is answered from reads alone, and on a standby those may be stale.
+		-- Detecting a duplicate needs no write, so a standby would not fail by itself, and could return stale data.
 		raise exception using errcode = '25006', message = 'pgqueue: this server is in recovery; tasks are enqueued on the primary';
 	end if;
 	loop
@@ -27,7 +27,7 @@ begin
 			end if;
 			v_receipt := pgqueue._enqueue(p_namespace, p_request, p_wait, true, v_snapshot);
 			if v_receipt.error_code = '40001' then
-				raise sqlstate 'PQP00'; -- gives back a window key that was taken before the race showed
+				raise sqlstate 'PQP00'; -- rolls back a window key that was taken before the race was detected
 			elsif not p_wait then
 				perform pgqueue._limit_waits(v_lock_timeout);
 			end if;

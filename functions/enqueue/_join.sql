@@ -1,5 +1,6 @@
 -- For _enqueue: enqueues a request that joins a group, and adds the new or existing task to it.
-create or replace function pgqueue._join(p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean, p_snapshot boolean)
+create or replace function pgqueue._join(
+	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean, p_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql
 volatile

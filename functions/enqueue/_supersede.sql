@@ -30,12 +30,12 @@ begin
 	elsif v_dependent then
 		begin
 			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
-			raise no_data_found; -- releases the lock: the holder may have been released and claimed during the wait
+			raise no_data_found; -- the rollback releases the lock, because the holder may have been unblocked and claimed during the wait
 		exception when no_data_found then
 			return null;
 		end;
 	end if;
-	-- The holder stands beside the new task: when that one is discarded, the key goes back.
+	-- Record the old holder in unique_lock.beside, so that it gets the key back if the new task is discarded.
 	update pgqueue.unique_lock l
 	set task_id = p_id, beside = p_holder_id || l.beside
 	where l.namespace = p_namespace and l.key = p_request.lock_key;

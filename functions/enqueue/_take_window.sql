@@ -1,4 +1,4 @@
--- For _enqueue: returns the receipt that an open window gives the request. If there is none, it opens the window for p_task_id and
+-- For _enqueue: if the request's window is open, returns its receipt (see _window_receipt). Otherwise opens the window for p_task_id and
 -- returns null.
 create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_snapshot boolean)
 returns pgqueue.receipt

@@ -1,5 +1,6 @@
--- Did lock_timeout end a wait for a row that another transaction has written, rather than for a table or for room in it? Only with a row does the
--- error's context begin with a place such as "(0,7)". From PostgreSQL 19 on a line about the lock may stand before it.
+-- Whether lock_timeout aborted a wait for a row that another transaction wrote, as opposed to a table or relation extension lock. Only for
+-- a row does the first line of the error context contain a ctid such as "(0,7)". From PostgreSQL 19 on, a line about the lock may precede
+-- it.
 create or replace function pgqueue._waited_for_row(p_context text)
 returns boolean
 language sql

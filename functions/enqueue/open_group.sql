@@ -13,7 +13,8 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('open_group', open_group.namespace);
-	v_error text := coalesce(pgqueue._items_error(jsonb_build_array(open_group.task)), case when open_group.task -> 'after' not in ('null', '[]') then
+	v_error text := coalesce(pgqueue._items_error(jsonb_build_array(open_group.task)),
+		case when open_group.task -> 'after' not in ('null', '[]') then
 		'task has after, which only enqueue_many supports: enqueue the members with group_id' end);
 	v_waits text[];
 	r pgqueue._request;
@@ -29,7 +30,9 @@ begin
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition <> 'REUSED' and open_group.task -> 'needs_success' = 'true' then
-		select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits from pgqueue.task t where t.namespace = v_namespace and t.id = v_receipt.task_id;
+		select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
+		from pgqueue.task t
+		where t.namespace = v_namespace and t.id = v_receipt.task_id;
 		perform pgqueue._set_waits(v_namespace, v_receipt.task_id, v_waits || pgqueue._group_wait(v_receipt.task_id, 'success'));
 	end if;
 	return v_receipt;

@@ -1,5 +1,5 @@
--- The active key of a unique enqueue that names none. In PL/pgSQL on purpose: the server would inline an SQL function, which slows down the enqueues
--- that do name a key.
+-- Derives the active key of a unique enqueue that passes none. It is written in PL/pgSQL to prevent inlining, which would slow down the
+-- enqueues that do pass a key.
 create or replace function pgqueue._derived_key(p_namespace text, p_task_name text, p_queue text, p_payload jsonb)
 returns text
 language plpgsql

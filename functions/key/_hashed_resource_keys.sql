@@ -1,5 +1,5 @@
--- A request's resource keys in the order that schemas up to 13 gave them if its type declared some, for _same_request. That order comes
--- from this query's hash table, whose size depends on the row estimates: do not change the query.
+-- For _same_request: returns a request's resource keys in the order that schemas up to 13 produced for a type that declares resource keys.
+-- Do not change the query: the order comes from its hash table, whose size depends on the row estimates.
 create or replace function pgqueue._hashed_resource_keys(p_declared text[], p_request pgqueue._request)
 returns text[]
 language sql

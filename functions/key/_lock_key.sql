@@ -1,5 +1,5 @@
--- The key of the unique_lock row for an active key; null for none. Neither a task name nor a key may have control characters, so U+0001 between them
--- keeps task "a" with key "bc" apart from task "ab" with key "c". Window keys have U+0002 there.
+-- Hashes an active key to its key in unique_lock. Returns null for a null key. Task names and keys cannot contain control characters, so
+-- the separator U+0001 distinguishes task "a" with key "bc" from task "ab" with key "c". Window keys use U+0002.
 create or replace function pgqueue._lock_key(p_task_name text, p_active_key text)
 returns uuid
 language sql

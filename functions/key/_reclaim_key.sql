@@ -1,6 +1,7 @@
--- For a task that runs again (retry): takes its active key back. Returns null when it has the key, or else the pending task that holds it.
--- The caller writes the task's row only after this call has locked the key's row. So an enqueue that wants to take over the key of the settled task
--- waits here, and then sees that the task is pending again.
+-- Reacquires the active key of a task that is being retried. Returns null on success, or else the ID of the pending task that holds it.
+--
+-- The caller updates the task only after this call has locked the key's row. So a concurrent enqueue that tries to take over the key waits
+-- for that lock, and then sees that the task is pending again.
 create or replace function pgqueue._reclaim_key(p_namespace text, p_key uuid, p_task_id uuid)
 returns uuid
 language plpgsql
@@ -10,8 +11,8 @@ declare
 	v_holder uuid;
 begin
 	loop
-		-- An update that changes nothing, and not only a lock: a release_stale() at REPEATABLE READ that can't see the retry yet then skips or fails
-		-- on this row, instead of deleting it.
+		-- A no-op update instead of a plain lock: the new row version makes a release_stale at REPEATABLE READ that cannot see the retry skip the
+		-- row or fail, instead of deleting it.
 		update pgqueue.unique_lock l
 		set task_id = l.task_id
 		where l.namespace = p_namespace and l.key = p_key

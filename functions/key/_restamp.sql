@@ -1,5 +1,5 @@
--- Rewrites a request's keys, which this transaction holds, with a task ID and a window start of p_now. Both are chosen before a key is
--- taken, and must be accurate to a millisecond afterwards, whatever delayed the write.
+-- Updates the key rows that this transaction holds for a request: points them to p_task_id, and restarts the window at p_now. The ID and
+-- the start are first chosen before a key is locked, but must be accurate to a millisecond however long the locking took.
 create or replace function pgqueue._restamp(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

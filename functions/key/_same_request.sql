@@ -1,5 +1,6 @@
--- Whether a window whose fingerprint differs from the request's was opened by the same request under schema 13 or earlier. Those did not
--- sort the resource keys of a type that declares some. The window's task has their order, and without it the order is computed again.
+-- Whether a window whose fingerprint differs from the request's was opened by the same request under schema 13 or earlier. Those schemas
+-- did not sort the resource keys of a type that declares some. So the fingerprint is compared again with the old order, first as recomputed
+-- and then as stored in the window's task.
 create or replace function pgqueue._same_request(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
 returns boolean
 language plpgsql

@@ -1,8 +1,8 @@
--- Takes active keys for tasks that are about to get them, and returns the IDs that got theirs. Among IDs with the same key, the lowest
--- gets it. p_wanted: which IDs want their key; null for all.
+-- Acquires active keys for the given task IDs, and returns the IDs that got theirs. If several IDs have the same key, the lowest gets it.
+-- p_wanted: which IDs need their key; null for all.
 --
--- One statement inserts or locks the row of every wanted key, in byte order. So callers cannot wait for each other in a cycle, even if
--- rows come and go meanwhile, and the caller never has to wait for one of these keys again.
+-- One statement inserts or locks the row of every wanted key, in byte order. So callers cannot deadlock, even if rows are inserted and
+-- deleted concurrently, and the caller never has to wait for one of these keys again.
 create or replace function pgqueue._take_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql

@@ -1,10 +1,10 @@
--- Takes a key away from a task that is settled or gone. If an operator has retried older tasks beside it (see retry), the first of them that is
--- still pending gets the key; otherwise p_task_id gets it (null: nobody does, and the row stays as it is).
--- Returns true when p_task_id has the key. False: such an older task has it, or the key or its holder has changed meanwhile. The caller then looks
--- again.
+-- Transfers an active key from a holder that is settled or deleted. The first pending task in unique_lock.beside inherits it (see retry).
+-- If there is none, p_task_id gets it, and if that is null, the row keeps its holder.
+-- Returns true if p_task_id has the key. False means that another task inherited it, or that the key or its holder changed concurrently.
+-- The caller must then read the key again.
 --
--- It locks the key's row, then the holder's. retry() locks the key's row too before it makes a task READY, so the first look at the status finds
--- such a holder. The second look, in the update, is for a status that something else has written in between.
+-- It locks the key's row, then the holder's. retry also locks the key's row before it makes a task READY, so the first status check sees a
+-- retried holder. The second check, in the update, covers any other write to the status in between.
 create or replace function pgqueue._take_over(p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid)
 returns boolean
 language plpgsql

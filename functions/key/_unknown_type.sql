@@ -1,4 +1,4 @@
--- What else to tell of a free key: that its task type may be misspelt. Empty for a type that is declared, or that the newest tasks have.
+-- For explain_key: a hint that the task name may be misspelled. Empty if the type is declared, or if one of the newest 5000 tasks has it.
 create or replace function pgqueue._unknown_type(p_namespace text, p_task_name text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- The key of the unique_window row for a window key; null for none. See _lock_key.
+-- Hashes a window key to its key in unique_window. Returns null for a null key. See _lock_key.
 create or replace function pgqueue._window_key(p_task_name text, p_window_key text)
 returns uuid
 language sql

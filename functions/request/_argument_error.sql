@@ -1,5 +1,5 @@
--- The first rule that the arguments of an enqueue break, as a refusal; null when they break none.
--- It is expensive to compile, so _resolve calls it only for a request that fails its quick checks.
+-- Validates the arguments of an enqueue. Returns an error receipt for the first violated rule, or null if they are valid. It is expensive
+-- to compile, so _resolve calls it only for a request that fails its quick checks.
 create or replace function pgqueue._argument_error(p_namespace text, p_request pgqueue._request, p_max_bytes integer default 1048576)
 returns pgqueue.receipt
 language plpgsql
@@ -23,7 +23,8 @@ declare
 				format('delay is %s, it must not be negative, nor longer than 1000 years', p_request.delay)
 			when p_request.on_duplicate not in ('REUSE', 'LATEST') then
 				format('on_duplicate is %s, it must be REUSE or LATEST', to_jsonb(p_request.on_duplicate))
-			when p_request.delay_at_most is not null and (p_request.delay <= p_request.delay_at_most and p_request.on_duplicate = 'LATEST') is not true then
+			when p_request.delay_at_most is not null
+				and (p_request.delay <= p_request.delay_at_most and p_request.on_duplicate = 'LATEST') is not true then
 				format('delay_at_most is %s, it must be at least the delay (%s) and requires on_duplicate LATEST', p_request.delay_at_most,
 					coalesce(p_request.delay::text, 'none'))
 			when p_request.max_attempts not between 1 and 10000 then
@@ -38,7 +39,8 @@ declare
 begin
 	if v_message is null and num_nonnulls(p_request.backoff, p_request.max_backoff, p_request.timeout, p_request.lease) > 0 then
 		select pgqueue._length_error(l.name, l.value) into v_message
-		from (values ('backoff', p_request.backoff), ('max_backoff', p_request.max_backoff), ('timeout', p_request.timeout), ('lease', p_request.lease))
+		from (values ('backoff', p_request.backoff), ('max_backoff', p_request.max_backoff), ('timeout', p_request.timeout),
+			('lease', p_request.lease))
 			l (name, value)
 		where pgqueue._length_error(l.name, l.value) is not null
 		limit 1;

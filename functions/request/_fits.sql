@@ -1,4 +1,4 @@
--- Whether the text of a JSON value is within a size limit; null for no value. It saves small values the call of _size_error.
+-- Whether the text form of a JSON value is within a size limit; null for a null value. Small values avoid the cost of calling _size_error.
 create or replace function pgqueue._fits(p_value jsonb, p_max_bytes integer)
 returns boolean
 language sql

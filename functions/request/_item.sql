@@ -1,4 +1,4 @@
--- Reads one item of enqueue_many as a request. If a time or an interval in it can't be read, the request is refused.
+-- Parses one JSON item of enqueue_many as a request. An invalid time or interval is not raised, but stored in the field refusal.
 create or replace function pgqueue._item(p_item jsonb, p_ordinal integer)
 returns pgqueue._request
 language plpgsql

@@ -1,4 +1,4 @@
--- What is wrong with the items of enqueue_many; null when nothing is. It names the first member that is unknown or has the wrong JSON type.
+-- Validates the items of enqueue_many. Returns an error message for the first field that is unknown or has the wrong JSON type, or null.
 create or replace function pgqueue._items_error(p_items jsonb)
 returns text
 language plpgsql
@@ -14,10 +14,12 @@ begin
 	end if;
 	select e.ordinal, m.key, m.value, v_types ->> m.key as type into v_wrong
 	from jsonb_array_elements(p_items) with ordinality e (item, ordinal)
+	-- An item that is not an object is replaced by one with the unknown field "", so that this query reports it too.
 	cross join lateral jsonb_each(case when jsonb_typeof(e.item) = 'object' then e.item else '{"": 0}' end) m
 	where case jsonb_typeof(m.value)
 			when 'null' then v_types ? m.key
-			when 'number' then v_types ->> m.key = 'value' or v_types ->> m.key = 'number' and scale(m.value::numeric) = 0 and abs(m.value::numeric) < 1e9
+			when 'number' then v_types ->> m.key = 'value'
+				or v_types ->> m.key = 'number' and scale(m.value::numeric) = 0 and abs(m.value::numeric) < 1e9
 			when 'array' then v_types ->> m.key = 'value'
 				or v_types ->> m.key = 'array of numbers' and not m.value @? '$[*] ? (@.type() != "number")'
 				or v_types ->> m.key = 'array of strings' and not m.value @? '$[*] ? (@.type() != "string" && @.type() != "null")'

@@ -1,5 +1,5 @@
--- The stored policy: milliseconds, without the defaults, so that equal policies are stored alike. Null if only defaults are left.
--- An invalid setting appears as 0.
+-- Builds the value of task.policy, in milliseconds. The defaults (backoff 5 seconds, max_backoff 1 hour) are omitted, so that equal
+-- policies have the same representation. Returns null if nothing else is set. An invalid setting appears as 0.
 create or replace function pgqueue._policy(p_backoff interval, p_max_backoff interval, p_timeout interval, p_lease interval)
 returns jsonb
 language sql

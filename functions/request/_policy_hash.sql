@@ -1,4 +1,4 @@
--- Two requests, or tasks, with one hash have the same policy.
+-- Hashes the policy of a request or task, to detect policy_drift. 10 is the default of max_attempts.
 create or replace function pgqueue._policy_hash(p_max_attempts integer, p_policy jsonb)
 returns bytea
 language sql

@@ -1,5 +1,5 @@
 -- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved here once.
--- If the request is invalid, its refusal reports the first broken rule. p_type is null for a type that is not declared.
+-- If the request is invalid, the field refusal reports the first violated rule. p_type is null for a type that is not declared.
 --
 -- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
 -- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
@@ -13,7 +13,7 @@ declare
 	y alias for p_type;
 	v_asked text; -- on_duplicate as the caller passed it
 	v_key text;
-	v_key_rules boolean; -- more applies to the keys than hashing the given one
+	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and concat(p_namespace, r.task_name, r.active_key) !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
@@ -30,7 +30,7 @@ begin
 	end if;
 	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 		if y.policy is not null then
-			-- Compared byte for byte, because an invalid month equals 30 days.
+			-- Reuse the type's policy if no setting differs. Compare bytes, because = treats the invalid '1 month' as equal to '30 days'.
 			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
 				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
 		end if;

@@ -1,5 +1,5 @@
--- The keys that a declared template such as tenant:{$.tenant_id} gives a payload. An element is null if the path selects nothing, or
--- something other than a string, number or boolean.
+-- Expands a declared template such as tenant:{$.tenant_id} into keys, using the payload. An element is null if the path selects nothing, or
+-- a value other than a string, number or boolean.
 create or replace function pgqueue._template_keys(p_template text, p_payload jsonb)
 returns text[]
 language plpgsql
@@ -14,7 +14,8 @@ begin
 	if v_prefix = p_template then
 		return array[p_template];
 	end if;
-	v_found := jsonb_path_query_array(coalesce(p_payload, 'null'), left(right(p_template, -1 - length(v_prefix)), -1)::jsonpath, silent => true);
+	v_found := jsonb_path_query_array(coalesce(p_payload, 'null'), left(right(p_template, -1 - length(v_prefix)), -1)::jsonpath,
+		silent => true);
 	for i in 0 .. greatest(jsonb_array_length(v_found) - 1, 0) loop
 		v_keys := v_keys || case when jsonb_typeof(v_found -> i) = any ('{string,number,boolean}') then v_prefix || (v_found ->> i) end;
 	end loop;

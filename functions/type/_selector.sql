@@ -1,4 +1,4 @@
--- Parses a selector, with an error that says which one.
+-- Parses a selector as a JSON path. A syntax error is raised with the name of the argument, p_what.
 create or replace function pgqueue._selector(p_what text, p_selector text)
 returns jsonpath
 language plpgsql

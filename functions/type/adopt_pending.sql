@@ -26,7 +26,8 @@ begin
 			message = format('task %s has no declared active_key_selector, so no keys can be made for its tasks', to_jsonb(adopt_pending.task_name)),
 			hint = 'Declare one with pgqueue.declare_task().';
 	end if;
-	select array_agg(k.id), array_agg(k.key), array_agg(case when e.error is null then pgqueue._lock_key(v_type.name, k.key) end), array_agg(e.error)
+	select array_agg(k.id), array_agg(k.key), array_agg(case when e.error is null then pgqueue._lock_key(v_type.name, k.key) end),
+		array_agg(e.error)
 	into v_ids, v_keys, v_lock_keys, v_errors
 	from (
 		select t.id, d.refusal, case when v_type.active_selector::text = '$'
@@ -40,7 +41,7 @@ begin
 		offset 0
 	) k
 	cross join lateral (select coalesce((k.refusal).error_message, (pgqueue._key_error('active_key', k.key)).error_message) as error) e;
-	-- Of each key the task that has waited longest gets it.
+	-- Among tasks with the same key, the oldest gets it.
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
 	update pgqueue.task_live t
 	set lock_key = i.lock_key, active_key = case when v_type.active_selector::text <> '$' then i.key end
