@@ -17,10 +17,12 @@ begin
 	into v_ids, v_reused, v_refused
 	from unnest(p_receipts) r;
 	select min(array[i.ordinal, a.position]) filter (where v_refused[a.position]) as refused,
-		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond', v_ids[a.position])::pgqueue._membership) filter (where i.disposition <> 'REUSED') as members,
+		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond', v_ids[a.position])::pgqueue._membership)
+			filter (where i.disposition <> 'REUSED') as members,
 		array_agg(v_reused[a.position]) filter (where i.disposition <> 'REUSED') as reused,
 		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' or i.disposition = 'CREATED' and v_reused[a.position]) as maybe_done,
-		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
+		array_agg(i.task_id)
+			filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
 	into v
 	from (
 		-- Members join in the order of their items, also when several items replace one task.
@@ -29,7 +31,8 @@ begin
 		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)
 	) i
 	cross join lateral (
-		select e::integer as position, row_number() over (order by e::integer) as number from jsonb_array_elements(nullif(i.item -> 'after', 'null')) e
+		select e::integer as position, row_number() over (order by e::integer) as number
+		from jsonb_array_elements(nullif(i.item -> 'after', 'null')) e
 	) a;
 	if v.refused is not null then
 		perform pgqueue._raise(pgqueue._refusal('22023',

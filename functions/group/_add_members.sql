@@ -9,7 +9,8 @@ declare
 begin
 	perform pgqueue._raise(e) from pgqueue._not_open(p_namespace, p_group_id) e where e.error_code is not null;
 	perform pgqueue._insert_members(p_namespace,
-		array_agg(row(p_group_id, v_now + r.ordinality * interval '1 microsecond', r.task_id)::pgqueue._membership), -- group_results keeps the order
+		-- One microsecond per receipt makes group_results return the members in this order.
+		array_agg(row(p_group_id, v_now + r.ordinality * interval '1 microsecond', r.task_id)::pgqueue._membership),
 		array_agg(r.disposition = 'REUSED'))
 	from unnest(p_receipts) with ordinality r
 	where r.error_code is null;

@@ -1,10 +1,11 @@
--- Records the changes of some members, decides their groups and those of p_group_ids, and follows the consequences down the graph, level by level.
+-- Records the state changes of p_member_ids, decides their groups and those in p_group_ids, and propagates the results through the
+-- dependency graph, level by level.
 --
--- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The check that is
--- committed last sees every change. Only one session runs maintenance at a time, so that needs no such check itself.
+-- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The
+-- check that commits last sees every change. Maintenance needs no such check itself, because only one session runs it at a time.
 --
 -- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids), MAINTENANCE, or its SUBSTITUTE (see _take_chore), which does need checks.
--- p_budget: how many memberships to process before leaving the rest to maintenance. A level costs 4 more.
+-- p_budget: how many memberships to process before leaving the rest to maintenance. Each level counts as 4 more.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
 	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
@@ -17,7 +18,7 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	-- An outcome's wait is out of lock order, so it is short and not repeated after a timeout.
+	-- The lock timeout for _lock_group. An outcome's wait violates the lock order, so it is short and not repeated after a timeout.
 	v_patience text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
 	v_changed pgqueue._membership[];
 	v_near pgqueue._membership;
@@ -58,7 +59,8 @@ begin
 			) n
 			order by n.group_id, n.joined_at desc, n.task_id desc
 		loop
-			v_decision := pgqueue._decide_group(p_namespace, v_near, p_caller, v_patience, p_caller = 'RETRY' and v_near.group_id = any (p_group_ids));
+			v_decision := pgqueue._decide_group(p_namespace, v_near, p_caller, v_patience,
+				p_caller = 'RETRY' and v_near.group_id = any (p_group_ids));
 			woken := woken || v_decision.woken;
 			if v_decision.changed then
 				p_member_ids := p_member_ids || v_near.group_id;

@@ -1,8 +1,9 @@
--- Decides from its members whether a group's task is released, discarded, revived or keeps waiting.
+-- Decides from the states of its members whether a group's task is released, discarded, revived or keeps waiting.
 --
 -- p_near: the group, and a member that just changed. p_caller, p_patience: see _advance_groups and _lock_group.
 -- p_retried: an operator has just retried this task, so it waits for an unsuccessful member and is not discarded again.
--- verdict: DONE, UNDECIDED, or BUSY if it must be tried again. changed: the task's status changed, which matters to the groups that wait for it.
+-- verdict: DONE, UNDECIDED, or BUSY if the call must be repeated.
+-- changed: the task's status changed, which affects the groups that it is a member of.
 create or replace function pgqueue._decide_group(
 	p_namespace text, p_near pgqueue._membership, p_caller text, p_patience text, p_retried boolean,
 	out verdict text, out changed boolean, out woken text[])
@@ -17,8 +18,8 @@ declare
 	v_member text;
 	v_progress record;
 	v_end record;
-	-- Transactions that end the last members concurrently cannot see each other. With few members left they therefore take turns on the group's task, and the
-	-- last one sees them all.
+	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending, they
+	-- serialize on the lock of the group's task, and the last one sees all changes.
 	v_few constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
@@ -64,7 +65,7 @@ begin
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
 		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
-		-- Without the grouped flag: the caller's loop continues the cascade, which would otherwise be a deep recursion.
+		-- Omit the grouped flag, so that the caller's loop continues the cascade instead of a deep recursion through _ended.
 		woken := array(
 			select q
 			from unnest(v_end.ended) e

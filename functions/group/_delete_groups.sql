@@ -12,7 +12,10 @@ begin
 		select k.place
 		from unnest(p_group_ids) i (id)
 		cross join lateral (
-			select o.ctid as place from pgqueue.group_check o where o.namespace = p_namespace and o.task_id = i.id and not o.as_member for update skip locked
+			select o.ctid as place
+			from pgqueue.group_check o
+			where o.namespace = p_namespace and o.task_id = i.id and not o.as_member
+			for update skip locked
 		) k));
 	delete from pgqueue.group_member m
 	where m.namespace = p_namespace and m.ctid = any (array(
@@ -23,7 +26,9 @@ begin
 			order by o.group_id for update skip locked) k));
 	select array_agg(i.id) into v_left
 	from unnest(p_group_ids) i (id)
-	cross join lateral (select from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between i.id and i.id order by m.group_id limit 1) m;
+	cross join lateral (
+		select from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between i.id and i.id order by m.group_id limit 1
+	) m;
 	perform pgqueue._check_later(p_namespace, v_left, false);
 end
 $$;

@@ -1,5 +1,5 @@
--- Whether a group has pending members, and its first unsuccessful one, from a single snapshot. It reads the tasks of up to 100 UNTRACKED members.
--- If there are more, or one was deleted or superseded, the group counts as pending until maintenance has recorded them.
+-- Returns whether a group has pending members, and its first unsuccessful member, from a single snapshot. It reads the tasks of up to 100
+-- UNTRACKED members. If there are more, or one was deleted or superseded, the group counts as pending until maintenance has recorded them.
 create or replace function pgqueue._group_progress(p_namespace text, p_group_id uuid, out pending boolean, out failed_id uuid)
 returns record
 language plpgsql

@@ -1,5 +1,5 @@
--- Locks a group's task if it is READY, and returns false if another transaction keeps it locked. p_patience: how long to wait; '0' for not at all, null for
--- as long as the session allows.
+-- Locks a group's task if it is READY. Returns false if another transaction keeps it locked.
+-- p_patience: the lock timeout, '0' to not wait at all, or null for the session's lock_timeout.
 create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_patience text)
 returns boolean
 language plpgsql
@@ -19,7 +19,8 @@ begin
 		-- The caller also needs the lock if the other transaction has ended the task.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
-			raise lock_not_available; -- it was archived, or claimed, and then this releases a worker's task
+			-- The task was archived or claimed. The rollback releases any lock on a task that now belongs to a worker.
+			raise lock_not_available;
 		end if;
 		perform pgqueue._limit_waits(v_lock_timeout);
 		return true;

@@ -1,5 +1,6 @@
--- Whether a group certainly has no member, not even one that committed after this transaction's snapshot. The caller's lock keeps further joins out.
--- Index statistics count the entries of invisible rows too. Where they are not available (track_counts off, or Citus), the answer is false.
+-- Whether a group is known to have no member, not even one that committed after this transaction's snapshot. The caller's lock prevents
+-- further joins. It relies on the index statistics, which also count the entries of invisible rows. Where those are unavailable
+-- (track_counts off, or Citus), it returns false.
 create or replace function pgqueue._never_joined(p_namespace text, p_group_id uuid)
 returns boolean
 language plpgsql
@@ -10,7 +11,9 @@ declare
 	v_scans constant bigint := pg_stat_get_xact_numscans(v_index);
 	v_entries constant bigint := pg_stat_get_xact_tuples_returned(v_index);
 begin
-	perform from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between p_group_id and p_group_id order by m.group_id limit 1;
+	perform from pgqueue.group_member m
+	where m.namespace = p_namespace and m.group_id between p_group_id and p_group_id
+	order by m.group_id limit 1;
 	return pg_stat_get_xact_numscans(v_index) > v_scans and pg_stat_get_xact_tuples_returned(v_index) = v_entries;
 end
 $$;

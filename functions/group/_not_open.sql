@@ -1,4 +1,5 @@
--- Why nothing can join a group; null when something can. Then the group is not sealed before this transaction ends.
+-- Returns an error receipt if a group is sealed or does not exist. Otherwise it returns null, and holds a lock that keeps seal_group
+-- waiting until this transaction ends.
 create or replace function pgqueue._not_open(p_namespace text, p_group_id uuid)
 returns pgqueue.receipt
 language plpgsql
@@ -6,7 +7,8 @@ volatile
 as $$
 begin
 	perform from pgqueue.task_live t
-	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))
+	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY'
+		and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for key share;
 	return case when not found then
 		pgqueue._refusal('PQ009', format('cannot join group %s: it is sealed or does not exist', p_group_id)) end;

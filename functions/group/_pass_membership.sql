@@ -31,7 +31,7 @@ begin
 	end if;
 	return v_moved;
 exception when lock_not_available or serialization_failure then
-	-- A concurrent transaction has changed these memberships or added the follower to one of the groups. The caller leaves the rows to maintenance.
+	-- A concurrent transaction changed these memberships or added the follower to one of the groups. The caller leaves them to maintenance.
 	return null;
 end
 $$;

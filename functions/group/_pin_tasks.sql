@@ -1,5 +1,5 @@
--- Keeps existing tasks from being deleted or moved until this transaction, which adds them to a group, has ended. The lock does not block claims or outcomes.
--- Returns false if one of them is already gone.
+-- Prevents existing tasks from being deleted or archived until this transaction, which adds them to a group, has ended. FOR KEY SHARE does
+-- not block claims or outcomes. Returns false if one of the tasks is already deleted.
 create or replace function pgqueue._pin_tasks(p_namespace text, p_task_ids uuid[])
 returns boolean
 language plpgsql

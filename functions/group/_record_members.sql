@@ -1,5 +1,5 @@
--- Brings the group_member rows of these tasks up to date, about p_limit of them, and returns those that changed. It is idempotent and skips locked rows;
--- whatever remains is left to maintenance. A task's rows are written only under the lock of that task, so they follow its changes in order.
+-- Updates the group_member rows of these tasks, about p_limit of them, and returns those that changed. It is idempotent, skips locked rows,
+-- and leaves the rest to maintenance. A task's rows are written only under that task's lock, so they follow its changes in order.
 create or replace function pgqueue._record_members(p_namespace text, p_task_ids uuid[], p_limit integer)
 returns pgqueue._membership[]
 language plpgsql
@@ -20,15 +20,18 @@ declare
 	v_left uuid[];
 	v_now timestamptz := pgqueue._now();
 begin
-	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers, count(t.superseded_by) as superseded,
+	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers,
+		count(t.superseded_by) as superseded,
 		-- Null for a task that is locked, running or superseded.
 		array_agg(case when e.id is null or t.status is not null and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
 	into v
 	from unnest(p_task_ids) i (id)
-	cross join lateral (select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1) m
+	cross join lateral (
+		select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1
+	) m
 	left join lateral (
-		-- A lock on a running task would delay its outcome. It is left until it ends, unless a group still counts it as failed.
+		-- Locking a running task would delay its outcome, so it is skipped until it ends, unless a group still counts it as failed.
 		select o.id, case when o.status = 'RUNNING' then (
 			select true from pgqueue.group_member f
 			where f.namespace = p_namespace and f.task_id between i.id and i.id and f.state = 'FAILED'
@@ -85,7 +88,8 @@ begin
 	from unnest(v.ids, v.states, v.gone) i (id, state, gone)
 	cross join lateral (
 		select from pgqueue.group_member o
-		where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state is distinct from i.state and not (i.gone and o.state = 'SUCCEEDED')
+		where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state is distinct from i.state
+			and not (i.gone and o.state = 'SUCCEEDED')
 		order by o.task_id
 		limit 1
 	) s;

@@ -21,24 +21,29 @@ begin
 	-- "for update" waits for the enqueues that are joining the group.
 	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
 	from pgqueue.task_live t
-	where t.namespace = v_namespace and t.id = seal_group.group_id and t.status = 'READY' and v_open = any (pgqueue._waits(t.waits_for, t.also_waits_for))
+	where t.namespace = v_namespace and t.id = seal_group.group_id and t.status = 'READY'
+		and v_open = any (pgqueue._waits(t.waits_for, t.also_waits_for))
 	for update;
 	if not found then
-		raise exception using errcode = 'PQ009', message = format('cannot seal group %s: it is already sealed or does not exist', seal_group.group_id);
+		raise exception using errcode = 'PQ009',
+			message = format('cannot seal group %s: it is already sealed or does not exist', seal_group.group_id);
 	end if;
 	perform pgqueue._set_waits(v_namespace, seal_group.group_id,
-		array_replace(v_waits, v_open, pgqueue._group_wait(seal_group.group_id, case when seal_group.needs_success then 'success' else 'end' end)));
+		array_replace(v_waits, v_open,
+			pgqueue._group_wait(seal_group.group_id, case when seal_group.needs_success then 'success' else 'end' end)));
 	perform pgqueue._mark_if_large(v_namespace, seal_group.group_id);
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		if pgqueue._never_joined(v_namespace, seal_group.group_id) then
 			perform pgqueue._notify(v_namespace, q)
-			from unnest(pgqueue._set_waits(v_namespace, seal_group.group_id, pgqueue._without_members(seal_group.group_id, array_remove(v_waits, v_open)))) q;
+			from unnest(pgqueue._set_waits(v_namespace, seal_group.group_id,
+				pgqueue._without_members(seal_group.group_id, array_remove(v_waits, v_open)))) q;
 			return;
 		end if;
 		-- Members that joined after the snapshot are invisible, so no later call in this transaction may release the group either.
 		perform set_config('pgqueue.sealed_in_snapshot', 'on', true);
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._advance_groups(v_namespace, null, array[seal_group.group_id], 'SEAL', 200) a, unnest(a.woken) q;
+	perform pgqueue._notify(v_namespace, q)
+	from pgqueue._advance_groups(v_namespace, null, array[seal_group.group_id], 'SEAL', 200) a, unnest(a.woken) q;
 end
 $$;
 comment on function pgqueue.seal_group is

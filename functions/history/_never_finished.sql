@@ -1,4 +1,5 @@
--- Whether a namespace certainly has nothing to archive or count. Maintenance visits every namespace, and locks nothing in such a one.
+-- Whether a namespace is known to have nothing to archive or count. Maintenance visits every namespace, and uses this to avoid taking locks
+-- in those. It reads at most 1000 tasks, and returns false if there may be more.
 create or replace function pgqueue._never_finished(p_namespace text)
 returns boolean
 language plpgsql

@@ -1,4 +1,4 @@
--- The lease_id of a task in task_live that finished without a lease. It puts the task in task_lease_idx, where _archive_step looks.
+-- The lease_id of a task in task_live that finished without a lease. It puts the task in task_lease_idx, which _archive_step scans.
 create or replace function pgqueue._no_lease()
 returns uuid
 language sql

@@ -1,6 +1,7 @@
--- Finishes the deletion of tasks: groups and window keys keep their outcomes, and what belonged to the tasks is removed. Every statement that deletes tasks
--- passes them here. It must be a later statement than the delete, so that it sees the joins that committed until then (see _pin_tasks).
--- p_attempted: those that may have rows in attempt, or signals that step_check no longer covers.
+-- Cleans up after deleted tasks: copies their outcomes to groups and windows, and deletes their dependent rows. Every statement that
+-- deletes tasks must pass them here. Call it in a later statement than the delete, so that it sees the group memberships that were
+-- committed until then (see _pin_tasks).
+-- p_attempted: the tasks that may have rows in attempt, or signals that step_check no longer covers.
 create or replace function pgqueue._deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
 returns void
 language plpgsql

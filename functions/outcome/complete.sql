@@ -20,7 +20,8 @@ declare
 	v_away record;
 	v_ended pgqueue._ended_task[];
 begin
-	if complete.result is not null then -- by itself: most have none, and the next expression takes time to set up
+	-- A separate IF, because most tasks have no result and the next expression is expensive to compile.
+	if complete.result is not null then
 		if pgqueue._size_error('result', complete.result) is not null then
 			raise exception using errcode = '22023', message = pgqueue._size_error('result', complete.result);
 		end if;
@@ -41,7 +42,7 @@ begin
 		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
-		-- The worker was given up, but has finished after all. With a retention of 0, the update finds no row.
+		-- The task was LOST, but its worker has finished it after all. With a retention of 0, the update finds no row.
 		v_away := pgqueue._complete_away(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
 		update pgqueue.task_live t

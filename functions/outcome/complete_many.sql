@@ -48,10 +48,10 @@ begin
 	with item as materialized (
 		select c.place, u.lease_number, u.result
 		from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)
-		-- limit 1 keeps the planner, which may know nothing of the table yet, from reading all of it.
+		-- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
 		cross join lateral (select t.ctid as place from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
 		where pgqueue._size_error('result', u.result) is null
-		order by u.id -- as every outcome of many tasks, so that two of them never wait for each other in a circle
+		order by u.id -- every batch outcome locks in this order, to prevent deadlocks
 	), done as (
 		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', finished_at = v_now, result = i.result
@@ -64,8 +64,8 @@ begin
 	from done d;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
-		-- Some tasks are left; they go one by one. A row that another transaction has written meanwhile has moved, and the statement above missed
-		-- it. A LOST task may be archived. And a result that is too large fails the attempt of its own task, so that it does not hold up the others.
+		-- Handle the remaining tasks one by one. The statement above misses a row that was updated concurrently, because its ctid changed, and a
+		-- LOST task, which may be archived. A result that is too large fails only its own task's attempt.
 		for v_left in
 			select u.id, u.lease_number, u.result
 			from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)

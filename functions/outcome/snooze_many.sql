@@ -44,7 +44,10 @@ begin
 	into v_done, v_statuses, v_run_afters, v_suspended
 	from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
 	cross join lateral (
-		select o.suspended_in from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING' limit 1
+		select o.suspended_in
+		from pgqueue.task_live o
+		where o.namespace = v_namespace and o.id = i.id and o.lease_number = i.number and o.status = 'RUNNING'
+		limit 1
 	) t;
 	v_end := pgqueue._end_tasks(v_namespace, v_done, v_statuses, v_now, v_run_afters, p_refund => true);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;

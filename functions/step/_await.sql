@@ -8,8 +8,10 @@ language plpgsql
 volatile
 as $$
 declare
-	v_error text := coalesce(pgqueue._name_error('name', p_name, 200), case when (p_length between interval '0' and interval '3650 days') is not true then
-		format('%s is %s, it must be from 0 to 3650 days', case when p_kind = 'SLEEP' then 'duration' else 'timeout' end, coalesce(p_length::text, 'null')) end);
+	v_error text := coalesce(pgqueue._name_error('name', p_name, 200),
+		case when (p_length between interval '0' and interval '3650 days') is not true then
+		format('%s is %s, it must be from 0 to 3650 days', case when p_kind = 'SLEEP' then 'duration' else 'timeout' end,
+			coalesce(p_length::text, 'null')) end);
 	v_now timestamptz;
 	v_generation uuid;
 	v_deadline timestamptz;
@@ -61,7 +63,9 @@ begin
 		if v_decided then
 			perform pgqueue._time_out(p_namespace, p_task_id, v_generation, p_name, v_now);
 		end if;
-		select g.value into v_value from pgqueue.signal g where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = v_generation and g.name = p_name;
+		select g.value into v_value
+		from pgqueue.signal g
+		where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = v_generation and g.name = p_name;
 		v_decided := found;
 	elsif p_until is not null then
 		select o.met, o.outcomes into v_met, v_value from pgqueue._child_outcomes(p_namespace, p_group_id, p_until) o;

@@ -28,7 +28,8 @@ begin
 		), t.progress
 	into v_checkpoint
 	from pgqueue.task_live t
-	where t.namespace = v_namespace and t.id = get_checkpoint.task_id and t.lease_number = get_checkpoint.lease_number and t.status = 'RUNNING';
+	where t.namespace = v_namespace and t.id = get_checkpoint.task_id and t.lease_number = get_checkpoint.lease_number
+		and t.status = 'RUNNING';
 	if not found then
 		perform pgqueue._lease_lost(get_checkpoint.task_id, get_checkpoint.lease_number);
 	end if;

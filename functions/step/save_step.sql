@@ -28,7 +28,9 @@ begin
 	if pgqueue._add_step(v_namespace, save_step.task_id, save_step.lease_number, save_step.name, 'STEP', 'DONE', v_now, v_result) then
 		return row(true, v_result)::pgqueue.saved_step;
 	end if;
-	select s.result into v_result from pgqueue.step s where s.namespace = v_namespace and s.task_id = save_step.task_id and s.name = save_step.name;
+	select s.result into v_result
+	from pgqueue.step s
+	where s.namespace = v_namespace and s.task_id = save_step.task_id and s.name = save_step.name;
 	return row(false, v_result)::pgqueue.saved_step;
 end
 $$;

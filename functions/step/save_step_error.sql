@@ -19,7 +19,8 @@ declare
 	v_namespace text := pgqueue._authorized('save_step_error', save_step_error.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_problem text := coalesce(pgqueue._name_error('name', save_step_error.name, 200), pgqueue._size_error('error', save_step_error.error),
-		case when jsonb_typeof(save_step_error.error -> 'message') is distinct from 'string' then 'error must be an object with a string "message"' end);
+		case when jsonb_typeof(save_step_error.error -> 'message') is distinct from 'string'
+			then 'error must be an object with a string "message"' end);
 begin
 	if v_problem is not null then
 		raise exception using errcode = '22023', message = v_problem;

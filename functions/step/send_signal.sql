@@ -22,7 +22,8 @@ declare
 	v_value jsonb := coalesce(send_signal.value, 'null');
 	v_id uuid := send_signal.task_id;
 	v_error text := coalesce(pgqueue._name_error('name', send_signal.name, 200), pgqueue._size_error('value', send_signal.value), case
-		when num_nonnulls(send_signal.task_name, send_signal.active_key) <> 2 * num_nulls(v_id) then 'pass either task_id, or task_name and active_key' end);
+		when num_nonnulls(send_signal.task_name, send_signal.active_key) <> 2 * num_nulls(v_id)
+			then 'pass either task_id, or task_name and active_key' end);
 	v_refusal pgqueue.receipt := pgqueue._key_error('active_key', send_signal.active_key);
 	v_task record;
 	v_wait record;
@@ -40,7 +41,9 @@ begin
 			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 		end if;
 	end if;
-	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation into v_task from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
+	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation into v_task
+	from pgqueue.task t
+	where t.namespace = v_namespace and t.id = v_id;
 	if not found then
 		return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 	end if;
