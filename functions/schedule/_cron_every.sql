@@ -1,4 +1,4 @@
--- The argument of @every as an interval, in Go's or PostgreSQL's spelling.
+-- Parses the argument of @every, in Go's or PostgreSQL's duration syntax.
 create or replace function pgqueue._cron_every(p_text text)
 returns interval
 language plpgsql
@@ -10,7 +10,7 @@ declare
 		when p_text ~ '^[^:]*[0-9.]$' then 'its last number has no unit'
 		when p_text ~ '^[^:]*:[^:]*$' then 'it could be hours and minutes, or minutes and seconds'
 		when p_text ~ '^[^PpHh]*[0-9.] ?M(?![A-Za-z])(?! ?[0-9.]+ ?[Ss])' then 'M could mean minutes or months'
-		when p_text ~ '-' then 'it must not have a minus sign' -- whose reach depends on IntervalStyle
+		when p_text ~ '-' then 'it must not have a minus sign' -- which fields it applies to depends on IntervalStyle
 	end;
 begin
 	begin
@@ -19,7 +19,8 @@ begin
 	exception when data_exception then
 		v_error := 'it must be a duration such as 90s, 1h30m or 10 minutes';
 	end;
-	v_error := coalesce(v_error, case when v_every < interval '1 second' then 'it must be a second or more' when not isfinite(v_every) then 'it must be finite' end);
+	v_error := coalesce(v_error,
+		case when v_every < interval '1 second' then 'it must be a second or more' when not isfinite(v_every) then 'it must be finite' end);
 	v_error := coalesce('@every is ' || to_jsonb(p_text)::text || ', ' || v_error, pgqueue._length_error('@every', v_every));
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;

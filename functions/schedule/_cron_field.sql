@@ -1,5 +1,5 @@
--- The values that a field of a cron expression stands for, in order. p_names: what else they may be called, the first name for p_least.
--- Negative values stand for L: -1 is the last day of the month, and -1 to -7 are its last Monday to Sunday.
+-- Expands a field of a cron expression to its sorted values. p_names: names for the values, starting with that of p_least.
+-- L is encoded as a negative value: -1 for the last day of the month, and -1 to -7 for the month's last Monday to Sunday.
 create or replace function pgqueue._cron_field(p_name text, p_field text, p_least integer, p_most integer, p_names text[] default '{}')
 returns integer[]
 language plpgsql
@@ -25,7 +25,7 @@ begin
 		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
 		v_from := case when v_part[1] is null then p_least else pgqueue._cron_value(v_part[1], p_least, p_names) end;
 		v_to := case
-			-- The end of a week, as in fri-sun. Stored expressions may have the short name in any field.
+			-- Sunday is 7 at the end of a range, as in fri-sun. Stored expressions may use "sun" in any field.
 			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
 			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_least, p_names)
 			when v_part[1] is null then p_most
@@ -40,7 +40,8 @@ begin
 					when v_item ~* '#|^([0-9]+|l)w$|^l-' then ': #, W and offsets from L are not supported'
 					when v_part[2] is not null and v_from > v_to then ': the range runs backwards'
 				end),
-				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.', p_least, p_most,
+				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.',
+					p_least, p_most,
 					case when p_names <> '{}' then format(' or %s to %s', left(p_names[1], 3), left(p_names[cardinality(p_names)], 3)) end,
 					p_least + 1, p_least + 5, p_least + 1, p_least + 5);
 		end if;

@@ -1,5 +1,5 @@
--- Splits a cron expression into {zone, rest, interval}: the zone of a CRON_TZ= or TZ= prefix, the trimmed text after it, and the argument of @every.
--- A part that is absent is null.
+-- Splits a cron expression into an array of three parts: the zone of a CRON_TZ= or TZ= prefix, the trimmed text after the prefix, and the
+-- argument of @every. An absent part is null.
 create or replace function pgqueue._cron_parts(p_cron text)
 returns text[]
 language plpgsql

@@ -1,4 +1,5 @@
--- The number that a lowercase word in a cron field stands for, or null. A name may be shortened to three letters or more; the first of p_names is p_least.
+-- Converts a number or lowercase name in a cron field to its value, or returns null. Names may be abbreviated to three or more letters. The
+-- first element of p_names has the value p_least.
 create or replace function pgqueue._cron_value(p_word text, p_least integer, p_names text[])
 returns integer
 language plpgsql

@@ -1,4 +1,4 @@
--- What is valid but probably unintended in a cron expression and zone, or null. p_cron is null for a schedule with an interval.
+-- Returns a warning if a cron expression and zone are valid but probably unintended, or null. p_cron is null for an interval schedule.
 create or replace function pgqueue._cron_warning(p_cron text, p_zone text)
 returns text
 language plpgsql
@@ -13,7 +13,8 @@ begin
 	if p_cron is null or v_parts[3] is not null then
 		return 'Zone ' || to_jsonb(coalesce(v_parts[1], v_zone))::text || ' has no effect, because an interval counts elapsed time.';
 	end if;
-	select string_agg(format('The step in %s %s exceeds the field''s %s values, so only its first value matches.', f.name, to_jsonb(i.item), f.size), ' ' order by f.place)
+	select string_agg(format('The step in %s %s exceeds the field''s %s values, so only its first value matches.',
+		f.name, to_jsonb(i.item), f.size), ' ' order by f.place)
 	into v_steps
 	from (values (1, 'minute', 60), (2, 'hour', 24), (3, 'day of month', 31), (4, 'month', 12), (5, 'day of week', 7)) f (place, name, size)
 	cross join lateral unnest(string_to_array(split_part(v_parts[2], ' ', f.place), ',')) i (item)

@@ -1,4 +1,5 @@
--- Makes or changes a schedule. Returns its next time, which stays when only the task is another one.
+-- Creates or updates a schedule, and returns its next tick. An update keeps the next tick unless it changes the cron expression, zone or
+-- interval.
 create or replace function pgqueue._declare_schedule(p_schedule pgqueue.schedule, p_now timestamptz)
 returns timestamptz
 language plpgsql
@@ -13,7 +14,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	-- @every and CRON_TZ= are stored as every and zone, where all clients look for them.
+	-- @every and CRON_TZ= are stored in the columns every and zone, where all clients expect them.
 	v_parts := pgqueue._cron_parts(s.cron);
 	if v_parts[3] is not null then
 		s.every := pgqueue._cron_every(v_parts[3]);
@@ -28,13 +29,16 @@ begin
 	on conflict on constraint schedule_pkey do update
 	set owner = coalesce(excluded.owner, k.owner), task = excluded.task, cron = excluded.cron, zone = excluded.zone, every = excluded.every,
 		catch_up = excluded.catch_up,
-		next_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every) then k.next_at else excluded.next_at end,
-		due_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every) or k.due_at is null then k.due_at
+		next_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
+			then k.next_at else excluded.next_at end,
+		due_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
+			or k.due_at is null then k.due_at
 			else excluded.due_at end
 	where (k.owner <> excluded.owner) is not true
 	returning k.next_at into s.next_at;
 	if not found then
-		raise exception using errcode = 'PQ009', message = format('schedule %s belongs to an owner other than %s', to_jsonb(s.name), to_jsonb(s.owner)),
+		raise exception using errcode = 'PQ009',
+			message = format('schedule %s belongs to an owner other than %s', to_jsonb(s.name), to_jsonb(s.owner)),
 			hint = 'Use a different name, or end the existing schedule with pgqueue.end_schedule().';
 	end if;
 	v_warning := pgqueue._cron_warning(p_schedule.cron, p_schedule.zone);

@@ -1,5 +1,5 @@
--- The latest time of a schedule up to p_until, when p_schedule.next_at is one that has come. It looks back further and further, so a schedule that missed a
--- few times costs as little as one that missed thousands.
+-- Returns a schedule's latest tick at or before p_until. p_schedule.next_at must already be due. It searches backwards in exponentially
+-- growing steps, so that thousands of missed ticks cost little more than a few.
 create or replace function pgqueue._latest_at(p_schedule pgqueue.schedule, p_until timestamptz)
 returns timestamptz
 language plpgsql

@@ -1,4 +1,4 @@
--- The first time of a schedule after another one. An interval counts on from the schedule's own times, so that nothing that happens in between moves them.
+-- Returns a schedule's first tick after p_after. An interval is counted from the schedule's own ticks, so late runs cause no drift.
 create or replace function pgqueue._next_at(p_schedule pgqueue.schedule, p_after timestamptz)
 returns timestamptz
 language plpgsql

@@ -17,6 +17,7 @@ declare
 	v_months integer[];
 	v_weekdays integer[];
 	v_every_hour boolean := v_fields[2] ~ '^(\*|00?/)';
+	-- As in standard cron, if both the day of month and the day of week are restricted, a day needs to match only one of them.
 	v_either_day boolean := v_fields[3] !~ '^\*' and v_fields[5] !~ '^\*';
 	v_day date;
 	v_last date;
@@ -35,14 +36,16 @@ begin
 			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, @yearly or @every 90s.';
 	elsif v_zone collate "C" !~* '^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$'
 			and lower(v_zone collate "C") <> all ('{cuba,egypt,eire,gb,hongkong,iceland,iran,israel,jamaica,japan,libya,nz,poland,portugal,prc,roc,rok,singapore,turkey}') then
-		-- An abbreviation means a fixed distance from UTC, and the server takes nearly anything with a digit for the description of a zone.
-		raise exception using errcode = '22023', message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
+		-- An abbreviation means a fixed UTC offset, and PostgreSQL accepts almost any text with a digit as a POSIX time zone.
+		raise exception using errcode = '22023',
+			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
 			hint = 'An abbreviation or offset does not say whether to follow daylight saving time.';
 	end if;
 	v_minutes := pgqueue._cron_field('minute', v_fields[1], 0, 59);
 	v_hours := pgqueue._cron_field('hour', v_fields[2], 0, 23);
 	v_days := pgqueue._cron_field('day of month', v_fields[3], 1, 31);
-	v_months := pgqueue._cron_field('month', v_fields[4], 1, 12, '{january,february,march,april,may,june,july,august,september,october,november,december}');
+	v_months := pgqueue._cron_field('month', v_fields[4], 1, 12,
+		'{january,february,march,april,may,june,july,august,september,october,november,december}');
 	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sunday,monday,tuesday,wednesday,thursday,friday,saturday}');
 
 	v_day := (v_after at time zone v_zone)::date;

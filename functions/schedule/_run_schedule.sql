@@ -1,5 +1,6 @@
--- Enqueues the task of a schedule that is due, and notes what came of it and when it is due again. Both are written together, so no time gives two tasks or
--- none. When the enqueue fails, the time stays, and is tried again later. Returns the queue to notify, or null.
+-- Enqueues the task of a due schedule, and records the result and the next due time. Both are written in one transaction, so a tick is
+-- neither duplicated nor lost. If the enqueue fails, the same tick is retried after a delay that grows to 60 seconds. Returns the queue to
+-- notify, or null.
 create or replace function pgqueue._run_schedule(p_schedule pgqueue.schedule, p_now timestamptz)
 returns text
 language plpgsql
@@ -29,7 +30,7 @@ begin
 				s.next_at := v_next;
 			end if;
 		end if;
-	exception when others then -- an error must not hold up other schedules
+	exception when others then -- an error must not block other schedules
 		s.error := sqlerrm;
 	end;
 	s.errors := case when s.error is null then 0 else s.errors + 1 end;

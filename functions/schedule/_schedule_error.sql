@@ -1,4 +1,4 @@
--- What is wrong with a schedule; null when nothing is. The expression and its zone are for next_tick to judge.
+-- Validates a schedule. Returns the error message, or null if it is valid. _next_tick validates the cron expression and the zone.
 create or replace function pgqueue._schedule_error(p_schedule pgqueue.schedule)
 returns text
 language plpgsql
@@ -18,7 +18,8 @@ begin
 			when num_nonnulls(s.cron, s.every) <> 1 then 'pass either cron or every'
 			when s.every < interval '1 second' then format('every is %s, it must be a second or more', s.every)
 			when s.catch_up < interval '0' then format('catch_up is %s, it must not be negative', s.catch_up)
-			when jsonb_typeof(s.task) is distinct from 'object' then format('task must be a JSON object, it is %s', coalesce(jsonb_typeof(s.task), 'NULL'))
+			when jsonb_typeof(s.task) is distinct from 'object'
+				then format('task must be a JSON object, it is %s', coalesce(jsonb_typeof(s.task), 'NULL'))
 			when s.task ?| '{run_after,scheduled_at}' then 'task has run_after or scheduled_at, which are set by the schedule'
 			when s.task -> 'after' not in ('null', '[]') then 'task has after, but a scheduled task has no earlier items to wait for'
 		end,
@@ -28,11 +29,12 @@ begin
 	if v_error is not null then
 		return v_error;
 	end if;
-	-- The type counts only where it allows more. Its requirements may change before the first run, so each run checks those.
+	-- Use the type only where it relaxes a rule. Its requirements may change before the first run, so each run checks those.
 	r := pgqueue._item(s.task, 1);
 	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
 	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);
-	return coalesce((r.refusal).error_message, (pgqueue._argument_error(s.namespace, r, greatest(v_type.max_payload_bytes, 1048576))).error_message,
+	return coalesce((r.refusal).error_message,
+		(pgqueue._argument_error(s.namespace, r, greatest(v_type.max_payload_bytes, 1048576))).error_message,
 		(pgqueue._key_error('active_key', r.active_key)).error_message, (pgqueue._key_error('window_key', r.window_key)).error_message,
 		(pgqueue._key_error('fairness_key', r.fairness_key)).error_message);
 end

@@ -1,6 +1,8 @@
--- The first of a day's times after p_after, or null. When the clocks change, fixed hours keep to what they say: a time that is skipped comes as much later as
--- the clocks went forward, and one that comes twice counts once. With p_every_hour (the field begins with *) it counts what a clock shows as time goes by: as
--- often as it shows it.
+-- Returns the first tick of a day after p_after, or null.
+--
+-- When daylight saving time starts or ends, a tick at a fixed hour still occurs once: a skipped time is shifted forward by the length of
+-- the gap, and a repeated time counts once. With p_every_hour (the hour field starts with *, 0/ or 00/), ticks follow the wall clock
+-- instead: a skipped time has no tick, and a repeated time has two.
 create or replace function pgqueue._tick_of_day(
 	p_day date, p_hours integer[], p_minutes integer[], p_zone text, p_after timestamptz, p_every_hour boolean)
 returns timestamptz
@@ -11,9 +13,10 @@ as $$
 declare
 	v_now timestamp := p_after at time zone p_zone;
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
-	-- The first tick is in this hour or the next one that has any. Only on a day of another length can one from two hours away come before it.
+	-- The tick is in this hour or the next listed one. On a day that does not have 24 hours, it can also come from up to two hours away.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
-	v_around integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone = interval '24 hours' then 0 else 2 end;
+	v_around integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone = interval '24 hours'
+		then 0 else 2 end;
 begin
 	return (
 		select min(t.tick)
@@ -23,7 +26,8 @@ begin
 		cross join lateral (
 			select c.shown at time zone p_zone as tick
 			union all
-			select (c.shown - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour -- the first of two such times
+			-- The first occurrence of a repeated time.
+			select (c.shown - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour
 		) t
 		where h between v_hour - v_around and v_next + v_around and t.tick > p_after
 			and (not p_every_hour or t.tick at time zone p_zone = c.shown));

@@ -1,3 +1,4 @@
+-- Raises the error for a schedule name that does not exist.
 create or replace function pgqueue._unknown_schedule(p_name text)
 returns void
 language plpgsql

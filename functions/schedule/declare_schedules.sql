@@ -32,12 +32,16 @@ begin
 	if found then
 		raise exception using errcode = '22023', message = format('a schedule has an unknown field %s', to_jsonb(v_unknown));
 	end if;
-	select i -> 'name' into v_repeated from jsonb_array_elements(declare_schedules.schedules) i where i ? 'name' group by 1 having count(distinct i) > 1
+	select i -> 'name' into v_repeated
+	from jsonb_array_elements(declare_schedules.schedules) i
+	where i ? 'name'
+	group by 1
+	having count(distinct i) > 1
 	order by 1 limit 1;
 	if found then
 		raise exception using errcode = '22023', message = format('two different schedules have the name %s', v_repeated);
 	end if;
-	-- All rows are locked in the order of their names, so that programs which start at the same time don't wait for each other in a circle.
+	-- Lock the rows in name order, so that applications that start concurrently cannot deadlock.
 	perform from pgqueue.schedule k where k.namespace = v_namespace and k.owner = declare_schedules.owner order by k.name for update;
 	for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r order by r.name collate "C" loop
 		s.namespace := v_namespace;

@@ -12,7 +12,8 @@ declare
 	v_namespace text := pgqueue._authorized('list_schedules', list_schedules.namespace);
 begin
 	return query
-	select s.name, s.owner, s.task, s.cron, s.zone, s.every, s.catch_up, s.due_at is null, s.next_at, s.last_at, s.last_task_id, s.last_disposition, s.error, s.errors
+	select s.name, s.owner, s.task, s.cron, s.zone, s.every, s.catch_up, s.due_at is null, s.next_at, s.last_at, s.last_task_id,
+		s.last_disposition, s.error, s.errors
 	from pgqueue.schedule s
 	where s.namespace = v_namespace
 	order by s.name;

@@ -18,7 +18,8 @@ begin
 		perform pgqueue._unknown_schedule(resume_schedule.name);
 	elsif s.due_at is null then
 		s.next_at := pgqueue._next_at(s, pgqueue._now());
-		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0 where k.namespace = v_namespace and k.name = s.name;
+		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0
+		where k.namespace = v_namespace and k.name = s.name;
 	end if;
 	return s.next_at;
 end

@@ -1,5 +1,8 @@
--- Makes rows for resource keys that have none, and returns these keys. It notes the tasks as started already: most often they are, and one that is not takes
--- up no place. A claim that has just made the same row and is not committed holds this up, but not for long: that key is left out.
+-- Inserts the rows of resource keys that have none, and returns those keys. It already records the tasks as holders: most of them will
+-- start, and one that does not uses no slot.
+--
+-- An uncommitted insert of the same key by another claim blocks the statement for at most p_patience. The list is then bisected, so that
+-- only the contended keys are omitted.
 create or replace function pgqueue._add_resource_keys(p_namespace text, p_asking pgqueue._asking[], p_fence bigint,
 	p_patience text default '50ms')
 returns pgqueue._asking[]

@@ -1,4 +1,4 @@
--- The class of a resource key or fairness key, as tenant:* is that of tenant:42; null for a key without a colon.
+-- The class of a resource key or fairness key, for example tenant:* for tenant:42. Null for a key without a colon.
 create or replace function pgqueue._class(p_key text)
 returns text
 language sql

@@ -1,13 +1,13 @@
--- For each task, in order, the resource key that blocks it, or null if it may start. A task that starts takes a slot of all its keys. A key that is missing
--- from p_rooms is full. A task leaves one slot to the key's first task (see _put_first) and one to each waiting task, if these rank before it.
--- All tasks are from one queue.
+-- For each task, in order, returns the resource key that blocks it, or null if it may start. All tasks are from one queue.
+-- A task that starts takes one slot of each of its keys. A key that is missing from p_rooms counts as full. One slot is reserved for the
+-- key's first task (see _put_first) and one for each waiting task, if these precede the task in claim order.
 create or replace function pgqueue._full_keys(p_namespace text, p_tasks pgqueue.claimed_task[], p_rooms pgqueue._room[])
 returns text[]
 language plpgsql
 stable
 as $$
 declare
-	v_positions jsonb; -- of each key in the arrays below
+	v_positions jsonb; -- maps each key to its index in the arrays below
 	v_free integer[];
 	v_waiting boolean[];
 	v_first_id uuid[];
@@ -24,7 +24,8 @@ declare
 	n integer;
 	w integer;
 begin
-	select jsonb_object_agg(r.key, r.ordinality), array_agg(r.free), array_agg(r.waiting), array_agg(r.first_id), array_agg(r.first_priority), array_agg(r.first_due)
+	select jsonb_object_agg(r.key, r.ordinality), array_agg(r.free), array_agg(r.waiting), array_agg(r.first_id), array_agg(r.first_priority),
+		array_agg(r.first_due)
 	into v_positions, v_free, v_waiting, v_first_id, v_first_priority, v_first_due
 	from unnest(p_rooms) with ordinality r;
 	foreach v_task in array p_tasks loop
@@ -33,14 +34,16 @@ begin
 		foreach v_key in array coalesce(v_task.resource_keys, '{}') loop
 			n := (v_positions -> v_key)::integer;
 			v_places := v_free[n]
-				- case when v_first_id[n] is not null and (-v_first_priority[n], v_first_due[n], v_first_id[n]) < (-v_task.priority, v_task.run_after, v_task.id) then 1 else 0 end;
+				- case when v_first_id[n] is not null
+					and (-v_first_priority[n], v_first_due[n], v_first_id[n]) < (-v_task.priority, v_task.run_after, v_task.id) then 1 else 0 end;
 			if v_waiting[n] and v_places > 0 then
 				if not v_read then
 					v_waiters := pgqueue._first_waiters(p_namespace, v_task.queue, p_rooms);
 					v_read := true;
 				end if;
 				w := width_bucket(n - 1, v_waiters.rooms) + v_places; -- the waiting task that would get the last slot
-				if v_waiters.rooms[w] = n and (-v_waiters.priorities[w], v_waiters.dues[w], v_waiters.ids[w]) < (-v_task.priority, v_task.run_after, v_task.id) then
+				if v_waiters.rooms[w] = n
+					and (-v_waiters.priorities[w], v_waiters.dues[w], v_waiters.ids[w]) < (-v_task.priority, v_task.run_after, v_task.id) then
 					v_places := 0;
 				end if;
 			end if;

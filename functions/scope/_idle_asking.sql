@@ -1,4 +1,4 @@
--- The argument of _rooms for a caller that starts no task.
+-- Builds the p_asking argument of _rooms for a caller that only reads the keys' state and starts no task.
 create or replace function pgqueue._idle_asking(p_keys text[])
 returns pgqueue._asking[]
 language plpgsql

@@ -1,5 +1,6 @@
--- Notes how many tasks start at resource keys that have a rate, and forgets what is too old to count. A key with floors is under an old
--- snapshot, where deleting would only leave dead entries for every later claim to read, so its rows stay until afterwards.
+-- Records how many tasks start at each rate-limited resource key, in buckets of 1% of the rate's period, and deletes buckets that are older
+-- than two periods. Keys with floors keep their buckets: they are under an old snapshot, where deleting would only leave dead entries for
+-- every later claim to read.
 create or replace function pgqueue._note_starts(p_namespace text, p_rooms pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql
@@ -15,13 +16,14 @@ begin
 		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
 	into v_keys, v_times, v_starts, v_old
 	from unnest(p_rooms) r
-	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- see _rooms
+	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- in seconds, as in _rooms
 	where r.per is not null;
 	insert into pgqueue.resource_start as s (namespace, key, started_at, tasks, last_at)
 	select p_namespace, n.key, n.started_at, n.tasks, p_now
 	from unnest(v_keys, v_times, v_starts) n (key, started_at, tasks)
 	where n.tasks > 0
-	on conflict on constraint resource_start_pkey do update set tasks = s.tasks + excluded.tasks, last_at = greatest(s.last_at, excluded.last_at);
+	on conflict on constraint resource_start_pkey do update
+	set tasks = s.tasks + excluded.tasks, last_at = greatest(s.last_at, excluded.last_at);
 	delete from pgqueue.resource_start s
 	where s.namespace = p_namespace and s.ctid = any (array(
 		select k.place

@@ -1,5 +1,5 @@
--- Wakes waiting tasks for the slots that a claim left unused, because its own tasks wait for another key or rank later. In p_rooms, asking holds the tasks
--- that started. Returns the queues to notify; null if no slot is left.
+-- Wakes waiting tasks for the slots that a claim left unused, because its own tasks wait for another key or come later in claim order. In
+-- p_rooms, asking holds the tasks that started. Returns the queues to notify, or null if no slot is left.
 create or replace function pgqueue._pass_on(p_namespace text, p_rooms pgqueue._room[])
 returns text[]
 language plpgsql

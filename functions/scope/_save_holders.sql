@@ -19,7 +19,7 @@ begin
 		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
 		from unnest(p_rooms) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
-			and (s.fence <> p_fence or s.holders <> r.asking); -- a new row usually has all this already
+			and (s.fence <> p_fence or s.holders <> r.asking); -- _add_resource_keys has usually written these values already
 		if p_max_writes >= 7 then
 			insert into pgqueue.resource_state (namespace, key, epoch, writes, holders, first_id, first_until, fence)
 			select k.namespace, k.key, 1, 8, k.holders, k.first_id, k.first_until, k.fence

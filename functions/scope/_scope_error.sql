@@ -1,4 +1,4 @@
--- What is wrong with a resource key, or a class of them, whose limits are to be changed; null when nothing is.
+-- Validates a resource key or class whose limits are to be changed. Returns the error message, or null if it is valid.
 create or replace function pgqueue._scope_error(p_namespace text, p_key text)
 returns text
 language sql

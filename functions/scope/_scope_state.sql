@@ -1,4 +1,4 @@
--- What explain_scope and list_scopes say of a resource key or a class.
+-- The result row of explain_scope and list_scopes for a resource key or class.
 create or replace function pgqueue._scope_state(p_namespace text, p_key text, p_now timestamptz)
 returns setof pgqueue.scope_state
 language sql

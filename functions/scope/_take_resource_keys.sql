@@ -1,5 +1,6 @@
--- Locks the rows of resource keys, and makes those that are missing. taken: the keys that it got; it leaves out those whose rows other claims have.
--- fence: the number for the last of p_tasks tasks, so that all of them come after those that were started with these keys.
+-- Locks the rows of resource keys, and inserts the missing ones. taken: the locked keys, without those that other claims hold.
+-- fence: the fencing token for the last of p_tasks tasks. Tokens start at the current time in microseconds, or above the keys' last token,
+-- so that they exceed those of all tasks that started with these keys before.
 create or replace function pgqueue._take_resource_keys(
 	p_namespace text, p_asking pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
 returns record

@@ -16,12 +16,14 @@ declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
 		-- The row * (see _rooms) can be removed, but not declared.
-		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0 then pgqueue._name_error('namespace', v_namespace, 48)
+		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0
+			then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,
 		case
 			when declare_scope.capacity not between 0 and 1000 then format('capacity is %s, it must be from 0 to 1000', declare_scope.capacity)
 			when declare_scope.rate not between 1 and 1000000 then format('rate is %s, it must be from 1 to 1000000', declare_scope.rate)
-			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1 then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
+			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1
+				then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
 		end,
 		pgqueue._length_error('per', declare_scope.per));
 begin

@@ -1,4 +1,4 @@
--- The short name of an error pattern, which needs no quoting in a shell or a URL.
+-- A short hash that identifies an error pattern and needs no quoting in a shell or a URL.
 create or replace function pgqueue._cause_id(p_pattern text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- The text of an error without what differs from task to task: # stands for numbers and ids.
+-- Normalizes an error text for grouping, by replacing numbers and IDs with #.
 create or replace function pgqueue._error_kind(p_error text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- An error as lists show it: on one line and without color codes.
+-- Formats an error for a list: on one line and without ANSI escape sequences.
 create or replace function pgqueue._error_line(p_error text)
 returns text
 language sql

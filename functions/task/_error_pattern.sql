@@ -1,5 +1,5 @@
--- An error with # for what differs between tasks that fail for one cause. Unlike _error_kind, whose results released filters depend on,
--- it keeps status codes and masks IDs whole.
+-- Normalizes an error text so that failures with the same cause are equal, by replacing the variable parts with #. Unlike _error_kind,
+-- which cannot change because released filters depend on its results, it keeps status codes and masks whole IDs.
 create or replace function pgqueue._error_pattern(p_error text)
 returns text
 language plpgsql
@@ -17,7 +17,7 @@ begin
 		'|[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}'
 		'|\m(?:[a-z]+_)+(?=[A-Za-z0-9]{8})[a-z]*[A-Z0-9]\w*', -- prefixed IDs, which need not contain a digit
 		'#', 'g');
-	-- U+0001 brackets the codes, with the words that identify them.
+	-- Enclose status codes, with the words that identify them, in U+0001. The loop below masks only the text outside these markers.
 	v_text := regexp_replace(v_text,
 		'(?:\mhttp(?:/[0-9.]+)?|\msmtp|status(?: of)?|\m(?:status|error|exit|response|http)?_?code|errno|\msignal)[ :=("''_]{0,4}-?[0-9]{1,4}\M'
 		'|\msqlstate[ :=[]{1,2}[0-9a-z]{5}\M|\mora-[0-9]{5}\M|\merror [0-9]{3,4}\M(?![-/])'

@@ -1,6 +1,7 @@
--- The IDs of the tasks in the history that a search must check, newest first, if an index narrows them down to a few. Otherwise null: those indexes are
--- not in ID order, so every page of the search would read all their matches again.
-create or replace function pgqueue._history_candidates(p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
+-- Returns the IDs of the archived tasks that a search must check, newest first, if an index narrows them down to a small set. Otherwise it
+-- returns null: those indexes are not in ID order, so every page of the search would read all their matches again.
+create or replace function pgqueue._history_candidates(
+	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
 returns uuid[]
 language plpgsql
 stable
@@ -18,10 +19,12 @@ begin
 	if not p_statuses && '{SUCCESSFUL,FAILED,LOST,DISCARDED}' then
 		return array[]::uuid[];
 	end if;
-	select array_agg(c.queue), array_agg(c.name), array_agg(c.status), coalesce(sum(c.tasks), 0), array_agg(distinct pgqueue._lock_key(c.name, p_active_key))
+	select array_agg(c.queue), array_agg(c.name), array_agg(c.status), coalesce(sum(c.tasks), 0),
+		array_agg(distinct pgqueue._lock_key(c.name, p_active_key))
 	into v_queues, v_names, v_statuses, v_tasks, v_keys
 	from pgqueue._archived c
-	where c.namespace = p_namespace and c.status::text = any (p_statuses) and c.name = coalesce(p_task_name, c.name) and c.queue = coalesce(p_queue, c.queue);
+	where c.namespace = p_namespace and c.status::text = any (p_statuses) and c.name = coalesce(p_task_name, c.name)
+		and c.queue = coalesce(p_queue, c.queue);
 	if p_active_key is not null then
 		select coalesce(array_agg(f.id order by f.id desc), '{}') into v_ids
 		from (
@@ -50,7 +53,8 @@ begin
 	if cardinality(v_ids) < v_tasks then -- the others are kept for a pending group
 		v_ids := v_ids || array(
 			select t.id from pgqueue.task_history t
-			where t.namespace = p_namespace and t.kept_for is not null and t.queue = any (v_queues) and t.name = any (v_names) and t.status = any (v_statuses)
+			where t.namespace = p_namespace and t.kept_for is not null and t.queue = any (v_queues) and t.name = any (v_names)
+				and t.status = any (v_statuses)
 			order by t.kept_for);
 		v_ids := array(select i from unnest(v_ids) i order by i desc);
 	end if;

@@ -1,4 +1,4 @@
--- Raises why an operator's order for a task cannot be followed: there is no such task, or it is in another state.
+-- Raises the error for an operation that does not apply to a task: PQ008 if the task does not exist, or else PQ009 with its status.
 create or replace function pgqueue._invalid_state(p_namespace text, p_what text, p_task_id uuid, p_allowed text)
 returns void
 language plpgsql

@@ -1,8 +1,9 @@
--- The next tasks that a search must check, in each partition: every possible match with an ID from next_id up to p_before. next_id is null if that
--- covers everything from p_from. A null list means all tasks in that range, which is cheaper to read. A list can reach beyond the range.
--- A step is short because each of its tasks may be a disk read.
+-- For find_tasks: selects the next tasks to check in each partition, which include every possible match with an ID from next_id up to
+-- p_before. next_id is null if the step covers everything from p_from. A null list means all tasks in that range, which is cheaper to read,
+-- and a list can extend beyond the range. Steps are small because each task may cost a disk read.
 --
--- p_attempted: only tasks with a recorded attempt can match. p_successful: SUCCESSFUL tasks can match. p_candidates: see _history_candidates.
+-- p_attempted: only tasks with a recorded attempt can match. p_successful: SUCCESSFUL tasks can match.
+-- p_candidates: see _history_candidates.
 create or replace function pgqueue._search_step(
 	p_namespace text, p_from uuid, p_before uuid, p_attempted boolean, p_successful boolean, p_candidates uuid[],
 	out live uuid[], out history uuid[], out next_id uuid)
@@ -16,9 +17,11 @@ declare
 	v_history_end uuid;
 begin
 	select t.id into next_id
-	from pgqueue.task_live t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc offset v_step - 1 limit 1;
+	from pgqueue.task_live t
+	where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
+	order by t.id desc offset v_step - 1 limit 1;
 	if p_attempted and next_id is not null then
-		-- Either table has all matches in its range, so take the one that reaches further back. This skips a backlog that has never run.
+		-- Each table covers all matches in its range, so use the one that reaches further back. This skips a backlog that has never run.
 		v_attempted := array(
 			select distinct a.task_id from pgqueue.attempt a
 			where a.namespace = p_namespace and a.task_id >= p_from and a.task_id < p_before
@@ -45,7 +48,9 @@ begin
 			limit v_step);
 	else
 		select t.id into v_history_end
-		from pgqueue.task_history t where t.namespace = p_namespace and t.id >= p_from and t.id < p_before order by t.id desc offset v_step - 1 limit 1;
+		from pgqueue.task_history t
+		where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
+		order by t.id desc offset v_step - 1 limit 1;
 	end if;
 	next_id := greatest(next_id, v_history_end, history[v_step]);
 end

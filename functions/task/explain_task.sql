@@ -13,7 +13,9 @@ declare
 	v_namespace text := pgqueue._authorized('explain_task', explain_task.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_suspended text[] := array(
-		select pgqueue._step_wait(w.kind, w.name) from pgqueue._open_waits(v_namespace, explain_task.task_id) w where not w.decided and w.deadline > v_now);
+		select pgqueue._step_wait(w.kind, w.name)
+		from pgqueue._open_waits(v_namespace, explain_task.task_id) w
+		where not w.decided and w.deadline > v_now);
 begin
 	return query
 	select t.id, pgqueue._waits(t.waits_for, t.also_waits_for) || v_suspended, t.superseded_by, t.fairness_key::text

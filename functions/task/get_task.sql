@@ -13,14 +13,16 @@ declare
 	v_namespace text := pgqueue._authorized('get_task', get_task.namespace);
 begin
 	return query
-	-- The columns of task_view, whose join may be planned as a scan of all leases.
+	-- This repeats the columns of task_view, because the view's join may be planned as a scan of all leases.
 	select t.namespace, t.id, t.name, t.queue, t.status, t.waits_for, t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, pgqueue._no_lease()), t.lease_number,
 		coalesce(l.worker, t.worker), l.expires_at,
 		coalesce(t.active_key, case when t.lock_key is not null then pgqueue._derived_key(t.namespace, t.name, t.queue, t.payload) end),
 		t.payload, t.metadata, t.resource_keys, t.policy, t.result, t.progress
 	from pgqueue.task t
-	left join lateral (select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) l on true
+	left join lateral (
+		select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1
+	) l on true
 	where t.namespace = v_namespace and t.id = get_task.task_id;
 end
 $$;

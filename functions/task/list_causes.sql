@@ -38,14 +38,16 @@ begin
 	end if;
 	select f.tasks, f.truncated into v_tasks, v_truncated
 	from pgqueue._failed_tasks(v_namespace, list_causes.since, list_causes.task_name, list_causes.queue, v_max_tasks) f;
-	select coalesce(array_agg(row(r.id, r.name, r.queue, r.status, r.finished_at)::pgqueue._failed_task order by r.id desc), '{}') into v_retrying
+	select coalesce(array_agg(row(r.id, r.name, r.queue, r.status, r.finished_at)::pgqueue._failed_task order by r.id desc), '{}')
+	into v_retrying
 	from (
 		select t.id, t.name, t.queue, t.status, a.finished_at
 		from pgqueue.task_live t
 		cross join lateral (
 			select n.finished_at from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
 		) a
-		where t.namespace = v_namespace and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, t.suspended_in = t.lease_number, null)
+		where t.namespace = v_namespace
+			and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, t.suspended_in = t.lease_number, null)
 			and t.name = coalesce(list_causes.task_name, t.name) and t.queue = coalesce(list_causes.queue, t.queue)
 			and a.finished_at >= coalesce(list_causes.since, '-infinity')
 		order by t.id desc
@@ -58,8 +60,8 @@ begin
 		g.retrying, g.tasks - g.retrying, g.first_at, g.last_at, g.names, g.queues, g.last_id, g.causes, v_truncated
 	from (
 		select pgqueue._error_pattern(a.error) as pattern, count(*) as tasks, count(*) filter (where t.status = 'READY') as retrying,
-			min(t.finished_at) as first_at, max(t.finished_at) as last_at, array_agg(distinct t.name) as names, array_agg(distinct t.queue) as queues,
-			(array_agg(t.id order by t.finished_at desc, t.id desc))[1] as last_id,
+			min(t.finished_at) as first_at, max(t.finished_at) as last_at, array_agg(distinct t.name) as names,
+			array_agg(distinct t.queue) as queues, (array_agg(t.id order by t.finished_at desc, t.id desc))[1] as last_id,
 			(array_agg(left(a.error, 400) order by t.finished_at desc, t.id desc))[1] as example, count(*) over () as causes
 		from unnest(v_tasks) t
 		cross join lateral (

@@ -19,7 +19,8 @@ begin
 			select max(pgqueue._step_wait(s.kind, coalesce(array_to_string(s.signals, ' or '), s.name))) from pgqueue.step s
 			where s.namespace = v_namespace and s.task_id = t.id and s.lease_number = t.lease_number and s.state = 'WAITING') end)::text,
 		t.priority::integer, t.attempt, t.max_attempts, t.run_after,
-		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, coalesce(l.worker, t.worker), t.active_key::text, left(t.payload::text, 200),
+		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, coalesce(l.worker, t.worker), t.active_key::text,
+		left(t.payload::text, 200),
 		(
 			select regexp_replace(a.error, '^(.{200}).+', '\1...') from pgqueue.attempt a
 			where a.namespace = v_namespace and a.task_id = t.id

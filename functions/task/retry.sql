@@ -29,14 +29,22 @@ begin
 		update pgqueue.task_live t set generation = v_generation, progress = null where t.namespace = v_namespace and t.id = retry.task_id;
 		perform pgqueue._delete_steps(v_namespace, array[retry.task_id]);
 	end if;
-	select case when t.waits_for is not null then array[t.id] end into v_own_group from pgqueue.task_live t where t.namespace = v_namespace and t.id = retry.task_id;
-	-- No budget: the operator sees the whole graph revived when the call returns.
-	perform pgqueue._notify(v_namespace, q) from pgqueue._advance_groups(v_namespace, array[retry.task_id], v_own_group, 'RETRY', 2147483647) a, unnest(a.woken) q;
+	select case when t.waits_for is not null then array[t.id] end into v_own_group
+	from pgqueue.task_live t
+	where t.namespace = v_namespace and t.id = retry.task_id;
+	-- The budget is unlimited, so that all dependent tasks have been revived when the call returns.
+	perform pgqueue._notify(v_namespace, q)
+	from pgqueue._advance_groups(v_namespace, array[retry.task_id], v_own_group, 'RETRY', 2147483647) a, unnest(a.woken) q;
 	select count(*) into v_retried.waiting_tasks
 	from (
-		select o.group_id from pgqueue.group_member o where o.namespace = v_namespace and o.task_id between retry.task_id and retry.task_id order by o.task_id
+		select o.group_id
+		from pgqueue.group_member o
+		where o.namespace = v_namespace and o.task_id between retry.task_id and retry.task_id
+		order by o.task_id
 	) m
-	cross join lateral (select o.status, o.waits_for, o.also_waits_for from pgqueue.task_live o where o.namespace = v_namespace and o.id = m.group_id limit 1) t
+	cross join lateral (
+		select o.status, o.waits_for, o.also_waits_for from pgqueue.task_live o where o.namespace = v_namespace and o.id = m.group_id limit 1
+	) t
 	where t.status = 'READY' and pgqueue._find_wait(pgqueue._waits(t.waits_for, t.also_waits_for), 'group') is not null;
 	return v_retried;
 end

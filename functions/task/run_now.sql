@@ -26,7 +26,7 @@ declare
 		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
 		when v_delay not between interval '0' and interval '30 days' then format('delay is %s, it must be from 0 to 30 days', v_delay)
 	end;
-	v_paused jsonb := jsonb_build_object(); -- by queue
+	v_paused jsonb := jsonb_build_object(); -- caches whether each queue is paused
 	v_queues text[] := array[]::text[];
 	v_queue text;
 	v_id uuid;
