@@ -1,5 +1,5 @@
--- The jobs of _run_job that write rows which the caller has selected, and has locked unless its chore covers them. Returns the number of
--- rows that it changed.
+-- Runs the jobs of _run_job that update or delete rows by ctid, and returns the number of changed rows. The caller has locked the rows,
+-- unless its lock on the maintenance job already protects them.
 create or replace function pgqueue._clean_up(p_namespace text, p_job text, p_places tid[])
 returns bigint
 language plpgsql
@@ -15,7 +15,7 @@ begin
 	elsif p_job = 'delete windows' then
 		delete from pgqueue.unique_window w where w.namespace = p_namespace and w.ctid = any (p_places);
 	elsif p_job = 'delete keys' then
-		-- A call that puts a settled task back to READY locks its key's row first. These rows are locked, so this second check decides.
+		-- A call that makes a settled task READY again locks its key's row first. These rows are now locked, so this second check is final.
 		delete from pgqueue.unique_lock l
 		where l.namespace = p_namespace and l.ctid = any (p_places)
 			and (

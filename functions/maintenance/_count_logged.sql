@@ -1,4 +1,5 @@
--- Counts and deletes the oldest rows of count_log, about p_max entries. Returns whether more may be left. The caller holds the archive chore.
+-- Counts and deletes the oldest rows of count_log, about p_max tallies in total. Returns whether more may be left. The caller holds the
+-- archive job.
 create or replace function pgqueue._count_logged(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -9,7 +10,7 @@ declare
 	v_full boolean;
 	v_batch record;
 begin
-	-- An entry takes about 100 bytes, and the size of an array is known without reading it.
+	-- Estimate the number of tallies at 100 bytes each, because pg_column_size does not have to read the array.
 	select array_agg(l.place) filter (where l.earlier / 100 < p_max), count(*) = p_max or coalesce(max(l.earlier) / 100 >= p_max, false)
 	into v_places, v_full
 	from (

@@ -1,9 +1,9 @@
--- Whether routine archiving and pruning should wait for an old snapshot to end. Under one, deleting frees nothing, and every step would
--- read the index entries of all rows deleted so far. The caller holds the archive or the prune chore.
+-- Whether routine archiving and pruning should wait for an old snapshot to end. While one exists, deleting frees no space, and every step
+-- would read the index entries of all rows deleted so far. The caller holds the archive or the prune job.
 --
--- The chore 'snapshot' allows a number of deletions. When they are used up, the next allowance is given once the rows deleted before this
--- one can be removed. It doubles if maintenance had to wait, so that snapshots which overlap without end, as on a busy standby, do not
--- starve it. It halves otherwise.
+-- The row 'snapshot' in chore stores an allowance of deletions. When that is used up, the next allowance is granted as soon as the rows
+-- that were deleted before the current one can be vacuumed. The allowance doubles if maintenance had to wait, so that continuously
+-- overlapping snapshots, as on a busy standby, cannot starve it. Otherwise it halves.
 create or replace function pgqueue._defer_cleanup(p_namespace text)
 returns boolean
 language plpgsql
@@ -11,7 +11,7 @@ volatile
 as $$
 declare
 	v_min_allowance constant bigint := 5000::bigint;
-	v_state jsonb; -- xid, deleted: at the start of the allowance
+	v_state jsonb; -- allowance, waiting, and the values of xid and deleted at the start of the allowance
 	v_deleted bigint;
 	v_allowance bigint;
 	v_waiting boolean;

@@ -1,5 +1,5 @@
--- Handles the LATEST followers that their predecessor's outcome could not see or lock: it discards predecessors that are READY again, and releases the
--- followers of settled ones. freed: there were some. woken: the queues to notify.
+-- Handles the LATEST followers that their predecessor's outcome could not see or lock. It discards predecessors that are READY again, and
+-- releases the followers of settled ones. freed: it found such a follower. woken: the queues to notify.
 create or replace function pgqueue._end_superseded(p_namespace text, p_now timestamptz, out freed boolean, out woken text[])
 returns record
 language plpgsql
@@ -9,7 +9,8 @@ declare
 	v_settled uuid[];
 	v_ready uuid[];
 begin
-	select array_agg(f.predecessor) filter (where (p.status in ('READY', 'RUNNING')) is not true), array_agg(r.id) filter (where r.id is not null)
+	select array_agg(f.predecessor) filter (where (p.status in ('READY', 'RUNNING')) is not true),
+		array_agg(r.id) filter (where r.id is not null)
 	into v_settled, v_ready
 	from (
 		select t.id, t.lock_key, pgqueue._waited_task(t.waits_for) as predecessor

@@ -1,5 +1,5 @@
--- Deletes old statistics, up to p_max rows per period length, and the totals of types that have had no tasks for as long. Returns whether more may be left.
--- The caller holds the archive chore.
+-- Deletes expired statistics, up to p_max rows per period length, and the totals of types that have had no tasks for as long as statistics
+-- are kept. Returns whether more may be left. The caller holds the archive job.
 create or replace function pgqueue._expire_statistics(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -26,7 +26,7 @@ begin
 			v_more := true;
 		end if;
 	end loop;
-	if not v_more then -- totals go last, because maintenance finds the namespace by them
+	if not v_more then -- totals are deleted last, because _namespaces uses them to find the namespace
 		v_places := array(
 			select unnest(array_agg(c.ctid))
 			from pgqueue.task_count c

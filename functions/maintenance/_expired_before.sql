@@ -1,4 +1,5 @@
--- The first id that no task past its retention can have: ids sort by creation, and a task is created before it ends.
+-- An upper bound for the IDs of tasks past their retention. It holds because IDs sort by creation time, and a task is created before it
+-- ends.
 create or replace function pgqueue._expired_before(p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval)
 returns uuid
 language sql

@@ -24,7 +24,8 @@ begin
 		order by t.queue, t.name, t.status, t.finished_at
 		limit 1;
 		exit when not found;
-		select coalesce(pgqueue._override(p_overrides, v_status), r.length) into v_length from pgqueue._retention(p_namespace, v_status, v_name, v_queue) r;
+		select coalesce(pgqueue._override(p_overrides, v_status), r.length) into v_length
+		from pgqueue._retention(p_namespace, v_status, v_name, v_queue) r;
 		continue when (p_now - oldest >= v_length) is not true;
 		queue := v_queue;
 		name := v_name;

@@ -1,5 +1,5 @@
--- Reads the next p_max tasks after p_after, and puts finished ones without a lease into task_lease_idx. They come from an earlier schema version or from
--- manual changes. last_id: where to continue; null after the last task.
+-- Scans the next p_max tasks after p_after, and sets _no_lease on finished tasks without a lease, so that _archive_step finds them. Such
+-- tasks come from an earlier schema version or from manual changes. last_id: where to resume, or null after the last task.
 create or replace function pgqueue._mark_finished(p_namespace text, p_after uuid, p_max integer, out marked boolean, out last_id uuid)
 returns record
 language plpgsql

@@ -1,5 +1,6 @@
--- Deletes up to p_max tasks past their retention, as many expired windows, and unused closed leases. p_overrides: see _override.
--- p_exhaustive: stop short of p_max only if no expired task is left, even in task_live. Otherwise the work is bounded, and unfinished says that more is ready.
+-- Deletes up to p_max tasks past their retention, up to p_max expired windows, and unused closed leases. p_overrides: see _override.
+-- p_exhaustive: delete fewer than p_max tasks only if no expired task is left, even in task_live. Otherwise the work is bounded, and
+-- unfinished reports whether more is ready.
 create or replace function pgqueue._prune(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean,
 	out tasks bigint, out windows bigint, out last_id uuid, out unfinished boolean)

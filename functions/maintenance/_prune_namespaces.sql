@@ -5,7 +5,8 @@ returns record
 language plpgsql
 as $$
 declare
-	v_error text := coalesce(pgqueue._retention_error('retention', p_overrides[1]), pgqueue._retention_error('failed_retention', p_overrides[2]),
+	v_error text := coalesce(pgqueue._retention_error('retention', p_overrides[1]),
+		pgqueue._retention_error('failed_retention', p_overrides[2]),
 		pgqueue._retention_error('discarded_retention', p_overrides[4]), pgqueue._retention_error('lost_retention', p_overrides[3]));
 	v_max integer := coalesce(p_max, 10000);
 	v_now timestamptz := pgqueue._now();

@@ -1,4 +1,5 @@
--- Returns up to p_max archived tasks to pruning that were kept for a group which has finished since. It reads one index entry per pending group.
+-- Clears kept_for on up to p_max archived tasks whose group has finished, so that they can be pruned. The recursion is a loose index scan,
+-- which reads one entry per group.
 create or replace function pgqueue._release_kept(p_namespace text, p_max bigint)
 returns void
 language plpgsql

@@ -1,5 +1,8 @@
--- Deletes what claims noted of resource keys that have not been used for a while, such as those of orders that are long done. Each call looks at so many keys,
--- and the next one goes on from there. Since fences begin at the clock, that of a new row is above that of the one deleted.
+-- Deletes the state of resource keys that have been unused for an hour, or for two periods of their rate if that is longer. Each call
+-- checks p_limit keys, and the next call resumes after them.
+--
+-- A fence is at least the time of the key's last use, in microseconds. So it shows the key's age, and a recreated row gets a higher fence
+-- than the deleted one had.
 create or replace function pgqueue._release_resource_keys(p_namespace text, p_limit integer)
 returns void
 language plpgsql
@@ -19,9 +22,13 @@ begin
 	if v_chore.name is null then
 		return;
 	end if;
-	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_now - interval '1 hour') * 1000000) into v_keys, v_unused
+	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_now - interval '1 hour') * 1000000)
+	into v_keys, v_unused
 	from (
-		select s.key, s.fence from pgqueue.resource_key s where s.namespace = p_namespace and s.key > coalesce(v_chore.position, '') order by s.key limit p_limit
+		select s.key, s.fence
+		from pgqueue.resource_key s
+		where s.namespace = p_namespace and s.key > coalesce(v_chore.position, '')
+		order by s.key limit p_limit
 	) w;
 	select array_agg(l.key), array_agg(l.fence) into v_unused, v_fences
 	from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_unused), v_now) l
@@ -35,7 +42,7 @@ begin
 		limit 1
 		for update skip locked
 	) u;
-	-- In a statement of its own, so that it sees every claim that had these locks before.
+	-- A separate statement, so that its snapshot includes every claim that held these locks before.
 	v_places := array(
 		select k.place
 		from unnest(v_unused, v_fences, v_places) k (key, fence, place)

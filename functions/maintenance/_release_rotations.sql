@@ -1,4 +1,4 @@
--- Deletes up to p_max cursors that no claim has moved for 30 days.
+-- Deletes up to p_max fairness cursors (rows of rotation) that no claim has moved for 30 days.
 create or replace function pgqueue._release_rotations(p_namespace text, p_max integer)
 returns void
 language plpgsql

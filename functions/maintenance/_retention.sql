@@ -1,5 +1,5 @@
--- How long a task is kept after it has ended with this status: as is set for its type, else for its queue, else for its namespace, else as is
--- built in. It returns a table because the server inlines no other function that reads one.
+-- How long a task is kept after it has ended with this status. The setting of its type takes precedence, then that of its queue, then that
+-- of its namespace, and then the default. It returns a table, because only set-returning functions are inlined if they read a table.
 create or replace function pgqueue._retention(p_namespace text, p_status pgqueue.task_status, p_task_name text, p_queue text)
 returns table (length interval)
 language sql

@@ -1,4 +1,4 @@
--- What is wrong with a retention; null when nothing is.
+-- Validates a retention. Returns the error message, or null if it is valid.
 create or replace function pgqueue._retention_error(p_what text, p_value interval)
 returns text
 language sql

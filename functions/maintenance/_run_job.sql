@@ -18,11 +18,11 @@ declare
 	v_places integer[];
 	v_tallies pgqueue._tally[];
 begin
-	if p_job = 'archive' and p_substitute then -- items: places of locked tasks
+	if p_job = 'archive' and p_substitute then -- items: ctids of locked tasks
 		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]));
 	elsif p_job = 'archive' then
 		perform pgqueue._count(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]), p_now);
-	elsif p_job = 'count' then -- items: places in count_log
+	elsif p_job = 'count' then -- items: ctids in count_log
 		v_rows := p_items::tid[];
 		with taken as (
 			delete from pgqueue.count_log l where l.namespace = p_namespace and l.ctid = any (v_rows) returning l.tallies

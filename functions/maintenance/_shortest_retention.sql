@@ -1,4 +1,4 @@
--- The shortest time for which any task of a namespace is kept that ends with this status.
+-- The shortest retention that applies to any task of a namespace that ends with this status.
 create or replace function pgqueue._shortest_retention(p_namespace text, p_status pgqueue.task_status)
 returns interval
 language plpgsql
@@ -7,7 +7,9 @@ parallel safe
 as $$
 declare
 	v_shortest interval := (
-		select min(case when p_status = 'SUCCESSFUL' then r.retention else r.failed_retention end) from pgqueue.retention r where r.namespace = p_namespace);
+		select min(case when p_status = 'SUCCESSFUL' then r.retention else r.failed_retention end)
+		from pgqueue.retention r
+		where r.namespace = p_namespace);
 begin
 	return least(v_shortest, (select k.length from pgqueue._retention(p_namespace, p_status, '', '') k));
 end

@@ -1,6 +1,6 @@
--- One bounded step of maintenance for groups: the checks that other calls left, the members that are not tracked yet, and, if p_search, a
--- search for pending members that were deleted by hand, which continues after p_after. woken: the queues to notify. unfinished: more work
--- is ready.
+-- Runs one bounded step of group maintenance. It processes the rows of group_check and the UNTRACKED members. With p_search, it also
+-- searches for pending members that were deleted manually, starting after p_after.
+-- woken: the queues to notify. unfinished: more work is ready. last_member: the p_after for the next step.
 create or replace function pgqueue._sweep_groups(
 	p_namespace text, p_after text, p_substitute boolean, p_search boolean, out woken text[], out unfinished boolean, out last_member text)
 returns record
@@ -29,7 +29,8 @@ begin
 			order by o.task_id desc, o.id desc offset v_skipped_checks limit 1000 for update skip locked))
 		returning c.task_id, c.as_member
 	)
-	select array_agg(k.task_id) filter (where k.as_member) as members, array_agg(k.task_id) filter (where not k.as_member) as groups, count(*) as taken
+	select array_agg(k.task_id) filter (where k.as_member) as members, array_agg(k.task_id) filter (where not k.as_member) as groups,
+		count(*) as taken
 	into v_checks
 	from taken k;
 	v_untracked := array(
@@ -56,7 +57,8 @@ begin
 		last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
 	end if;
 	-- In random order, so that a member of very many groups does not use up every step's budget.
-	select array_agg(m.id order by random()) into v_members from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
+	select array_agg(m.id order by random()) into v_members
+	from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,
 		array(select 1 from unnest(v_members)) || array(select 0 from unnest(v_checks.groups)));
 	woken := v_batch.woken;
@@ -70,10 +72,12 @@ begin
 		pgqueue._continue_pass(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
 			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
-		-- Checks that met a lock were put back. If all did, repeating the step immediately would spin.
+		-- Checks that were blocked by a lock have been inserted again. If all were, repeating the step immediately would be a busy loop.
 		select count(*) < 1000 into unfinished
 		from unnest(v_checks.members || v_checks.groups) i (id)
-		cross join lateral (select from pgqueue.group_check c where c.namespace = p_namespace and c.task_id = i.id and c.id >= v_first_id limit 1) c;
+		cross join lateral (
+			select from pgqueue.group_check c where c.namespace = p_namespace and c.task_id = i.id and c.id >= v_first_id limit 1
+		) c;
 	end if;
 end
 $$;

@@ -1,6 +1,7 @@
--- Works through step_check: resumes tasks whose snooze missed a signal, and deletes the steps and signals that a deletion missed. Running and locked tasks
--- are left for later. woken: the queues to notify; null if it found no READY task. unfinished: more work is ready.
--- A substitute leaves deleted tasks alone, because they have no row that would keep two sessions apart.
+-- Processes step_check: resumes tasks whose snooze missed a signal, and deletes the steps and signals that a deletion missed. Running and
+-- locked tasks are left for a later step. A substitute (see _take_chore) skips deleted tasks, because they have no row whose lock would
+-- serialize two sessions.
+-- woken: the queues to notify, or null if it found no READY task. unfinished: more work is ready.
 create or replace function pgqueue._sweep_steps(
 	p_namespace text, p_now timestamptz, p_substitute boolean, out woken text[], out unfinished boolean)
 returns record
@@ -15,7 +16,8 @@ declare
 	v_batch record;
 	v_failed uuid[];
 begin
-	select array_agg(k.place), array_agg(distinct k.task_id) filter (where k.status = 'READY'), array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
+	select array_agg(k.place), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
+		array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
 	into v_checks, v_ready, v_deleted, unfinished
 	from (
 		select c.ctid as place, c.task_id, t.status

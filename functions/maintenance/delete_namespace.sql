@@ -29,15 +29,15 @@ begin
 			message = format('worker %s is active in namespace %s', to_jsonb(v_worker), to_jsonb(v_namespace)),
 			hint = 'Check that this is the right database, then stop the worker or pass force => true.';
 	end if;
-	-- Workers that wait look for tasks once more, and so note anew that they want to be notified.
+	-- Wake idle workers, so that they claim again and recreate the queue rows that register them for notifications.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
-	-- All tables with a namespace but role_grant, first those that the lock order names.
+	-- Delete the rows of every table that has a namespace, except role_grant. The tables in the lock order come first.
 	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;
 	delete from pgqueue.lease l where l.namespace = v_namespace and (l.expires_at > v_now) is not true;
-	-- A task that moves to the other partition meanwhile escapes one pass.
+	-- Two passes, because the first misses a task that concurrently moves to the other partition.
 	for v_pass in 1 .. 2 loop
 		delete from pgqueue.task t where t.namespace = v_namespace;
 		get diagnostics v_deleted = row_count;

@@ -21,11 +21,11 @@ declare
 	v_reaped pgqueue.reaped := pgqueue.reap_lost(maintain.max_tasks, v_namespace);
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention], maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain for 200 tasks
+	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain of dependencies for 200 tasks
 	v_more boolean;
 begin
 	select count(*) > 0 into v_more from pgqueue._namespaces(v_namespace) n where pgqueue.wake_step(n, v_steps) = interval '0';
-	-- For maintain_all: the result row has no column for this.
+	-- maintain_all reads this setting, because the result type is frozen and has no column for it.
 	perform set_config('pgqueue.maintenance_unfinished', (v_more or v_round.unfinished)::text, true);
 	return row(v_reaped.requeued, v_reaped.lost, v_reaped.discarded, v_pruned.tasks, v_pruned.windows, v_pruned.locks)::pgqueue.maintained;
 end

@@ -1,5 +1,5 @@
--- Neither SECURITY DEFINER nor with a pinned path: PostgreSQL lets no such procedure commit. It names every object in full, operators
--- too, and calls only functions that are both.
+-- A procedure that commits can neither be SECURITY DEFINER nor set search_path. So this one schema-qualifies every object, including
+-- operators, and leaves the work to functions that have both.
 create or replace procedure pgqueue.maintain_all(
 	retention interval default null,
 	failed_retention interval default null,
@@ -17,7 +17,8 @@ begin
 		v_done := pgqueue.maintain(maintain_all.retention, maintain_all.failed_retention, v_batch, maintain_all.namespace);
 		v_more := pg_catalog.current_setting('pgqueue.maintenance_unfinished')::boolean;
 		commit;
-		exit when not v_more and greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks, v_done.windows)
+		exit when not v_more
+			and greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks, v_done.windows)
 			operator(pg_catalog.<) v_batch;
 	end loop;
 end

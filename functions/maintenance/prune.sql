@@ -22,7 +22,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('prune', prune.namespace, null);
 begin
-	return (pgqueue._prune_namespaces(v_namespace, array[prune.retention, prune.failed_retention, prune.lost_retention, prune.discarded_retention],
+	return (pgqueue._prune_namespaces(v_namespace,
+		array[prune.retention, prune.failed_retention, prune.lost_retention, prune.discarded_retention],
 		prune.max_tasks, true)).pruned;
 end
 $$;

@@ -23,7 +23,7 @@ begin
 	if v_chore.name is null then
 		return v_pruned;
 	end if;
-	-- Batches for up to half a second, for callers that come every few seconds and never call archive_step.
+	-- Archive for up to half a second, for clients that call this function every few seconds and never call archive_step.
 	for v_batch in 1 .. 10 loop
 		exit when not pgqueue._archive_step(v_namespace, v_now + interval '0.5 seconds', 5000);
 	end loop;

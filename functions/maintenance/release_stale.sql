@@ -25,7 +25,7 @@ begin
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be positive', v_max);
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(pgqueue._authorized('release_stale', release_stale.namespace, null)) n loop
-		-- Keys are hashes: a random start and a wrap-around cover the whole table in time, without a remembered position.
+		-- Keys are hashes, so starting at a random key and wrapping around eventually covers the whole table without a stored position.
 		with looked_at as (
 			(select l.key, l.task_id, 1 as part
 			from pgqueue.unique_lock l where l.namespace = v_namespace and l.key >= v_start
@@ -45,7 +45,7 @@ begin
 		)
 		select array_agg(l.place) into v_places
 		from free f
-		-- limit 1 and the array keep the planner, which may know nothing of the tables yet, from joins that read them whole for each key.
+		-- LIMIT 1 and the array force index lookups. Without statistics, the planner could choose a join that scans a table for each key.
 		cross join lateral (
 			select u.ctid as place
 			from pgqueue.unique_lock u

@@ -27,7 +27,8 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	insert into pgqueue.retention (namespace, task_name, queue, retention, failed_retention)
-	values (v_namespace, coalesce(set_retention.task_name, ''), coalesce(set_retention.queue, ''), set_retention.retention, set_retention.failed_retention)
+	values (v_namespace, coalesce(set_retention.task_name, ''), coalesce(set_retention.queue, ''), set_retention.retention,
+		set_retention.failed_retention)
 	on conflict on constraint retention_pkey do update
 	set retention = excluded.retention, failed_retention = excluded.failed_retention;
 end

@@ -18,7 +18,7 @@ declare
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step record;
 	v_next interval;
-	-- Under an old snapshot, assuming that tasks wait costs less than finding out.
+	-- Under an old snapshot, assuming that tasks are waiting costs less than checking.
 	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
 	if not v_waiting then
@@ -31,7 +31,7 @@ begin
 	if wake_step.max_steps < 1 then
 		raise exception using errcode = '22023', message = format('max_steps is %s, it must be positive', wake_step.max_steps);
 	elsif wake_step.max_steps is null then
-		-- Workers written for schema 4 call no function that archives.
+		-- Workers written for schema 4 call no function that archives, so do it here once the job is 10 minutes overdue.
 		perform from pgqueue.chore c where c.namespace = v_namespace and c.name = 'archive' and c.due_at > v_archive_due_by;
 		if not found then
 			perform pgqueue._archive_step(v_namespace, v_archive_due_by, 5000);
@@ -47,12 +47,14 @@ begin
 		exit when (v_step.unfinished or v_step.more_keys) is not true;
 	end loop;
 	if v_step.pause is null then
-		-- Another session does it, or has just done it.
+		-- Another session is running the step, or has just run it.
 		select greatest(c.due_at - v_now, interval '0.1 seconds') into v_next
 		from pgqueue.chore c
 		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (
 			select from pgqueue.step_check k
-			cross join lateral (select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o where o.namespace = v_namespace and o.id = k.task_id limit 1) t
+			cross join lateral (
+				select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o where o.namespace = v_namespace and o.id = k.task_id limit 1
+			) t
 			where k.namespace = v_namespace and t.status = 'READY' and t.suspended_in = t.lease_number));
 		return coalesce(v_next, interval '1 second');
 	end if;

@@ -1,6 +1,7 @@
 -- The partial sums of queue_activity, from the stored statistics and from the tasks that these do not cover.
 -- measure: created, successful or unsuccessful with bucket 0, or waited or ran with a histogram bucket.
-create or replace function pgqueue._activity(p_namespace text, p_now timestamptz, p_since timestamptz, p_step interval, p_queue text, p_name text)
+create or replace function pgqueue._activity(
+	p_namespace text, p_now timestamptz, p_since timestamptz, p_step interval, p_queue text, p_name text)
 returns table (queue text, name text, at timestamptz, measure text, bucket integer, tasks bigint)
 language plpgsql
 stable
@@ -11,7 +12,7 @@ declare
 	v_first_id uuid := pgqueue._first_id(p_since);
 	v_covered_id uuid;
 begin
-	-- The longest periods that fit the step, then shorter ones for the time before the first of them.
+	-- Use the longest period that divides the step, then shorter periods for the time before its first row.
 	for v_period in
 		select p.seconds, pgqueue._round_up(greatest(p_since, p.kept_from), p.seconds) as first_at
 		from pgqueue._periods(p_now) p
@@ -19,6 +20,7 @@ begin
 		order by p.seconds desc
 	loop
 		return query
+		-- Counts are encoded like histogram elements, as 1000 * count + bucket, with bucket 0.
 		select s.queue::text, s.name::text, date_bin(p_step, s.at, 'epoch'), m.measure, (m.element % 1000)::integer, sum(m.element / 1000)::bigint
 		from pgqueue.statistic s
 		cross join lateral unnest(
@@ -38,7 +40,8 @@ begin
 		from pgqueue.task_live t
 		where t.namespace = p_namespace
 		union all
-		select l.queue, l.name, l.status, case when l.created_at >= v_covered then l.created_at end, case when l.finished_at >= v_covered then l.finished_at end,
+		select l.queue, l.name, l.status, case when l.created_at >= v_covered then l.created_at end,
+			case when l.finished_at >= v_covered then l.finished_at end,
 			l.run_after, l.started_at
 		from pgqueue._logged l
 		where l.namespace = p_namespace

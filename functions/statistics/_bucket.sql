@@ -1,4 +1,5 @@
--- The histogram bucket of a duration. Bucket n stands for 10^(n/24) microseconds, which is within 5% of every duration in it. Bucket 0 stands for zero.
+-- The histogram bucket of a duration. Bucket n represents 10^(n/24) microseconds, which is within 5% of every duration in it, and bucket 0
+-- represents zero. A histogram is an array whose elements are 1000 * count + bucket.
 create or replace function pgqueue._bucket(p_duration interval)
 returns integer
 language sql

@@ -1,4 +1,5 @@
--- Adds entries to the totals and statistics. Only the session that holds the archive chore calls it, so its rows are never contended.
+-- Adds tallies to task_count and statistic. Only the session that holds the archive job calls it, so its rows are never contended.
+-- Histogram elements are 1000 * count + bucket (see _bucket).
 create or replace function pgqueue._count(p_namespace text, p_tallies pgqueue._tally[], p_now timestamptz)
 returns void
 language plpgsql
@@ -12,8 +13,9 @@ begin
 	with entry as materialized (
 		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,
-			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks, sum(e.kept) as kept,
-			-- Days are summed apart, because an interval holds those of only 2,900 tasks that were due in the year 1.
+			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks,
+			sum(e.kept) as kept,
+			-- Days are summed separately, because an interval would overflow at about 2,900 tasks that were due in the year 1.
 			sum(date_part('day', w.waited)) as waited_days, sum(w.waited - date_trunc('day', w.waited)) as waited_sum,
 			sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
 		from unnest(p_tallies) e
@@ -32,7 +34,8 @@ begin
 		group by e.queue, e.name, e.status
 	), array(
 		select row(p_namespace, p.seconds, b.at, e.queue, e.name, coalesce(sum(e.tasks) filter (where e.status is null), 0),
-			coalesce(sum(e.tasks) filter (where e.status = 'SUCCESSFUL'), 0), coalesce(sum(e.tasks) filter (where e.status in ('FAILED', 'LOST')), 0),
+			coalesce(sum(e.tasks) filter (where e.status = 'SUCCESSFUL'), 0),
+			coalesce(sum(e.tasks) filter (where e.status in ('FAILED', 'LOST')), 0),
 			coalesce(sum(e.tasks) filter (where e.status = 'DISCARDED'), 0),
 			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.waited) filter (where e.waited is not null and p.seconds > 1)),
 			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)))::pgqueue.statistic

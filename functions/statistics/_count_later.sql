@@ -1,4 +1,4 @@
--- Logs entries for maintenance to count. Readers include the log, so they are exact as soon as the caller commits.
+-- Appends tallies to count_log for maintenance to count. Readers include the log, so their counts are exact as soon as the caller commits.
 create or replace function pgqueue._count_later(p_namespace text, p_tallies pgqueue._tally[])
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- The period lengths in statistic, and the start of the oldest period that is kept. Seconds serve only the last-minute gauges of metrics.
+-- The period lengths in the table statistic, each with the start of the oldest period that is kept. The one-second periods serve only the
+-- last-minute gauges of the view metrics.
 create or replace function pgqueue._periods(p_now timestamptz)
 returns table (seconds integer, kept_from timestamptz)
 language sql

@@ -1,4 +1,4 @@
--- The first multiple of so many seconds at or after a time.
+-- Rounds a time up to a multiple of p_seconds.
 create or replace function pgqueue._round_up(p_time timestamptz, p_seconds integer)
 returns timestamptz
 language sql

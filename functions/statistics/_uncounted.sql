@@ -1,4 +1,5 @@
--- The entry that counts whatever the statistics still lack of a finished task in task_live. See task.counted.
+-- Builds the tally of a finished task in task_live. It includes the task's creation and outcome only if the statistics do not have them yet
+-- (see task.counted). p_kept: the change in the number of archived tasks.
 create or replace function pgqueue._uncounted(
 	p_queue text, p_name text, p_status pgqueue.task_status, p_kept integer, p_counted boolean,
 	p_created_at timestamptz, p_finished_at timestamptz, p_run_after timestamptz, p_started_at timestamptz)
@@ -7,6 +8,6 @@ language sql
 immutable
 parallel safe
 as $$
-select row(p_queue, p_name, p_status, p_kept, case when p_counted is null then p_created_at end, case when p_counted is not true then p_finished_at end,
-	p_run_after, case when p_counted is not true then p_started_at end)::pgqueue._tally
+select row(p_queue, p_name, p_status, p_kept, case when p_counted is null then p_created_at end,
+	case when p_counted is not true then p_finished_at end, p_run_after, case when p_counted is not true then p_started_at end)::pgqueue._tally
 $$;

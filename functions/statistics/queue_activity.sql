@@ -34,7 +34,8 @@ begin
 		group by s.measure, s.bucket, grouping sets ((s.queue, s.at), (s.queue), (s.name), (s.at), ())
 	), summed as materialized (
 		select b.queue, b.name, b.at, max(b.tasks) filter (where b.measure = 'created') as created,
-			max(b.tasks) filter (where b.measure = 'successful') as successful, max(b.tasks) filter (where b.measure = 'unsuccessful') as unsuccessful,
+			max(b.tasks) filter (where b.measure = 'successful') as successful,
+			max(b.tasks) filter (where b.measure = 'unsuccessful') as unsuccessful,
 			pgqueue._percentiles(array_agg(b.tasks * 1000 + b.bucket) filter (where b.measure = 'waited')) as waited,
 			pgqueue._percentiles(array_agg(b.tasks * 1000 + b.bucket) filter (where b.measure = 'ran')) as ran
 		from (select o.* from bucketed o union all select null, null, null, 'created', 0, 0) b -- the total is returned even if it is empty

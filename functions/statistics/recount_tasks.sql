@@ -19,10 +19,11 @@ begin
 	if not exists (select from pgqueue._miscounted(v_namespace)) then
 		return bigint '0';
 	end if;
-	-- Concurrent recounts take turns, or both would apply the same correction.
+	-- The row lock serializes concurrent recounts, which would otherwise both apply the same correction.
 	insert into pgqueue.chore (namespace, name, due_at) values (v_namespace, 'recount', v_now)
 	on conflict on constraint chore_pkey do update set due_at = excluded.due_at;
-	select array_agg(row(m.queue, m.name, m.status, m.missing, null, null, null, null)::pgqueue._tally), coalesce(sum(abs(m.missing)), 0)::bigint
+	select array_agg(row(m.queue, m.name, m.status, m.missing, null, null, null, null)::pgqueue._tally),
+		coalesce(sum(abs(m.missing)), 0)::bigint
 	into v_corrections, v_tasks
 	from pgqueue._miscounted(v_namespace) m;
 	perform pgqueue._count_later(v_namespace, v_corrections);
