@@ -12,7 +12,8 @@ declare
 begin
 	-- Citus does not copy a function that is older than the extension, or that uses the row type of a table that was still local.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
-	-- A move locks shards in the order of their IDs, so pinning the first one cannot deadlock with it. After an upgrade from schema 4 that is task_live's.
+	-- A shard move locks shards in ID order, so pinning the first one cannot deadlock with it. After an upgrade from schema 4, the first one
+	-- belongs to task_live.
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in

@@ -1,5 +1,5 @@
--- If the tasks are distributed over a Citus cluster, distributes new tables too, and adapts the functions. p_shard_count: distribute the tasks first,
--- into this many shards. Returns how many tables it has distributed, or null without Citus.
+-- If the tasks are distributed with Citus, distributes any new tables and adapts the functions. With p_shard_count, it first distributes
+-- the tasks into that many shards. Returns the number of newly distributed tables, or null without Citus.
 create or replace function pgqueue._spread(p_shard_count integer default null)
 returns integer
 language plpgsql
@@ -18,7 +18,8 @@ begin
 	-- Citus needs one connection per node to change both tables and functions in a transaction.
 	perform set_config('citus.multi_shard_modify_mode', 'sequential', true);
 	if not pgqueue._distributed() then
-		execute 'select create_distributed_table(''pgqueue.task'', ''namespace'', shard_count => $1, colocate_with => ''none'')' using p_shard_count;
+		execute 'select create_distributed_table(''pgqueue.task'', ''namespace'', shard_count => $1, colocate_with => ''none'')'
+			using p_shard_count;
 		v_tables := 1;
 	end if;
 	execute 'select array_agg(d.logicalrelid) from pg_dist_partition d where d.partmethod = ''h'' or d.repmodel = ''t''' into v_done;
@@ -38,7 +39,7 @@ begin
 		v_tables := v_tables + 1;
 	end loop;
 	perform pgqueue._adapt_functions();
-	-- A function that reaches a node is open to PUBLIC there, whatever its privileges on the coordinator.
+	-- A function that is copied to a node is executable by PUBLIC there, whatever its privileges on the coordinator.
 	revoke all on all routines in schema pgqueue from public;
 	return v_tables;
 end

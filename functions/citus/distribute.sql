@@ -24,7 +24,8 @@ begin
 	end if;
 	return case
 		when v_tables is null then 'There is nothing to do: this database has no Citus, so all namespaces are on this server.'
-		when v_tables = 0 then 'There is nothing to do for the tables, which are distributed. Functions and privileges are now current on all nodes.'
+		when v_tables = 0
+			then 'There is nothing to do for the tables, which are distributed. Functions and privileges are now current on all nodes.'
 			|| case when distribute.shard_count is null then '' else ' shard_count applies only to the first call.' end
 		else format('%s tables are distributed now.', v_tables)
 	end;

@@ -1,5 +1,5 @@
--- What diagnose looks at, in the order of its answer, and what it says where it finds nothing. scope: DATABASE for what concerns all
--- namespaces, NAMESPACE for the tasks of one, THOROUGH for what reads every task. fine is null for a check that does not apply.
+-- The checks of diagnose, in output order. fine: the message if the check finds nothing, or null if the check does not apply.
+-- scope: DATABASE concerns all namespaces, NAMESPACE the tasks of one, and THOROUGH reads every task.
 create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out fine text)
 returns setof record
 language sql
@@ -17,7 +17,8 @@ values
 	('poison_tasks', 'NAMESPACE', 'No task repeatedly crashes its worker.'),
 	('failures', 'NAMESPACE', 'Few tasks have failed in the last hour.'),
 	('expired_leases', 'NAMESPACE', 'Tasks with expired leases are being reclaimed.'),
-	('retention', 'NAMESPACE', format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, unless a queue or type overrides this.',
+	('retention', 'NAMESPACE',
+		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, unless a queue or type overrides this.',
 		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k),
 		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'FAILED', '', '') k), p_namespace)),
 	('archiving', 'NAMESPACE', 'Finished tasks are archived on time.'),

@@ -1,5 +1,5 @@
--- Tables and indexes of 100 MB and more that could do with a third. An estimate, from the average widths that ANALYZE left; an index
--- is taken to hold every row, though some hold a part only.
+-- Reports tables and indexes that are at least three times as large as their rows need, and waste at least 100 MB. The needed size is an
+-- estimate: the average column widths from ANALYZE, plus 40 bytes of overhead per row. Partial indexes are assumed to hold every row.
 create or replace function pgqueue._diagnose_bloat()
 returns setof pgqueue.finding
 language sql

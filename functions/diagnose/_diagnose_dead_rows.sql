@@ -1,5 +1,5 @@
--- Tables with ten times the dead rows at which autovacuum should come, and at least 100,000, to which it does not. After a burst of
--- tasks there are as many for a minute: they count only with a reason why it stays away, or when it has stayed away for a day.
+-- Reports tables that autovacuum is not processing although they have ten times its threshold of dead rows, and at least 100,000. A burst
+-- of tasks briefly causes as many. So a table is reported only if autovacuum is off or has no free worker, or the last vacuum is a day old.
 create or replace function pgqueue._diagnose_dead_rows(p_now timestamptz)
 returns setof pgqueue.finding
 language sql

@@ -1,4 +1,4 @@
--- What maintenance should have cleared away in a namespace. Each look is bounded: it tells that there is something, not how much.
+-- Reports overdue maintenance in a namespace. Each query reads a bounded number of rows, so it detects a backlog but does not measure it.
 create or replace function pgqueue._diagnose_maintenance(p_namespace text, p_now timestamptz, p_retention interval)
 returns setof pgqueue.finding
 language plpgsql
@@ -14,7 +14,10 @@ begin
 	for v_old in
 		select o.status, o.name, o.queue, min(o.finished_at) as finished_at
 		from (
-			select k.status, k.name, k.queue, k.finished_at from pgqueue.task_live k where k.namespace = p_namespace and k.id < v_before order by k.id limit 10000
+			select k.status, k.name, k.queue, k.finished_at
+			from pgqueue.task_live k
+			where k.namespace = p_namespace and k.id < v_before
+			order by k.id limit 10000
 		) o
 		group by o.status, o.name, o.queue
 	loop
@@ -48,7 +51,9 @@ begin
 	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
 		and 1000 <= (
 		select count(*)
-		from (select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id limit 5000) f
+		from (
+			select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id limit 5000
+		) f
 		where f.finished_at < v_an_hour_ago
 	) + (select count(*) from (select from pgqueue.count_log c where c.namespace = p_namespace and c.id < v_old_id limit 1000) c)
 	union all
@@ -58,7 +63,7 @@ begin
 	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace and isfinite(x.expires_at)) w
 	where w.since <= p_now - interval '7 days'
 	union all
-	-- Keys are hashes: the first ones are a fair sample.
+	-- Keys are hashes, so the first 10,000 are a random sample.
 	select 'stale_locks', 'WARNING', p_namespace,
 		format('Of %s sampled active keys, %s belong to finished or deleted tasks.', k.seen, k.stale),
 		'`select pgqueue.release_stale(1000000)`. Go workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'

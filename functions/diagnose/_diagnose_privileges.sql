@@ -1,6 +1,8 @@
--- Rights in the schema that nobody noted in role_grant: those of PUBLIC, and those that were given by hand. pending_holder is left out:
--- the role of the fresh read over dblink has that and nothing else. An old definition that an upgrade kept counts as its successor.
--- Also the reverse: grants that were copied without their privileges.
+-- Reports privileges in the schema that role_grant does not account for: those of PUBLIC, and those that were granted manually. It also
+-- reports the reverse, rows of role_grant that were restored without their privileges.
+--
+-- pending_holder is exempt, because it is the only function that the dblink role of _fresh_read needs. An old function definition that an
+-- upgrade kept (_retired_*) is treated like its successor.
 create or replace function pgqueue._diagnose_privileges()
 returns setof pgqueue.finding
 language sql
@@ -13,12 +15,14 @@ with privilege as (
 	cross join lateral aclexplode(n.nspacl) a
 	where n.nspname = 'pgqueue'
 	union all
-	select 'all routines in schema pgqueue', 'function ' || p.proname, regexp_replace(p.proname, '^_retired_(.*)_\d+$', '\1'), a.grantee, a.privilege_type, p.proowner
+	select 'all routines in schema pgqueue', 'function ' || p.proname, regexp_replace(p.proname, '^_retired_(.*)_\d+$', '\1'), a.grantee,
+		a.privilege_type, p.proowner
 	from pg_proc p
 	cross join lateral aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
 	where p.pronamespace = 'pgqueue'::regnamespace
 	union all
-	select 'all tables in schema pgqueue', case c.relkind when 'v' then 'view ' else 'table ' end || c.relname, c.relname, a.grantee, a.privilege_type, c.relowner
+	select 'all tables in schema pgqueue', case c.relkind when 'v' then 'view ' else 'table ' end || c.relname, c.relname, a.grantee,
+		a.privilege_type, c.relowner
 	from pg_class c
 	cross join lateral aclexplode(c.relacl) a
 	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
@@ -41,7 +45,8 @@ with privilege as (
 	group by r.rolname, p.grantee
 )
 select 'privileges', 'WARNING'::pgqueue.severity, null::text,
-	format('%s has %s not granted by a grant_* function, such as %s.', case when h.public then 'Every role (PUBLIC)' else 'Role ' || h.role_name end,
+	format('%s has %s not granted by a grant_* function, such as %s.',
+		case when h.public then 'Every role (PUBLIC)' else 'Role ' || h.role_name end,
 		case h.privileges when 1 then 'a privilege' else h.privileges || ' privileges' end, h.example),
 	case
 		when h.public then h.revokes

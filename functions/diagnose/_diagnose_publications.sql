@@ -1,5 +1,5 @@
--- Publications that break the queue, or that look like a copy of it but would not give a working one. A publication without the
--- table of active keys is taken to be a deliberate selection.
+-- Reports publications that break the queue, or that would give a subscriber an incomplete copy of it. A publication without unique_lock is
+-- assumed to be a deliberate selection of tables.
 create or replace function pgqueue._diagnose_publications(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record
 language plpgsql

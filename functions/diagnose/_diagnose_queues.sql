@@ -1,5 +1,5 @@
--- Due tasks of a namespace that no worker will take, as the first hundred of each queue show: the queue is paused, no live worker serves it, or none of
--- those that do can run this type. A worker that has not named its queues may serve any.
+-- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
+-- It samples the first 100 tasks of each queue. A worker that has not declared its queues is assumed to serve all of them.
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -27,11 +27,14 @@ begin
 				order by t.priority desc -- and then in the order of task_claim_idx
 				limit 100)
 				union all
-				-- Tasks without a fairness key come after all those with one, even if these are not due.
+				-- Tasks without a fairness key (lane 'u') sort after all tasks with one, even those that are not due, so sample them separately.
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = 'u' and t.priority = (
-					select o.priority from pgqueue.task_live o where o.namespace = p_namespace and o.queue = q.name and o.claimable order by o.priority desc limit 1)
+					select o.priority
+					from pgqueue.task_live o
+					where o.namespace = p_namespace and o.queue = q.name and o.claimable
+					order by o.priority desc limit 1)
 				order by t.run_after, t.id
 				limit 100)
 			) d
@@ -47,10 +50,13 @@ begin
 	from stuck s
 	where s.paused_at is not null
 	union all
-	select 'waiting_tasks', case when s.since <= p_now - interval '5 minutes' then 'CRITICAL' else 'WARNING' end::pgqueue.severity, p_namespace,
-		format(case when s.served then 'No worker of queue %s can run %s' else 'No worker serves queue %s' end || ': a task has been due for %3$s.',
+	select 'waiting_tasks',
+		case when s.since <= p_now - interval '5 minutes' then 'CRITICAL' else 'WARNING' end::pgqueue.severity, p_namespace,
+		format(case when s.served then 'No worker of queue %s can run %s' else 'No worker serves queue %s' end
+			|| ': a task has been due for %3$s.',
 			s.queue, s.types, pgqueue._span(p_now - s.since)),
-		format(case when s.served then 'Start a worker with a handler for %2$s. If a name is wrong, discard its tasks: %3$s.' else 'Start a worker for queue %s.' end,
+		format(case when s.served then 'Start a worker with a handler for %2$s. If a name is wrong, discard its tasks: %3$s.'
+			else 'Start a worker for queue %s.' end,
 			s.queue, s.types, pgqueue._each_found('discard', '{READY}', s.type, p_namespace))
 	from stuck s
 	where s.paused_at is null;

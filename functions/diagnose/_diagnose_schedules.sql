@@ -1,4 +1,4 @@
--- The three schedules of a namespace that are latest, from a minute on.
+-- Reports the three most overdue schedules of a namespace, if they are more than a minute late.
 create or replace function pgqueue._diagnose_schedules(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -9,7 +9,8 @@ select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._span(p_now - s.next_at))
 		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'run_schedules is not being called.'),
 	case when s.error is null
-		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.', p_namespace)
+		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.',
+			p_namespace)
 		else format('Declare it with another task, or end it: `select pgqueue.end_schedule(%L, %L)`.', s.name, p_namespace)
 	end
 from pgqueue.schedule s

@@ -1,5 +1,5 @@
--- The three resource keys of a namespace that keep back most tasks, where one has been due for five minutes. It looks at the first 10,000 keys, at a
--- thousand tasks of each, and at 50,000 in all. A key that has room again is left to wake_step(), unless nobody calls that.
+-- Reports the three resource keys that block the most tasks, among those with a task that has been due for five minutes. It reads at most
+-- 10,000 keys, 1,000 tasks per key and 50,000 tasks in total. A key with free capacity is reported only if wake_step is not being called.
 create or replace function pgqueue._diagnose_scopes(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -45,14 +45,18 @@ begin
 		end,
 		case c.kind
 			when 'closed' then (
-				select string_agg(format('`select pgqueue.close_scope(%L, delay => ''0'', namespace => %L)`', s.key, p_namespace), ' and ' order by s.key)
+				select string_agg(format('`select pgqueue.close_scope(%L, delay => ''0'', namespace => %L)`', s.key, p_namespace),
+					' and ' order by s.key)
 				from unnest(v_closed) s (key)
 				where s.key in (b.key, pgqueue._class(b.key))
 			) || ' opens it.'
-			when 'room' then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically. Without them, call it every second.', p_namespace)
-			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.', concat_ws(', ', quote_literal(b.key),
+			when 'room' then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically. Without them, call it every second.',
+				p_namespace)
+			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.',
+				concat_ws(', ', quote_literal(b.key),
 				'capacity => ' || case c.kind when 'full' then least(greatest(2 * l.capacity, 1), 1000) else l.capacity end,
-				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, 1000000) else l.rate end, 'per => ' || quote_literal(l.per), 'namespace => ' || quote_literal(p_namespace)))
+				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, 1000000) else l.rate end, 'per => ' || quote_literal(l.per),
+				'namespace => ' || quote_literal(p_namespace)))
 		end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
 	cross join lateral pgqueue._rooms(p_namespace, array[row(b.key, '{}')::pgqueue._asking], p_now) l
@@ -65,7 +69,8 @@ begin
 		end as kind
 	) c
 	left join lateral (
-		select format(', and task %s has run for %s on worker %s', t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
+		select format(', and task %s has run for %s on worker %s',
+			t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
 		from jsonb_array_elements(pgqueue._running(p_namespace, l.holders)) t
 		limit 1
 	) h on true

@@ -1,4 +1,4 @@
--- Settings with which no queue stays fast.
+-- Reports server and table settings that disable autovacuum or the statistics that it and diagnose rely on.
 create or replace function pgqueue._diagnose_settings()
 returns setof pgqueue.finding
 language sql

@@ -1,5 +1,5 @@
--- Who keeps vacuum from removing dead rows: transactions, prepared ones, and standbys with their feedback, through a slot or without.
--- Where no time is known, a million transactions stand for the ten minutes.
+-- Reports what has kept vacuum from removing dead rows for ten minutes: open or prepared transactions, and standby feedback with or without
+-- a slot. If the start time is unknown, the threshold is an age of a million transactions instead.
 create or replace function pgqueue._diagnose_snapshots(p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -14,7 +14,8 @@ with holder as (
 		a.xact_start as since, greatest(age(a.backend_xid), age(a.backend_xmin)) as transactions,
 		case
 			when a.datid is null then 'End the long query on the standby, or set `hot_standby_feedback = off` there.'
-			else format('Wait for it, or terminate it: `select pg_terminate_backend(%s)`. Set `idle_in_transaction_session_timeout` to end abandoned transactions automatically.', a.pid)
+			else format('Wait for it, or terminate it: `select pg_terminate_backend(%s)`. Set `idle_in_transaction_session_timeout` to end abandoned transactions automatically.',
+				a.pid)
 		end as remedy
 	from pg_stat_activity a
 	where a.pid <> pg_backend_pid() and (a.datid is null and a.backend_type = 'walsender' or a.datname = current_database())
@@ -33,8 +34,8 @@ with holder as (
 	from pg_replication_slots s
 )
 select 'old_snapshots', 'WARNING'::pgqueue.severity, null::text,
-	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, so the tables grow, and archiving and pruning wait.', h.name,
-		coalesce(pgqueue._span(p_now - h.since), h.transactions || ' transactions')),
+	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, so the tables grow, and archiving and pruning wait.',
+		h.name, coalesce(pgqueue._span(p_now - h.since), h.transactions || ' transactions')),
 	h.remedy
 from holder h
 where h.transactions is not null and (h.since <= p_now - interval '10 minutes' or h.since is null and h.transactions >= 1000000)

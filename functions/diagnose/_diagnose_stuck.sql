@@ -1,25 +1,31 @@
--- Up to three tasks of each kind that will not start without help. It reads 10,000 waiting tasks of each kind and 1,000 resource keys.
+-- Reports up to three tasks of each kind that cannot start without intervention. It reads 10,000 waiting tasks of each kind and 1,000
+-- resource keys.
 create or replace function pgqueue._diagnose_stuck(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
 stable
 as $$
 declare
-	v_substituted constant boolean := exists ( -- see _take_chore
+	v_substituted constant boolean := exists ( -- whether a substitute has replaced a stalled session (see _take_chore)
 		select from pgqueue.chore c where c.namespace = p_namespace and c.name like 'wake %' and c.due_at > p_now - interval '1 minute');
 begin
 	return query
-	select 'stuck_tasks', f.severity::pgqueue.severity, p_namespace, format('Task %s cannot start: %s.', f.task_id, f.details), coalesce(f.remedy,
-		format('`select pgqueue.discard(%1$L, %2$L), pgqueue.retry(%1$L, %2$L)` evaluates it again. Please report this as a bug.', f.task_id, p_namespace))
+	select 'stuck_tasks', f.severity::pgqueue.severity, p_namespace, format('Task %s cannot start: %s.', f.task_id, f.details),
+		coalesce(f.remedy,
+			format('`select pgqueue.discard(%1$L, %2$L), pgqueue.retry(%1$L, %2$L)` evaluates it again. Please report this as a bug.',
+				f.task_id, p_namespace))
 	from (
-		(select 'CRITICAL', c.task_id, c.details, format('Break the cycle by discarding one task: `select pgqueue.discard(%L, %L)`.', c.task_id, p_namespace)
+		(select 'CRITICAL', c.task_id, c.details,
+			format('Break the cycle by discarding one task: `select pgqueue.discard(%L, %L)`.', c.task_id, p_namespace)
 		from pgqueue._wait_cycles(p_namespace, 10000) c
 		limit 3)
 		union all
 		(select 'CRITICAL', s.task_id, s.details || case when not s.overdue then ', but it was not released'
 				when v_substituted then ', but a stalled maintenance session has not released it' else ', but maintenance is not running' end,
-			case when s.overdue and v_substituted then 'Commit or terminate the open transaction that called wake_step or maintain; see pg_stat_activity.'
-				when s.overdue then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically; without them, schedule it or maintain.', p_namespace) end
+			case when s.overdue and v_substituted
+				then 'Commit or terminate the open transaction that called wake_step or maintain; see pg_stat_activity.'
+				when s.overdue then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically; without them, schedule it or maintain.',
+					p_namespace) end
 		from pgqueue._stuck_tasks(p_namespace, p_now, 10000) s
 		limit 3)
 		union all

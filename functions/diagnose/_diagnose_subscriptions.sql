@@ -20,7 +20,7 @@ begin
 	if not found then
 		return;
 	end if;
-	-- In the states i and d, the initial copy has not committed.
+	-- In the states i (initialize) and d (copying data), the initial copy has not committed.
 	for v_table in
 		select t.id, t.id::text as name, r.srrelid is null as missing
 		from pgqueue._queue_tables() t

@@ -1,4 +1,4 @@
--- The command that calls a function for each task of a type in one of these states, to be copied from a remedy.
+-- Builds a command for a remedy text, which calls p_function for each task of a type that has one of these statuses.
 create or replace function pgqueue._each_found(p_function text, p_statuses text, p_task_name text, p_namespace text)
 returns text
 language sql

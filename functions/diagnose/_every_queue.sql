@@ -1,4 +1,4 @@
--- The queues of a namespace that have tasks for a claim. It jumps from one to the next through the index.
+-- The queues of a namespace that have claimable tasks. The recursion is a loose index scan, which reads one entry per queue.
 create or replace function pgqueue._every_queue(p_namespace text)
 returns setof text
 language sql
@@ -8,7 +8,8 @@ as $$
 with recursive waiting (queue) as (
 	(select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable order by t.queue limit 1)
 	union all
-	select (select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.claimable and t.queue > w.queue order by t.queue limit 1)
+	select (select t.queue from pgqueue.task_live t
+		where t.namespace = p_namespace and t.claimable and t.queue > w.queue order by t.queue limit 1)
 	from waiting w
 	where w.queue is not null
 )

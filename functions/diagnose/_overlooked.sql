@@ -1,5 +1,5 @@
--- Tasks that still wait for a resource key which nobody has used for a minute, although wake_step() is called all the time: one for each such key.
--- A task that was woken does not wait for the key any more but for a worker. So where a queue has due tasks that can be claimed, nothing was overlooked.
+-- Finds missed wake-ups: for each resource key that has been unused for a minute although wake_step is running, one task that still waits
+-- for it. A queue with due, claimable tasks is not reported, because one of those may have been woken and only lack a worker.
 create or replace function pgqueue._overlooked(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
 returns table (task_id uuid, key text, free_since timestamptz)
 language plpgsql

@@ -1,4 +1,4 @@
--- A time span for people, in one unit.
+-- Formats a duration for a message, in the largest unit that fits at least twice.
 create or replace function pgqueue._span(p_span interval)
 returns text
 language sql

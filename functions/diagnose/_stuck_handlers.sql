@@ -1,5 +1,5 @@
--- Tasks of live workers that are still RUNNING after their timeout or cancellation. No index separates running from finished tasks, so it reads those that
--- workers reported, plus a bounded sample for workers that do not report. p_thorough lifts the bound.
+-- Returns the tasks of live workers that are still RUNNING after their timeout or cancellation. No index separates running from finished
+-- tasks, so it reads those that workers reported, plus a bounded sample for workers that do not report. p_thorough removes the bound.
 create or replace function pgqueue._stuck_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
 returns setof pgqueue.stuck_handler
 language plpgsql
@@ -27,10 +27,14 @@ begin
 		union
 		select s.id
 		from (
-			(select o.id, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id between l.id and l.id order by o.lease_id limit v_sample)
+			(select o.id, o.status
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.lease_id between l.id and l.id
+			order by o.lease_id limit v_sample)
 			union all
 			(select o.id, o.status from pgqueue.task_live o
-				where o.namespace = p_namespace and o.lease_id between l.id and l.id and o.cancel_requested_at is not null order by o.lease_id limit v_sample)
+				where o.namespace = p_namespace and o.lease_id between l.id and l.id and o.cancel_requested_at is not null
+				order by o.lease_id limit v_sample)
 		) s
 		where s.status = 'RUNNING'
 	) c

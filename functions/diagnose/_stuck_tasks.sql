@@ -1,5 +1,5 @@
--- Due tasks that wait although their members or their predecessor have ended. overdue: maintenance would release the task but is stalled or not
--- running. Otherwise maintenance has missed it, which is a fault. p_limit: see _dependent_tasks.
+-- Returns due tasks that still wait although their members or their predecessor have ended. p_limit: see _dependent_tasks.
+-- overdue: maintenance would release the task, but is stalled or not running. If false, maintenance has missed the task, which is a bug.
 create or replace function pgqueue._stuck_tasks(p_namespace text, p_now timestamptz, p_limit integer)
 returns table (task_id uuid, details text, overdue boolean)
 language plpgsql
@@ -19,10 +19,13 @@ begin
 	return query
 	select i.id, 'all members of its group have ended', s.known
 	from unnest(v_ids, v_predecessors) i (id, predecessor)
-	cross join lateral (select t.status, t.waits_for, t.run_after from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1) g
+	cross join lateral (
+		select t.status, t.waits_for, t.run_after from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1
+	) g
 	cross join lateral (
 		select exists (select from pgqueue.group_check c where c.namespace = p_namespace and c.task_id = i.id)
-			or exists (select from pgqueue.group_member m where m.namespace = p_namespace and m.state in ('PENDING', 'UNTRACKED') and m.group_id = i.id) as known
+			or exists (select from pgqueue.group_member m
+				where m.namespace = p_namespace and m.state in ('PENDING', 'UNTRACKED') and m.group_id = i.id) as known
 	) s
 	left join lateral (
 		select true as pending
@@ -31,11 +34,14 @@ begin
 		where m.namespace = p_namespace and m.state in ('PENDING', 'UNTRACKED') and m.group_id = i.id and t.status in ('READY', 'RUNNING')
 		limit 1
 	) p on true
-	where i.predecessor is null and g.status = 'READY' and g.waits_for is not null and p.pending is null and (not s.known or v_idle and g.run_after < v_recently);
+	where i.predecessor is null and g.status = 'READY' and g.waits_for is not null and p.pending is null
+		and (not s.known or v_idle and g.run_after < v_recently);
 	return query
 	select i.id, format('its predecessor %s has ended', i.predecessor), v_idle
 	from unnest(v_ids, v_predecessors) i (id, predecessor)
-	left join lateral (select t.id, t.finished_at from pgqueue.task t where t.namespace = p_namespace and t.id = i.predecessor limit 1) p on true
+	left join lateral (
+		select t.id, t.finished_at from pgqueue.task t where t.namespace = p_namespace and t.id = i.predecessor limit 1
+	) p on true
 	where i.predecessor is not null
 		and case when v_idle then p.id is null or p.finished_at < v_recently else p.finished_at < v_maintained_at - interval '1 minute' end;
 end

@@ -20,7 +20,7 @@ begin
 		select v_namespace, 'a pending task holds its active key, or stands beside the holder', t.id,
 			format('its key %s points to %s', t.lock_key, coalesce(l.task_id::text, 'no task'))
 		from pgqueue.task t
-		-- limit 1 keeps the planner, which may know nothing of the tables yet, from a join that reads them whole.
+		-- LIMIT 1 forces an index lookup, even if the tables have no statistics yet.
 		left join lateral (
 			select u.task_id, u.beside from pgqueue.unique_lock u where u.namespace = v_namespace and u.key = t.lock_key limit 1
 		) l on true
@@ -38,7 +38,8 @@ begin
 		select v_namespace, 'claimable means READY and waiting for nothing', t.id,
 			format('status %s, claimable %s, waits for %s', t.status, t.claimable, coalesce(t.waits_for, 'nothing'))
 		from pgqueue.task t
-		where t.namespace = v_namespace and (t.claimable <> pgqueue._claimable(t.status, t.waits_for) or t.status = 'RUNNING' and t.waits_for is not null
+		where t.namespace = v_namespace
+			and (t.claimable <> pgqueue._claimable(t.status, t.waits_for) or t.status = 'RUNNING' and t.waits_for is not null
 			or t.waits_for is null and t.also_waits_for is not null)
 		union all
 		select v_namespace, 'a task is in the lane of its fairness key only if it is due', t.id,
@@ -62,7 +63,8 @@ begin
 		from pgqueue.task t
 		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'key') and t.status not in ('READY', 'RUNNING')
 		union all
-		select v_namespace, 'a group knows the state of its members', m.task_id, format('it is %s, but %s in group %s', t.status, m.state, m.group_id)
+		select v_namespace, 'a group knows the state of its members', m.task_id,
+			format('it is %s, but %s in group %s', t.status, m.state, m.group_id)
 		from pgqueue.group_member m
 		cross join lateral (select o.status from pgqueue.task o where o.namespace = v_namespace and o.id = m.task_id limit 1) t
 		where m.namespace = v_namespace and m.state not in ('UNTRACKED', pgqueue._member_state(t.status))
@@ -90,7 +92,8 @@ begin
 		where t.namespace = v_namespace and t.status = 'RUNNING'
 			and (select l.id from pgqueue.lease l where l.namespace = v_namespace and l.id = t.lease_id and l.closed_at is null limit 1) is null
 		union all
-		select v_namespace, 'a task is finished when it is settled', t.id, format('status %s, finished_at %s', t.status, coalesce(t.finished_at::text, 'null'))
+		select v_namespace, 'a task is finished when it is settled', t.id,
+			format('status %s, finished_at %s', t.status, coalesce(t.finished_at::text, 'null'))
 		from pgqueue.task t
 		where t.namespace = v_namespace and (t.finished_at is null) <> (t.status in ('READY', 'RUNNING'))
 		union all
@@ -119,7 +122,8 @@ begin
 			where g.namespace = v_namespace and g.task_id = s.task_id and g.name = coalesce(s.signals[1], s.name)
 				and g.value is not distinct from s.result limit 1) is null
 		union all
-		select v_namespace, 'a window ends after it begins', w.task_id, format('window %s of %s: %s to %s', w.window_key, w.task_name, w.accepted_at, w.expires_at)
+		select v_namespace, 'a window ends after it begins', w.task_id,
+			format('window %s of %s: %s to %s', w.window_key, w.task_name, w.accepted_at, w.expires_at)
 		from pgqueue.unique_window w
 		where w.namespace = v_namespace and w.expires_at <= w.accepted_at;
 		return query
@@ -134,7 +138,8 @@ begin
 		from pgqueue._wait_cycles(v_namespace, null) c
 		union all
 		select v_namespace, 'counts equal a recount', null,
-			format('the count of %s tasks of type %s in queue %s is off by %s; after manual changes, call recount_tasks', m.status, m.name, m.queue, -m.missing)
+			format('the count of %s tasks of type %s in queue %s is off by %s; after manual changes, call recount_tasks',
+				m.status, m.name, m.queue, -m.missing)
 		from pgqueue._miscounted(v_namespace) m;
 	end loop;
 end

@@ -17,7 +17,8 @@ declare
 	v_ids uuid[] := array(select i from unnest(report_stuck.task_ids) i order by i);
 begin
 	if v_count <> coalesce(cardinality(report_stuck.lease_numbers), 0) or v_count > 10000 then
-		raise exception using errcode = '22023', message = format('task_ids has %s elements and lease_numbers %s, they must have the same length, at most 10000',
+		raise exception using errcode = '22023',
+			message = format('task_ids has %s elements and lease_numbers %s, they must have the same length, at most 10000',
 			v_count, coalesce(cardinality(report_stuck.lease_numbers), 0));
 	end if;
 	update pgqueue.lease l

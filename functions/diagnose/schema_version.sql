@@ -8,7 +8,7 @@ set search_path = pg_catalog, pg_temp
 set jit = off
 as $$
 begin
-	-- Not the row, which a partial restore or replication can remove, repeat or change.
+	-- The version is read from the column default, because a partial restore or replication can remove, duplicate or change the row.
 	return (select pg_get_expr(d.adbin, d.adrelid)::integer from pg_attrdef d where d.adrelid = 'pgqueue.schema_migration'::regclass);
 end
 $$;

@@ -1,5 +1,6 @@
--- Gives a role, or with null every role, the rights that its rows in role_grant call for, and returns the number of roles. First PUBLIC loses what it
--- has, so that nobody gets more than that. Sets the marker that _authorized looks at. Views show all namespaces, so they are for readers of all.
+-- Grants a role, or every role for null, the privileges that its rows in role_grant require, and returns the number of roles. It first
+-- revokes PUBLIC's privileges, so that no role has more than those. It also sets the flag that _authorized checks. Views show all
+-- namespaces, so only readers and administrators of all namespaces get them.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql

@@ -1,8 +1,9 @@
--- The namespace that a public function works in: the one given or the default, after a look whether the caller may call the function
--- there. Which functions a role may call at all is a matter of EXECUTE; this is about roles that were granted single namespaces. While
--- there are none, which a privilege on a marker tells without reading a table, it costs next to nothing. After a restore without ACLs the marker is
--- set, until grants are renewed.
--- p_default null: null means all namespaces.
+-- Returns the namespace that a public function works in, p_namespace or else p_default, after checking that the caller may call the
+-- function there. With a null p_default, a null result means all namespaces.
+--
+-- EXECUTE privileges decide which functions a role may call at all. This check is needed only if some role has a grant for a single
+-- namespace. PUBLIC's USAGE on the type _namespaced_grants serves as a flag for that, so the common case reads no table. After a restore
+-- without ACLs, the flag is set until the grants are renewed.
 create or replace function pgqueue._authorized(p_function text, p_namespace text, p_default text default 'default')
 returns text
 language sql

@@ -1,6 +1,7 @@
--- Refuses a caller who has no grant for the function in the namespace. A function that runs as its owner can't see who called it, only who the
--- session is. So the session's role needs the grant, also when it comes through a SECURITY DEFINER function: that may belong to a role that was
--- granted another namespace. The owner of the schema needs none.
+-- Raises an error unless the caller has a grant for the function in the namespace. The schema's owner needs none.
+--
+-- A SECURITY DEFINER function cannot see its direct caller, only the session's role. So that role needs the grant even if it calls through
+-- another SECURITY DEFINER function, whose owner may have been granted a different namespace.
 create or replace function pgqueue._authorized_caller(p_function text, p_namespace text)
 returns text
 language plpgsql
@@ -15,7 +16,8 @@ begin
 		return p_namespace;
 	end if;
 	for v_grant in select g.role_name, g.kind from pgqueue.role_grant g where g.namespace in ('', p_namespace) loop
-		if pgqueue._grant_covers(v_grant.kind, p_function) and pg_has_role(v_caller, to_regrole(quote_ident(v_grant.role_name))::oid, 'usage') then
+		if pgqueue._grant_covers(v_grant.kind, p_function)
+			and pg_has_role(v_caller, to_regrole(quote_ident(v_grant.role_name))::oid, 'usage') then
 			return p_namespace;
 		end if;
 	end loop;

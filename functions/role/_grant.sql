@@ -1,4 +1,4 @@
--- Notes a grant and gives its rights. The caller answers for the role's name; it is quoted wherever it becomes part of a command.
+-- Records a grant in role_grant and applies its privileges. The role name comes from the caller, so it is quoted in every dynamic command.
 create or replace function pgqueue._grant(p_role_name text, p_kind pgqueue.role_kind, p_namespace text)
 returns void
 language plpgsql
@@ -13,7 +13,7 @@ begin
 	elsif pgqueue._name_error('namespace', p_namespace, 48) is not null and p_namespace is not null then
 		raise exception using errcode = '22023', message = pgqueue._name_error('namespace', p_namespace, 48);
 	end if;
-	-- One at a time: two that change the privileges of one object beside each other would fail.
+	-- Serialize grants, because concurrent changes to the privileges of one object would fail.
 	lock table pgqueue.role_grant in share row exclusive mode;
 	insert into pgqueue.role_grant (namespace, role_name, kind)
 	values (coalesce(p_namespace, ''), p_role_name, p_kind)

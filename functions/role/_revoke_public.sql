@@ -1,7 +1,7 @@
--- Takes from PUBLIC what is open to it. PostgreSQL lets everybody call a new function and use a new type, and after a restore without ACLs
--- (pg_dump --no-acl) that is so for all of them. The marker of _authorized stays open while a role has a grant for a single namespace.
+-- Revokes PUBLIC's privileges on functions and types. PostgreSQL grants them by default on new objects, and on all objects after a restore
+-- without ACLs (pg_dump --no-acl). The flag that _authorized checks stays set while a role has a grant for a single namespace.
 --
--- An extension's own row types are left alone, because pg_dump warns of their rights.
+-- In an extension, the row types of tables and views are skipped, because pg_dump warns about privileges on them.
 create or replace function pgqueue._revoke_public()
 returns void
 language plpgsql
