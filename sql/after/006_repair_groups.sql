@@ -25,7 +25,8 @@ begin
 		select min(m.namespace) into v_namespace from pgqueue.group_member m where m.namespace > coalesce(v_namespace, '');
 		return case when v_namespace is not null then jsonb_build_object('namespace', v_namespace) end;
 	end if;
-	select array_agg(g.id) filter (where t.status is null), coalesce(array_agg(g.id) filter (where t.status = 'READY'), '{}') into v_gone, v_ready
+	select array_agg(g.id) filter (where t.status is null), coalesce(array_agg(g.id) filter (where t.status = 'READY'), '{}')
+	into v_gone, v_ready
 	from (select distinct u from unnest(v_groups) u) g (id)
 	left join lateral (select o.status from pgqueue.task o where o.namespace = v_namespace and o.id = g.id limit 1) t on true;
 	-- A retention of 0 deleted the group's task, but not its members' rows.

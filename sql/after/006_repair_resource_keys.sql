@@ -1,4 +1,5 @@
--- One namespace at a time: removes settled tasks from the queues of resource keys, and dates the starts that were rounded into the future.
+-- Repairs one namespace per call: clears the resource key waits of tasks that are not READY, and sets last_at on the rate buckets whose
+-- started_at was rounded into the future.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text;
@@ -11,8 +12,11 @@ begin
 		update pgqueue.resource_start s
 		set last_at = v_now
 		where s.namespace = v_namespace and s.ctid = any (array(
-			-- A locked row is being dated by a claim.
-			select o.ctid from pgqueue.resource_start o where o.namespace = v_namespace and o.last_at is null and o.started_at > v_now for no key update skip locked));
+			-- A claim that has locked a row sets last_at itself.
+			select o.ctid
+			from pgqueue.resource_start o
+			where o.namespace = v_namespace and o.last_at is null and o.started_at > v_now
+			for no key update skip locked));
 	end if;
 	return to_jsonb(v_namespace);
 end

@@ -1,5 +1,5 @@
--- run_now left the tasks that it postponed in the lanes of their fairness keys. Moves them to the timer lane, reading 10000 tasks at a
--- time.
+-- run_now left the tasks that it postponed in the lanes of their fairness keys, which sort before the timer lane 't' (see _lane). This step
+-- moves them to the timer lane, reading 10,000 tasks at a time.
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text := p_position ->> 0;
@@ -11,7 +11,9 @@ begin
 		return case when v_namespace is not null then jsonb_build_array(v_namespace, pgqueue._first_id('epoch')) end;
 	end if;
 	select (array_agg(t.id order by t.id))[10000], array_agg(t.id) filter (where t.lane < 't' and t.run_after > v_now) into v_after, v_ids
-	from (select o.id, o.lane, o.run_after from pgqueue.task_live o where o.namespace = v_namespace and o.id > v_after order by o.id limit 10000) t;
+	from (
+		select o.id, o.lane, o.run_after from pgqueue.task_live o where o.namespace = v_namespace and o.id > v_after order by o.id limit 10000
+	) t;
 	if v_ids is not null then
 		update pgqueue.task_live t
 		set lane = 't', requeued_at = v_now

@@ -21,7 +21,7 @@ create function pgqueue.{{ .Function }}(p_position jsonb) returns jsonb language
 {{- end }}
 {{ end }}
 
-{{- /* The last migration gives all unfinished steps, also those of an earlier upgrade, the text that fits the new functions. */ -}}
+{{- /* The last migration redefines all unfinished steps, including those of an earlier upgrade, to match the new functions. */ -}}
 {{- define "define steps" }}{{ range .After }}
 do $define$
 begin

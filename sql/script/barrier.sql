@@ -4,7 +4,7 @@ which the upgrade locks exclusively. If _upgrade_barrier is gone once it has the
 the catalog, so it does not depend on the caller's snapshot.
 */ -}}
 
-{{- /* The statements with which function p (pg_proc) passes its call on to the function named n.name. */ -}}
+{{- /* Generates the statements that forward a call of function p (a row of pg_proc) to the function named n.name. */ -}}
 {{- define "forward" -}}
 format(case
 				when p.prokind = 'p' then 'call %s; return;'
@@ -66,7 +66,8 @@ declare
 begin
 {{- template "sequential" }}
 	for v_definition in
-		select regexp_replace(pg_get_functiondef(p.oid), 'begin -- upgrade barrier.*end if; -- upgrade barrier\n(.*); end -- upgrade barrier\n', '\1')
+		select regexp_replace(pg_get_functiondef(p.oid),
+			'begin -- upgrade barrier.*end if; -- upgrade barrier\n(.*); end -- upgrade barrier\n', '\1')
 		from pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~ 'begin -- upgrade barrier'
 	loop
@@ -78,8 +79,8 @@ $$;
 {{ end }}
 
 {{- /*
-A transaction can go on using the function definitions that it had cached when it began. The wait is bounded, because a long
-transaction may have nothing to do with the queue. One that has used the queue holds table locks, which the upgrade waits for.
+Waits for open transactions, which can keep using the function definitions that they have cached. The wait is bounded, because a long
+transaction may be unrelated to the queue. One that has used the queue holds table locks, which the upgrade waits for.
 */ -}}
 {{- define "await transactions" }}
 do $$
@@ -89,7 +90,8 @@ declare
 		select l.virtualxid
 		from pg_locks l
 		join pg_stat_activity a on a.pid = l.pid
-		where l.locktype = 'virtualxid' and l.granted and l.pid <> pg_backend_pid() and a.datname = current_database() and a.usesysid is not null);
+		where l.locktype = 'virtualxid' and l.granted and l.pid <> pg_backend_pid() and a.datname = current_database()
+			and a.usesysid is not null);
 begin
 	while clock_timestamp() < v_until and exists (select from pg_locks l where l.virtualxid = any (v_open)) loop
 		perform pg_sleep(0.02);
@@ -117,7 +119,7 @@ begin
 	end if;
 	-- This mode blocks no call, so there is time for the server to cancel autovacuum.
 	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
-	-- One budget for all tables, shorter than deadlock_timeout: in a deadlock the upgrade gives way, not the application.
+	-- One timeout for all tables, shorter than the default deadlock_timeout, so that a deadlock aborts the upgrade and not the application.
 	v_until := clock_timestamp() + interval '750 milliseconds';
 	foreach v_table in array v_tables loop
 		perform set_config('lock_timeout', greatest(extract(epoch from v_until - clock_timestamp()) * 1000, 10)::integer::text, true);

@@ -17,7 +17,7 @@
 	end if;
 {{- end }}
 
-{{- /* Functions of several owners could not call each other. */ -}}
+{{- /* Requires the schema's owner, because functions with different owners could not call each other. */ -}}
 {{- define "owner" }}
 	if (select n.nspowner <> r.oid from pg_namespace n, pg_roles r where n.nspname = 'pgqueue' and r.rolname = current_user) then
 		raise exception 'schema pgqueue belongs to role %, but this would create objects owned by role %',
@@ -32,7 +32,7 @@
 {{- if lt .From 9 }}{{ template "check subscriber" }}{{ end }}
 {{- end }}
 
-{{- /* pg_dump leaves out what belongs to an extension, but for the rows of these tables. Those of schema_* come with the script. */ -}}
+{{- /* Makes pg_dump include the rows of the extension's tables. The schema_* tables are excluded, because the script fills them. */ -}}
 {{- define "keep rows" }}
 do $$
 declare

@@ -1,5 +1,7 @@
-{{- /* Who has had locks on the queue's tables for a while, and how to end that: the three that began first, or null for nobody. Whoever only
-stood behind this session in the queue for a lock is done a moment after it gave up. */ -}}
+{{- /*
+Describes the three oldest transactions that hold locks on the queue's tables, with the command that ends each. Null if there are none.
+The sleep excludes transactions that were only queued behind this session's lock request, which finish soon after it times out.
+*/ -}}
 {{- define "in the way" -}}
 select array_to_string((array_agg(case
 		when l.pid is null then format('prepared transaction %L of user %s, since %s; to end it: rollback prepared %1$L',
@@ -16,13 +18,16 @@ from (
 		and k.relation in (select c.oid from pg_class c where c.relnamespace = 'pgqueue'::regnamespace)
 ) before
 cross join lateral (
-	select k.pid, array_agg(k.transactionid) as ids from pg_locks k where k.virtualtransaction = any (before.transactions) group by k.pid, k.virtualtransaction
+	select k.pid, array_agg(k.transactionid) as ids
+	from pg_locks k
+	where k.virtualtransaction = any (before.transactions)
+	group by k.pid, k.virtualtransaction
 ) l
 left join pg_stat_activity a on a.pid = l.pid
 left join pg_prepared_xacts p on l.pid is null and p.transaction = any (l.ids)
 {{- end }}
 
-{{- /* The end of a block that needs locks. */ -}}
+{{- /* The exception handler for a block that takes locks. It reports the blocking transactions. */ -}}
 {{- define "give way" -}}
 exception when lock_not_available then
 	perform pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);

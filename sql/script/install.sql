@@ -1,6 +1,6 @@
--- Installs pgqueue, schema version {{ .Version }}, in a database that has none.
+-- Installs pgqueue, schema version {{ .Version }}, in a database that does not have it.
 --
--- It is a single statement: all of it happens or nothing, with and without psql's -1, and in any other client.
+-- The script is a single statement, so it is atomic in any client, and in psql with or without -1.
 do $pgqueue$
 declare
 	v_search_path constant text := pg_catalog.current_setting('search_path');

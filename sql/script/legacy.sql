@@ -11,7 +11,9 @@ begin
 	end if;
 
 	for v_statement in
-		select format('drop function %s', p.oid::regprocedure) from pg_proc p where to_regtype('pgqueue._batch') = any (p.proargtypes::oid[] || p.prorettype)
+		select format('drop function %s', p.oid::regprocedure)
+		from pg_proc p
+		where to_regtype('pgqueue._batch') = any (p.proargtypes::oid[] || p.prorettype)
 	loop
 		execute v_statement;
 	end loop;

@@ -63,7 +63,7 @@ end
 $$;
 {{ end }}
 
-{{- /* This also covers databases that schema 13 partitioned without a word. Migration 009 has named the views. */ -}}
+{{- /* This also covers databases that schema 13 partitioned without a warning. Migration 009 has already reported views. */ -}}
 {{- define "after 014_copies.sql" }}
 do $$
 begin

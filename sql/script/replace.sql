@@ -1,6 +1,6 @@
 {{- /*
-Objects that cannot be replaced in place. A public one is renamed to _upgrade_old_NAME to make room. Once its successor exists, it hands
-over its privileges and becomes _retired_NAME_OID. It is dropped last, because running statements and users' views refer to it by OID.
+Objects that cannot be replaced in place. A public one is renamed to _upgrade_old_NAME to free its name. Once its successor exists, its
+privileges are copied and it becomes _retired_NAME_OID. It is dropped last, because running statements and users' views refer to it by OID.
 */ -}}
 
 {{- define "remove functions" }}
@@ -104,7 +104,8 @@ begin
 			execute 'drop ' || v_object;
 		exception when dependent_objects_still_exist then
 			get stacked diagnostics v_dependents = pg_exception_detail;
-			perform set_config('pgqueue.upgrade_notes', format(E'%sAn old definition was kept: %s. Recreate the dependent objects from their source; the next migration then drops it.\n',
+			perform set_config('pgqueue.upgrade_notes',
+				format(E'%sAn old definition was kept: %s. Recreate the dependent objects from their source; the next migration then drops it.\n',
 				current_setting('pgqueue.upgrade_notes', true), replace(v_dependents, E'\n', '; ')), true);
 		end;
 	end loop;

@@ -1,4 +1,4 @@
-{{- /* NAME:CHECKSUM for each table, view and type, from its columns in any order or its labels. */ -}}
+{{- /* NAME:CHECKSUM for each table, view and type. The checksum covers its columns or enum labels, regardless of their order. */ -}}
 {{- define "shape" }}
 		select t.typname || ':' || left(encode(sha256(convert_to(string_agg(m.member, ',' order by m.member collate "C"), 'UTF8')), 'hex'), 8)
 		from pg_type t

@@ -1,4 +1,4 @@
--- Removes pgqueue from a database with all its tasks, however it was installed. All of it happens or nothing.
+-- Removes pgqueue and all its tasks from a database, however it was installed. The script is atomic.
 do $pgqueue$
 declare
 	v_search_path constant text := pg_catalog.current_setting('search_path');
@@ -10,7 +10,7 @@ begin
 	if to_regnamespace('pgqueue') is null then
 		raise exception 'this database has no schema pgqueue' using hint = 'There is nothing to do.';
 	end if;
-	-- Such a view, or column of one of its types, would go with the schema.
+	-- Check for users' objects that the cascade would also drop, such as views, or columns of a pgqueue type.
 	select string_agg(distinct replace(pg_describe_object(d.classid, d.objid, d.objsubid), 'rule _RETURN on ', ''), ', ') into v_others
 	from pg_depend d
 	cross join lateral pg_identify_object(d.refclassid, d.refobjid, 0) ours
@@ -25,7 +25,7 @@ begin
 	else
 		drop schema pgqueue cascade;
 	end if;
-	-- docs/isolation.md
+	-- The optional foreign server for _fresh_read (see docs/isolation.md) is outside the schema.
 	if exists (select from pg_foreign_server s where s.srvname = 'pgqueue_loopback' and pg_has_role(s.srvowner, 'usage')) then
 		drop server pgqueue_loopback cascade;
 	elsif exists (select from pg_foreign_server s where s.srvname = 'pgqueue_loopback') then

@@ -1,6 +1,6 @@
--- Brings pgqueue from schema version {{ .From }} to version {{ .Version }}.
+-- Upgrades pgqueue from schema version {{ .From }} to version {{ .Version }}.
 --
--- It is a single statement: all of it happens or nothing, with and without psql's -1, and in any other client.
+-- The script is a single statement, so it is atomic in any client, and in psql with or without -1.
 do $pgqueue$
 declare
 	v_search_path constant text := pg_catalog.current_setting('search_path');
@@ -13,7 +13,8 @@ begin
 {{- template "checks" }}
 {{- template "no extension" }}
 	if to_regclass('pgqueue.schema_migration') is null then
-		raise exception 'this database has no pgqueue that could be upgraded' using hint = 'Install it with pgqueue-install.sql, which is also the output of: pgqueue sql';
+		raise exception 'this database has no pgqueue that could be upgraded'
+			using hint = 'Install it with pgqueue-install.sql, which is also the output of: pgqueue sql';
 	end if;
 {{- template "read version" . }}
 	if v_version is distinct from {{ .From }} then

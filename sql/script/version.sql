@@ -1,7 +1,7 @@
 {{- /*
-The version of the installed tables, given v_recorded, the highest row of schema_migration. Rows travel separately from tables in dumps
-and in replication, so the catalog decides. Since schema 14 it has the version as a column default. Earlier releases are told apart by
-their types. A row above this file's version still wins, so that an old program never lowers it.
+The version of the installed tables, given v_recorded, the highest row of schema_migration. Dumps and replication can copy rows without
+their tables, so the version is read from the catalog: since schema 14 from a column default, and before that from the types that exist.
+A row above this file's version still takes precedence, so that an old binary never lowers it.
 */ -}}
 {{- define "installed version" -}}
 (
