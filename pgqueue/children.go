@@ -143,6 +143,7 @@ func childItems(requests []Request) (json.RawMessage, error) {
 
 // AwaitAll waits until every child has finished, and returns them in the order of their requests. It returns ErrUnsuccessful if one did not
 // succeed, or ErrChildTimeout. With these two errors it also returns the children, so that the handler can use partial results.
+// Retrying the parent runs no child again, so to give up without using its remaining attempts, pass them to [Discard].
 func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Child[R], error) {
 	name := c.waitName("all", &c.all)
 	rows, timedOut, err := c.await(ctx, name, gen.ChildConditionAll, timeout)
