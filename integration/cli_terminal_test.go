@@ -108,6 +108,27 @@ func cliTerminal(t *testing.T, bin string) {
 	if screen := s.onTerminal(t, "y\n", "retry", "--status", string(pgqueue.Failed)); !strings.HasSuffix(screen, "[y/N] y\n4 RETRIED\n") {
 		t.Errorf("after a yes the terminal has\n%s", screen)
 	}
+	wantTaskPageFits(t, s, e)
+}
+
+// wantTaskPageFits checks that long step names and errors are wrapped.
+func wantTaskPageFits(t *testing.T, s site, e *env) {
+	t.Helper()
+	words := strings.Repeat("several words ", 12)
+	id := e.add(t, gen.EnqueueParams{Queue: ptr("wordy")})
+	task := e.claim(t, e.pool, e.lease(t, time.Minute), id, "wordy")
+	for _, call := range []string{"await_signal($1::uuid, $2::integer, $3::text, '1 hour', ", "fail($1::uuid, $2::integer, $3::text, "} {
+		exec(t, e.pool, "select pgqueue."+call+"namespace => $4::text)", id.String(), task.LeaseNumber, words, e.ns)
+	}
+	screen := s.onTerminal(t, "", "task", id.String())
+	for line := range strings.Lines(screen) {
+		if strings.Contains(line, "words") && runewidth.StringWidth(strings.TrimSuffix(line, "\n")) > 80 {
+			t.Errorf("task has a line of more than 80 columns: %q", line)
+		}
+	}
+	if n := strings.Count(screen, "several"); n < 24 {
+		t.Errorf("the step or the error is incomplete:\n%s", screen)
+	}
 }
 
 func wantHarmless(t *testing.T, command, screen string) {

@@ -46,7 +46,7 @@ func (a *app) printChildren(steps []children.Step) {
 			}
 			a.fact("", "  %s %s%s", m.TaskID, m.Status, name)
 			if m.Error != nil {
-				a.fact("", "    %s", indent(printable(*m.Error), 4))
+				a.fact("", "    %s", indent(a.fit(*m.Error, factColumn+4), 4))
 			}
 		}
 		if hidden := step.Hidden(); hidden > 0 {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mattn/go-runewidth"
+
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -21,6 +23,18 @@ func (a *app) sentences(name, text string) {
 		text = wrap(printable(text), a.readingWidth()-factColumn, 0)
 	}
 	a.fact(name, "%s", text)
+}
+
+// fit prepares text that starts at a column. On a terminal, it wraps the lines that are too long and leaves the others as they are.
+func (a *app) fit(text string, column int) string {
+	lines := strings.Split(printable(text), "\n")
+	width := a.readingWidth() - column
+	for i, line := range lines {
+		if isTerminal(a.out) && runewidth.StringWidth(line) > width {
+			lines[i] = wrap(line, width, 0)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // factColumn is where what is said of something begins.
@@ -122,9 +136,12 @@ func (a *app) printAttempt(at attemptOut) {
 		}
 		a.printf("\n")
 	}
-	for _, text := range []*string{at.ErrorType, at.Error, at.ErrorTrace} {
+	for _, text := range []*string{at.ErrorType, at.Error} {
 		if text != nil {
-			a.printf("  %s\n", indent(printable(*text), 2))
+			a.printf("  %s\n", indent(a.fit(*text, 2), 2))
 		}
+	}
+	if at.ErrorTrace != nil {
+		a.printf("  %s\n", indent(printable(*at.ErrorTrace), 2))
 	}
 }
