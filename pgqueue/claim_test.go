@@ -197,7 +197,7 @@ func TestLeaseIsReplacedAfterManyTasks(t *testing.T) {
 			if open := r.count(t, "pgqueue.lease where closed_at is null"); open != 0 {
 				t.Errorf("%d leases are still open", open)
 			}
-			if c.earlier == 0 && !starts[1].Equal(starts[0]) {
+			if !starts[len(starts)-1].Equal(starts[0]) {
 				t.Errorf("the worker's start time changed with its lease: %v", starts)
 			}
 		})
