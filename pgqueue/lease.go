@@ -227,7 +227,7 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 			continue
 		}
 		keep, inSync := l.tasks(one)
-		if inSync && len(keep) > 0 {
+		if inSync && (len(keep) > 0 || l.forClaims() == nil) { // its successor takes the worker's start time from it
 			continue
 		}
 		if _, err := l.close(limited, one, keep); err != nil {
