@@ -82,7 +82,19 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 	}
 }
 
-// D1: these are the only functions that insert tasks. Add any new one to the test above.
+// D1: spawn_children needs a running parent, so it is not one of the ways above. It applies the declaration too.
+func TestD1_ChildrenPassTheGate(t *testing.T) {
+	t.Parallel()
+	p := newEnv(t).newParent(t)
+	p.declare(t, gen.DeclareTaskParams{TaskName: "child", ActiveKeySelector: ptr("$.id")})
+	_, err := p.trySpawn(p.pool, `"payload": {}`)
+	wantError(t, err, "PQ004")
+	if got := p.spawn(p.pool, `"payload": {"id": 7}`, `"payload": {"id": 7}`, `"payload": {"id": 8}`); got != "CREATED REUSED CREATED" {
+		t.Errorf("the children are %s", got)
+	}
+}
+
+// D1: these are the only functions that insert tasks. Add any new one to the tests above.
 func TestD1_NoWayAround(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -97,7 +109,9 @@ func TestD1_NoWayAround(t *testing.T) {
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_' and p.prosrc ~ '\m(_enqueue|_create_tasks|_batch)\M'`)
-	if want := []string{"enqueue", "enqueue_arrays", "enqueue_many", "enqueue_unique", "open_group", "run_schedule_now", "try_enqueue", "try_enqueue_unique"}; !slices.Equal(got, want) {
+	want := strings.Fields(`enqueue enqueue_arrays enqueue_many enqueue_unique open_group run_schedule_now spawn_children
+		try_enqueue try_enqueue_unique`)
+	if !slices.Equal(got, want) {
 		t.Errorf("tasks are enqueued by %v, want %v", got, want)
 	}
 }
