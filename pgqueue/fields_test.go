@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"iter"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,7 +28,7 @@ func nonZero(kind reflect.Type) reflect.Value {
 	if kind.Kind() == reflect.Func {
 		return reflect.MakeFunc(kind, func([]reflect.Value) []reflect.Value { return []reflect.Value{nonZero(kind.Out(0))} })
 	}
-	for _, sample := range []any{"1", 1, true, new(1), []string{"1"}, time.Unix(1, 0), TaskID{1}} {
+	for _, sample := range []any{"1", 1, true, new(1), []string{"1"}, time.Unix(1, 0), TaskID{1}, &TaskType[int]{}} {
 		if v := reflect.ValueOf(sample); v.CanConvert(kind) {
 			return v.Convert(kind)
 		}
@@ -53,7 +54,11 @@ func TestTaskTypeDropsNoOption(t *testing.T) {
 			key := func(int) string { return "k" }
 			with.options.UniqueRequest, without.options.UniqueRequest = key, key
 		}
-		if reflect.DeepEqual(with.Request(1), without.Request(1)) {
+		if name == "OnFailureDiscarded" {
+			with.options.OnFailure, without.options.OnFailure = &TaskType[int]{}, &TaskType[int]{}
+		}
+		// Only a declaration can name a failure task.
+		if !strings.HasPrefix(name, "OnFailure") && reflect.DeepEqual(with.Request(1), without.Request(1)) {
 			t.Errorf("Request drops TaskOptions.%s", name)
 		}
 		// The database cannot call a Go function, and the function may return no keys, so they cannot be required either.
