@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
 // withDeclaredResources declares a type with several resource keys, and returns a request of it with a window key.
@@ -59,4 +60,29 @@ func TestW1_UnsortedResourceKeys(t *testing.T) {
 			wantReused(t, e.enqueue(t, r), id, gen.DuplicateMatchWindow)
 		})
 	}
+}
+
+// A holder can finish and be deleted after an enqueue has found it, and before it reads the policy for the new window.
+func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
+	notOnCitus(t, "it stops the enqueue with a table lock")
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.set_retention('0', namespace => $1::text)", e.ns)
+	holder := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")), "default")
+	worker, producer := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, worker, "begin")
+	exec(t, worker, "lock table pgqueue.task_history") // the first read of the holder needs only task_live
+	var disposition string
+	done := make(chan error, 1)
+	go func() {
+		done <- producer.QueryRow(t.Context(), `select disposition::text from pgqueue.enqueue('send', active_key => 'k', window_key => 'w',
+			window_length => '1 hour', namespace => $1::text)`, e.ns).Scan(&disposition)
+	}()
+	pgtest.WaitBlocked(t, e.pool, producer.PgConn().PID())
+	e.complete(t, worker, holder)
+	exec(t, worker, "commit")
+	if err := wait(t, done); err != nil || disposition != "CREATED" {
+		t.Errorf("the enqueue returned %s, %v; want CREATED", disposition, err)
+	}
+	checkInvariants(t, e.pool)
 }

@@ -23,7 +23,7 @@ begin
 		elsif (p_receipts[v_n]).ordinal is not null then
 			-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.
 			v_receipt := coalesce(pgqueue._take_window(p_namespace, r, p_ids[v_n], false),
-				pgqueue._duplicate(p_namespace, r, p_receipts[v_n], p_ids[v_n], false));
+				pgqueue._duplicate(p_namespace, r, p_receipts[v_n], p_ids[v_n], false, p_can_retry => false));
 		else
 			r.resolved := true;
 			r.task_id := case when p_time is not null then p_ids[v_n] end;

@@ -73,6 +73,11 @@ var combined = []Mutation{
 		Tests: "TestM7_CleanupLeavesNoMultixacts",
 	},
 	{
+		Name:  "window linked to a deleted holder",
+		Edits: []Edit{{"_duplicate", "elsif p_can_retry then", "elsif false then"}},
+		Tests: "TestWindowIsNotLinkedToADeletedHolder",
+	},
+	{
 		Name:  "lease number without the timeline",
 		Edits: []Edit{{"_next_lease_number", " + p_timeline % 8", ""}},
 		Tests: "TestL20_",
