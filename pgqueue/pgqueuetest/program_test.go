@@ -178,6 +178,11 @@ func classify(x *execution, err error) string {
 // fallback handles a step's error. The step would succeed if it ran again after the handler has acted on the error.
 func fallback(outage error, then statement) statement {
 	return statement{fmt.Sprintf("on %q {%s}", outage, then.text), then.duration, func(x *execution, name string) (string, error) {
+		outage := outage
+		// A documented limit: another goroutine's step can store the error before its Is method has been asked.
+		if inGoroutine := strings.Contains(name, "/"); inGoroutine && errors.Is(outage, throttledError{}) {
+			outage = fmt.Errorf("throttled: %w", errDeclined)
+		}
 		_, failure := call(x, name, 0, outage, "")
 		if failure == nil {
 			return "no fallback", nil
