@@ -21,6 +21,7 @@ var workloadBars = map[string]func(group, *targets){
 	"W7": backlogBars, "W8": snapshotBars, "W9": historyBars, "W10": pruningBars, "W11": sustainedBars, "W12": resourceKeyBars,
 	"W13": scheduleBars, "W14": awaitBars, "W15": groupBars, "W16": timerBars, "W17": steadyBars, "W18": fairnessBars,
 	"W19": stepBars, "W20": citusBars, "W23": liveBars, "W24": liveSnapshotBars, "W25": keySnapshotBars,
+	"W26": batchHandlerBars,
 }
 
 // bars compares what this run measured with the targets.

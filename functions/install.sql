@@ -122,6 +122,7 @@
 {{ template "scope/explain_scope.sql" . }}
 {{ template "scope/list_scopes.sql" . }}
 {{ template "scope/guard.sql" . }}
+{{ template "scope/guard_many.sql" . }}
 
 -- key
 {{ template "key/_lock_key.sql" . }}
@@ -292,6 +293,9 @@
 {{ template "claim/_running_suspects.sql" . }}
 {{ template "claim/_put_back.sql" . }}
 {{ template "claim/_isolate_suspects.sql" . }}
+{{ template "claim/_separate_suspects.sql" . }}
+{{ template "claim/_claim_types.sql" . }}
+{{ template "claim/_batch_due.sql" . }}
 {{ template "claim/_unsafe_to_prefetch.sql" . }}
 {{ template "claim/claim.sql" . }}
 {{ template "claim/next_due.sql" . }}

@@ -1742,6 +1742,8 @@ type ClaimParams struct {
 	Prefetch      *int
 	PrefetchBytes *int64
 	Polling       *bool
+	BatchOf       *string
+	BatchWait     *time.Duration
 }
 
 // Claim calls pgqueue.claim.
@@ -1764,6 +1766,11 @@ type ClaimParams struct {
 // tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for
 // the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 //
+// batch_of: one of the lease's batch_names. The claim returns only tasks of that type, to be run together, and prefetch_bytes
+// limits all but the first. Without it, the claim skips those types. batch_wait: with batch_of, claim nothing until max_tasks
+// tasks are due or the oldest has been due this long; 0 (the default) to 1 day. Until then the tasks stay READY, and next_due
+// returns the remaining time. A batch can be smaller or earlier than that, for example if a resource key is full.
+//
 // A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 //
 // Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001, and claims slow down beside an old
@@ -1778,6 +1785,8 @@ func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	optional(&a, "prefetch", "integer", p.Prefetch)
 	optional(&a, "prefetch_bytes", "bigint", p.PrefetchBytes)
 	optional(&a, "polling", "boolean", p.Polling)
+	optional(&a, "batch_of", "text", p.BatchOf)
+	optional(&a, "batch_wait", "interval", p.BatchWait)
 	return many(ctx, db, claimedTaskColumns, "pgqueue.claim", &a, claimedTaskTargets)
 }
 
@@ -1989,7 +1998,7 @@ type DeclareSchedulesParams struct {
 // name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default
 // 'default'.
 //
-// Errors: 22023 bad argument, PQ009 a schedule belongs to another owner.
+// Errors: 22023 bad argument, with the name of the schedule, PQ009 a schedule belongs to another owner.
 func DeclareSchedules(ctx context.Context, db DB, p DeclareSchedulesParams) error {
 	var a args
 	a.add("owner", "text", p.Owner)
@@ -3121,6 +3130,30 @@ func Guard(ctx context.Context, db DB, p GuardParams) error {
 	return exec(ctx, db, "pgqueue.guard", &a)
 }
 
+// GuardManyParams are the arguments of pgqueue.guard_many. What is nil is left out and takes the function's default.
+type GuardManyParams struct {
+	TaskIDs      []uuid.UUID
+	LeaseNumbers []int
+
+	Namespace *string
+}
+
+// GuardMany calls pgqueue.guard_many.
+//
+// Like guard, for many tasks in one statement, except that it raises no error for a lost task. Returns the IDs of the tasks
+// that are no longer running under their lease number: unless that array is empty, roll back, or write nothing for them.
+//
+// task_ids, lease_numbers: from claim. namespace: default 'default'.
+//
+// Errors: 22023 the arrays differ in length.
+func GuardMany(ctx context.Context, db DB, p GuardManyParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	a.add("lease_numbers", "integer[]", p.LeaseNumbers)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.guard_many", &a, value[[]uuid.UUID])
+}
+
 // HandBackParams are the arguments of pgqueue.hand_back. What is nil is left out and takes the function's default.
 type HandBackParams struct {
 	TaskIDs      []uuid.UUID
@@ -3614,6 +3647,8 @@ type NextDueParams struct {
 
 	Since     *time.Duration
 	Namespace *string
+	BatchOf   *string
+	BatchWait *time.Duration
 }
 
 // NextDue calls pgqueue.next_due.
@@ -3624,12 +3659,17 @@ type NextDueParams struct {
 // since: how long ago the worker's last claim began; the result is 0 if a task became due since then. Default 0. namespace:
 // default 'default'.
 //
+// batch_of, batch_wait: as in claim. With them, the result is instead the time until a partial batch of that type has waited
+// long enough.
+//
 // Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.
 func NextDue(ctx context.Context, db DB, p NextDueParams) (time.Duration, error) {
 	var a args
 	a.add("lease_id", "uuid", p.LeaseID)
 	optional(&a, "since", "interval", p.Since)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "batch_of", "text", p.BatchOf)
+	optional(&a, "batch_wait", "interval", p.BatchWait)
 	return one(ctx, db, "r", "pgqueue.next_due", &a, value[time.Duration])
 }
 
@@ -3702,11 +3742,12 @@ func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
 type OpenLeaseParams struct {
 	Worker string
 
-	Length    *time.Duration
-	Queues    []string
-	TaskNames []string
-	Details   json.RawMessage
-	Namespace *string
+	Length     *time.Duration
+	Queues     []string
+	TaskNames  []string
+	Details    json.RawMessage
+	Namespace  *string
+	BatchNames []string
 }
 
 // OpenLease calls pgqueue.open_lease.
@@ -3724,6 +3765,9 @@ type OpenLeaseParams struct {
 // along with the queues and task types. A worker that may replace its lease can give all of them the same unique
 // "pgqueue_instance" here, to be listed once.
 //
+// batch_names: those of task_names that the worker runs in batches; default none. They are claimed only with claim's batch_of.
+// If the worker crashes, such a task spends an attempt only once it has been isolated as the cause.
+//
 // Errors: 22023 bad argument.
 func OpenLease(ctx context.Context, db DB, p OpenLeaseParams) (uuid.UUID, error) {
 	var a args
@@ -3733,6 +3777,7 @@ func OpenLease(ctx context.Context, db DB, p OpenLeaseParams) (uuid.UUID, error)
 	optionalSlice(&a, "task_names", "text[]", p.TaskNames)
 	optionalSlice(&a, "details", "jsonb", p.Details)
 	optional(&a, "namespace", "text", p.Namespace)
+	optionalSlice(&a, "batch_names", "text[]", p.BatchNames)
 	return one(ctx, db, "r", "pgqueue.open_lease", &a, value[uuid.UUID])
 }
 

@@ -1032,7 +1032,9 @@ create function pgqueue.claim(
 	namespace text default null,
 	prefetch integer default null,
 	prefetch_bytes bigint default null,
-	polling boolean default null
+	polling boolean default null,
+	batch_of text default null,
+	batch_wait interval default null
 ) returns setof pgqueue.claimed_task;
 
 -- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or
@@ -1419,6 +1421,10 @@ create function pgqueue.group_results(group_id uuid, namespace text default null
 -- with capacity 1 therefore never overlap. pgqueue.cancel also waits for the transaction.
 create function pgqueue.guard(task_id uuid, lease_number integer, namespace text default null) returns void;
 
+-- Like guard, for many tasks in one statement, except that it raises no error for a lost task. Returns the IDs of the tasks that are no
+-- longer running under their lease number: unless that array is empty, roll back, or write nothing for them.
+create function pgqueue.guard_many(task_ids uuid[], lease_numbers integer[], namespace text default null) returns uuid[];
+
 -- Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it
 -- cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of tasks left unchanged
 -- because their lease was lost.
@@ -1568,7 +1574,13 @@ create function pgqueue.namespace_node(namespace text default null) returns seto
 
 -- Returns the time until the next scheduled task that a lease can run is due, at most 24 hours. An idle worker uses it to set a timer. It
 -- considers the next 1000 tasks of each queue and priority, so keep polling as well.
-create function pgqueue.next_due(lease_id uuid, since interval default null, namespace text default null) returns interval;
+create function pgqueue.next_due(
+	lease_id uuid,
+	since interval default null,
+	namespace text default null,
+	batch_of text default null,
+	batch_wait interval default null
+) returns interval;
 
 -- Returns the next time that matches a cron expression in a time zone. Schedules use it to compute their runs.
 create function pgqueue.next_tick(cron text, zone text default null, after timestamptz default null) returns timestamptz;
@@ -1590,7 +1602,8 @@ create function pgqueue.open_lease(
 	queues text[] default null,
 	task_names text[] default null,
 	details jsonb default null,
-	namespace text default null
+	namespace text default null,
+	batch_names text[] default null
 ) returns uuid;
 
 -- Stops claims from a queue. Running tasks continue, and enqueues are accepted. Does nothing if the queue is already paused. Errors: 22023
@@ -2107,7 +2120,9 @@ create table pgqueue.lease ( -- table
 	-- The tasks with a crash_limit that were started under this lease. Those that are still RUNNING count.
 	suspects uuid[],
 	-- The tasks of the last report_stuck. They may have ended since.
-	stuck_task_ids uuid[]
+	stuck_task_ids uuid[],
+	-- Those of task_names that the worker runs in batches; null if there are none.
+	batch_names text[]
 );
 
 -- State of queues that are paused or waited for. A queue needs no row to exist. The row * is for workers that wait for every queue.

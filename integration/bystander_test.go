@@ -55,6 +55,7 @@ var bystanderCalls = map[string][]string{
 		`'{lease}', array['{type} keyed'], 10`,
 	},
 	"hand_back": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`}, "list_locked": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
+	"guard_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},
 	"drain_step": {`'{lease}'`}, "list_abandoned_sessions": {``},
 	"list_unhandled": {`'{lease}'`}, "next_due": {`'{lease}'`},
 	"complete": {`'{run 1}', 1`}, "complete_many": {`array['{run 1}', '{run 2}']::uuid[], '{1,1}'`},

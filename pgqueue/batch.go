@@ -138,6 +138,12 @@ func (t *TaskType[T]) EnqueueMany(ctx context.Context, c *Client, args []T, opti
 	return receiptsFrom(c.EnqueueMany(ctx, t.Requests(args, options...), BatchOptions{}))
 }
 
+// EnqueueManyTx is EnqueueMany in the caller's transaction, which a rejection aborts. Unlike a loop over EnqueueTx, it locks its keys in a
+// fixed order, so concurrent calls do not deadlock.
+func (t *TaskType[T]) EnqueueManyTx(ctx context.Context, c *Client, tx DB, args []T, options ...EnqueueOption) ([]Receipt, error) {
+	return receiptsFrom(c.EnqueueManyTx(ctx, tx, t.Requests(args, options...), BatchOptions{}))
+}
+
 // receiptsFrom converts the outcomes of an all-or-nothing batch.
 func receiptsFrom(outcomes []Outcome, err error) ([]Receipt, error) {
 	if err != nil {

@@ -18,17 +18,15 @@ type claimResult struct {
 	urgent bool // some are of a kind that cannot be prefetched
 }
 
-// claim starts runs of due tasks. Their contexts do not end with ctx, because the worker drains.
-func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Duration, polling bool) (claimResult, error) {
+// claim starts runs of due tasks, for which the caller has taken slots. Their contexts do not end with ctx, because the worker drains.
+func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
+	w.vitals.claimingSince.CompareAndSwap(nil, new(time.Now()))
+	defer func() { w.recordClaim(err) }()
 	under := w.leases.beginClaim()
 	if under == nil {
 		return claimResult{}, errNoLease
 	}
-	p := gen.ClaimParams{LeaseID: under.id, Queues: w.queues(), MaxTasks: &most, Prefetch: &prefetch, WaitFor: waitFor, Namespace: &w.client.namespace}
-	p.Polling = optional(polling)
-	if prefetch > 0 {
-		p.PrefetchBytes = new(int64(maxPrefetchBytes))
-	}
+	p.LeaseID, p.Queues, p.Namespace = under.id, w.queues(), &w.client.namespace
 	claiming, cancel := context.WithTimeout(ctx, w.claimLimit())
 	defer cancel()
 	begun := time.Now()
@@ -39,15 +37,19 @@ func (w *Worker) claim(ctx context.Context, most, prefetch int, waitFor *time.Du
 	})
 	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
 	runs := make([]*run, len(tasks))
-	result := claimResult{tasks: len(tasks)}
+	result.tasks = len(tasks)
 	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
-		runs[i] = &run{ClaimedTask: task, lease: under}
+		runs[i] = &run{ClaimedTask: task, lease: under, batched: p.BatchOf != nil}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 		result.bytes += len(task.Payload) + len(task.Metadata)
 		result.urgent = result.urgent || runs[i].startsWhenClaimed()
 	}
 	w.leases.add(runs...)
+	if p.BatchOf != nil && len(runs) > 0 {
+		w.handlers[*p.BatchOf].batch.slots.Add(1)
+		runs = []*run{{members: runs}}
+	}
 	w.slots.start(runs)
 	w.leases.endClaim()
 	switch {

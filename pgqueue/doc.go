@@ -50,7 +50,7 @@
 //
 // If a handler returns an error, the task is retried with backoff until it runs out of attempts. Return
 // [Snooze], [RetryAfter] or [Discard] for finer control. The handler's context is cancelled when the task is
-// cancelled or times out, or the worker loses its lease.
+// cancelled or times out, or the worker loses its lease. [HandleBatch] passes many tasks to one call.
 //
 // Workers open their own connections. If handlers use the client's pool, give it at least Concurrency
 // connections (pool_max_conns in the connection string), or they will wait for each other.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/pgqueue/pgqueue/gen"
 )
 
@@ -28,7 +30,8 @@ func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
 }
 
 // EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so they commit
-// together. A rejection, including ErrRace, leaves the transaction usable.
+// together. A rejection, including ErrRace, leaves the transaction usable. Transactions that enqueue several
+// keys one by one can deadlock; use [Client.EnqueueManyTx] for those.
 func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, error) {
 	return c.throughOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
 		if err := r.Check(); err != nil {
@@ -40,8 +43,24 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 				found = *fresh
 			}
 		}
-		return finish(found, c.txError(ctx, err))
+		return finish(found, c.txError(ctx, c.adviseOnDeadlock(ctx, err)))
 	})
+}
+
+// adviseOnDeadlock adds the usual remedy to a deadlock error. Callers may assert the error's type, so that must not change: with a driver
+// other than pgx, the advice is logged instead.
+func (c *Client) adviseOnDeadlock(ctx context.Context, err error) error {
+	const advice = "to enqueue several tasks with keys in one transaction, call EnqueueManyTx once instead of EnqueueTx in a loop"
+	if server := serverError(err); server == nil || server.Code != codeDeadlock {
+		return err
+	}
+	if native, ok := err.(*pgconn.PgError); ok { //nolint:errorlint // a copy would drop the wrapping
+		advised := *native
+		advised.Message += "; " + advice
+		return &advised
+	}
+	c.log.WarnContext(ctx, "deadlock in EnqueueTx: "+advice, "error", err)
+	return err
 }
 
 func finish(g gen.Receipt, err error) (Receipt, error) {

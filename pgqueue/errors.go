@@ -48,6 +48,7 @@ var (
 const (
 	codeUnknownTask       = "PQ008"
 	codeRace              = "40001"
+	codeDeadlock          = "40P01"
 	codeActiveTransaction = "25001"
 	codeReadOnly          = "25006"
 	raceConstraint        = "unique_enqueue_race"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync/atomic"
+	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
@@ -33,6 +34,13 @@ type run struct {
 	completed bool
 	// handedBack means that the task was prefetched, and returns to the queue without having started.
 	handedBack bool
+
+	// members are set in a run that has no task of its own, but takes a slot for a batch.
+	members []*run
+	// batched is set if the task was claimed for a batch, and round once that has started. repeat means that it must run again in this
+	// attempt, because of another task in that batch.
+	batched, repeat bool
+	round           *batchRound
 }
 
 // Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the slot.
@@ -45,6 +53,13 @@ const (
 // keyed tells whether the task has resource keys, for which others may wait.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
+// mayBeSuspect reports whether the task may have been in a crash. That costs the tasks of a batch no attempt, so only their lease number
+// shows it. A first claim has the number 1, or after a failover one of eight others; see pgqueue._next_lease_number.
+func (r *run) mayBeSuspect() bool {
+	const firstAfterFailover = 1<<24 + 8
+	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^7 != firstAfterFailover
+}
+
 var (
 	errNotCommitted = errors.New("the handler called CompleteTx and did not commit its transaction")
 	errExited       = errors.New("the handler ended its goroutine")
@@ -52,7 +67,15 @@ var (
 
 // execute runs the handler of a task and passes on what came of it.
 func (w *Worker) execute(r *run) {
-	defer r.cancel(nil)
+	if r.members != nil {
+		w.executeBatch(r.members)
+		return
+	}
+	defer func() {
+		if !r.repeat {
+			r.cancel(nil)
+		}
+	}()
 	w.ran.Add(1)
 	h := w.handlers[r.Name].run
 	if h == nil {
@@ -60,7 +83,11 @@ func (w *Worker) execute(r *run) {
 	}
 	ctx := context.WithValue(r.ctx, runKey{}, r)
 	if r.Timeout != nil {
-		timed, cancel := context.WithTimeoutCause(ctx, *r.Timeout, ErrTimeout)
+		begun := time.Now()
+		if r.round != nil {
+			begun = r.round.begun // equal timeouts end together
+		}
+		timed, cancel := context.WithDeadlineCause(ctx, begun.Add(*r.Timeout), ErrTimeout)
 		defer cancel()
 		ctx = timed
 	}
@@ -89,6 +116,9 @@ func (w *Worker) finish(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)
 		w.vitals.detached.Add(-1)
+		return
+	}
+	if r.repeat {
 		return
 	}
 	cause := context.Cause(r.handlerCtx)

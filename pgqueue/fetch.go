@@ -12,34 +12,30 @@ func (w *Worker) fetch(ctx context.Context) error {
 	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
 	defer cancel()
-	var a ahead
+	turns := newTurns(w)
 	d := drainer{w: w}
 	if w.config.ExitWhenEmpty {
 		d.start(ctx)
 	}
 	p := pace{wake: w.look, poll: w.config.PollInterval, pause: w.config.PollInterval, quiet: w.config.NoListen, timer: dueTimer{ask: w.nextDue}}
-	more := false    // the last claim filled all free slots
-	backlog := false // it got all that it asked for, and only tasks of a kind that can be prefetched
+	p.timer.batchWait = w.shortestBatchWait()
+	more := false
 	for failures := 0; ; {
 		if !w.awaitSlots(ctx, more) {
 			return nil
 		}
-		prefetch := min(w.prefetchSize(&a, backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
-		most := w.slots.take(prefetch)
 		busy := w.leases.busy()
 		w.look.reset()
 		begun := time.Now()
-		w.vitals.claimingSince.CompareAndSwap(nil, &begun)
-		claimed, err := w.claim(claiming, most, prefetch, p.waitFor(), p.polling())
-		a.returned, a.taskBytes = time.Now(), claimed.bytes/max(claimed.tasks, 1)
-		w.recordClaim(err)
-		more = claimed.tasks >= most-prefetch
-		backlog = claimed.tasks == most && !claimed.urgent
-		if claimed.tasks > 0 || err != nil {
+		claimed, err := turns.claim(ctx, claiming, &p)
+		more = claimed.more
+		// A claim does not tell whether a partial batch has begun to wait.
+		if claimed.tasks > 0 || err != nil || p.timer.batchWait > 0 {
 			p.timer.forget()
+		}
+		if claimed.tasks > 0 || err != nil {
 			d.idleSince = time.Time{}
 		}
-		w.slots.release(most - claimed.tasks)
 		if err == nil {
 			failures = 0
 		}
@@ -56,7 +52,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		case more:
 			p.found = time.Now()
 			p.countWake(claimed.tasks)
-			if prefetch > 0 {
+			if claimed.prefetched {
 				// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
 				p.pause = flowInterval
 			}
@@ -95,7 +91,15 @@ func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 
 // handBack returns the prefetched tasks that have not started to their old positions in the queue, and counts them.
 func (w *Worker) handBack() int {
-	runs := w.slots.withdraw()
+	var runs []*run
+	for _, r := range w.slots.withdraw() {
+		if r.members == nil {
+			runs = append(runs, r)
+		} else {
+			w.handlers[r.members[0].Name].batch.slots.Add(-1)
+			runs = append(runs, r.members...)
+		}
+	}
 	for _, r := range runs {
 		r.cancel(nil)
 		r.handedBack = true

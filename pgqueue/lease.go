@@ -67,7 +67,7 @@ func (l *leases) open(ctx context.Context) error {
 	id, err := ownCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
 		return gen.OpenLease(ctx, db, gen.OpenLeaseParams{
 			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(l.instance),
-			Namespace: &l.w.client.namespace,
+			BatchNames: l.w.batchNames, Namespace: &l.w.client.namespace,
 		})
 	})
 	if err != nil {
@@ -315,7 +315,7 @@ func (l *leases) dueForReplacement() bool {
 		return false
 	}
 	for r := range l.runs {
-		if r.lease == l.current && r.Attempt > 1 {
+		if r.lease == l.current && r.mayBeSuspect() {
 			return false
 		}
 	}
@@ -372,6 +372,14 @@ func (l *leases) add(runs ...*run) {
 		l.current.inSync = true
 		l.current = nil
 	}
+}
+
+// replace continues an attempt with a new run.
+func (l *leases) replace(old, next *run) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.runs, old)
+	l.runs[next] = struct{}{}
 }
 
 // forget is for runs whose outcome is written, or never will be.

@@ -52,14 +52,20 @@ func (o *outcomes) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID,
 }
 
 func (o *outcomes) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
-	p := gen.CompleteManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
+	p := o.w.client.completion(done)
+	p.Wait = new(false)
+	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
+}
+
+func (c *Client) completion(done []*run) gen.CompleteManyParams {
+	p := gen.CompleteManyParams{Namespace: &c.namespace}
 	p.TaskIDs, p.LeaseNumbers = named(done)
 	if slices.ContainsFunc(done, func(r *run) bool { return r.result != nil }) {
 		for _, r := range done {
 			p.Results = append(p.Results, r.result)
 		}
 	}
-	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
+	return p
 }
 
 // closeKeys closes the resource keys that handlers asked to close. It comes before the outcomes, which give the tasks' places to others. A key

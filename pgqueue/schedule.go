@@ -3,6 +3,7 @@ package pgqueue
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -24,7 +25,7 @@ type ScheduleOptions struct {
 }
 
 // Schedule is a recurring task. Create one with [TaskType.Schedule] or [Request.Schedule], and store it with
-// [Client.Schedule] or [Client.Schedules].
+// [Client.Schedule], [Client.ScheduleTx] or [Client.Schedules].
 type Schedule struct {
 	options ScheduleOptions
 	task    Request
@@ -44,26 +45,51 @@ func (s Schedule) item() (json.RawMessage, error) {
 	if s.task.GroupID != (TaskID{}) {
 		return nil, invalidArgument("schedule %q: GroupID (WithGroup) is set, but a scheduled task cannot join a group", s.options.Name)
 	}
-	return s.task.itemJSON()
+	item, err := s.task.itemJSON()
+	if err != nil {
+		return nil, fmt.Errorf("schedule %q: %w", s.options.Name, err)
+	}
+	return item, nil
 }
 
 // Schedule stores a schedule and returns its next run time. It is idempotent. The schedule runs until
 // [Client.EndSchedule].
 func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err error) {
-	task, err := s.item()
+	p, err := c.scheduleParams(s)
 	if err != nil {
 		return time.Time{}, err
 	}
-	next, err = call(ctx, c, func(db gen.DB) (time.Time, error) {
-		return gen.DeclareSchedule(ctx, db, gen.DeclareScheduleParams{
-			Name: s.options.Name, Task: task, Cron: optional(s.options.Cron), Every: optional(s.options.Every), Zone: optional(s.options.Zone),
-			CatchUp: s.options.CatchUp, Namespace: &c.namespace,
-		})
-	})
+	next, err = call(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
 	if err == nil {
 		c.logCronWarnings(ctx, s)
 	}
 	return next, err
+}
+
+// ScheduleTx is Schedule in the caller's transaction, so they commit together. An error from the database aborts the transaction.
+func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.Time, err error) {
+	p, err := c.scheduleParams(s)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if next, err = gen.DeclareSchedule(ctx, tx, p); err != nil || p.Cron == nil && p.Zone == nil {
+		return next, c.txError(ctx, err)
+	}
+	// In the transaction, because it may hold the pool's last connection.
+	warning, err := gen.CronWarning(ctx, tx, gen.CronWarningParams{Cron: p.Cron, Zone: p.Zone})
+	if err != nil {
+		return time.Time{}, c.txError(ctx, err)
+	}
+	c.logCronWarning(ctx, s, warning)
+	return next, nil
+}
+
+func (c *Client) scheduleParams(s Schedule) (gen.DeclareScheduleParams, error) {
+	task, err := s.item()
+	return gen.DeclareScheduleParams{
+		Name: s.options.Name, Task: task, Cron: optional(s.options.Cron), Every: optional(s.options.Every), Zone: optional(s.options.Zone),
+		CatchUp: s.options.CatchUp, Namespace: &c.namespace,
+	}, err
 }
 
 // logCronWarnings asks for the warnings about stored schedules, because the caller's pool may drop server notices.
@@ -83,14 +109,18 @@ func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
 			}
 			warnings[key] = warning
 		}
-		if warning := warnings[key]; warning != nil {
-			c.log.WarnContext(ctx, "schedule may not run as intended", "schedule", s.options.Name, "warning", *warning)
-		}
+		c.logCronWarning(ctx, s, warnings[key])
+	}
+}
+
+func (c *Client) logCronWarning(ctx context.Context, s Schedule, warning *string) {
+	if warning != nil {
+		c.log.WarnContext(ctx, "schedule may not run as intended", "schedule", s.options.Name, "warning", *warning)
 	}
 }
 
 // Schedules replaces all of an owner's schedules, typically at startup. Its earlier schedules that are not
-// listed are ended. Other owners are not affected.
+// listed are ended. Other owners are not affected. If one schedule is invalid, nothing changes, and the error names it.
 func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) error {
 	items := make([]map[string]any, len(all))
 	for i, s := range all {

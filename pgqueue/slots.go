@@ -50,6 +50,13 @@ func (s *slots) take(ahead int) int {
 	return n
 }
 
+// takeOne takes a slot, which must be free.
+func (s *slots) takeOne() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free--
+}
+
 // withdraw takes back the runs that have not begun.
 func (s *slots) withdraw() []*run {
 	s.mu.Lock()

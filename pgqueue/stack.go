@@ -17,7 +17,14 @@ func (r *run) invoke(f func()) {
 // stacks maps the address of a run to the stack of its handler.
 type stacks map[string]string
 
-func (s stacks) of(r *run) string { return s[fmt.Sprintf("%p", r)] }
+func (s stacks) of(r *run) string {
+	if r.round != nil {
+		if stack := s.of(r.round.frame); stack != "" {
+			return stack
+		}
+	}
+	return s[fmt.Sprintf("%p", r)]
+}
 
 // handlerStacks dumps all goroutines, which briefly stops the program. Handlers beyond the first 64 MiB of the dump are missing.
 func handlerStacks() stacks {

@@ -112,6 +112,7 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 	d.overdue = make(map[*run]*overdue)
 	var dump stacks
 	var count int64
+	rounds := make(map[*batchRound]bool) // the tasks of a batch share one handler
 	for _, r := range d.w.leases.overdue() {
 		o := known[r]
 		if o == nil {
@@ -121,7 +122,10 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 			continue
 		}
 		stuck[r.lease] = append(stuck[r.lease], r)
-		count++
+		if r.round == nil || !rounds[r.round] {
+			rounds[r.round] = true
+			count++
+		}
 		if o.logged {
 			continue
 		}
@@ -129,6 +133,9 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 			dump = handlerStacks()
 		}
 		o.logged, o.stack = true, dump.of(r)
+		if r.round != nil && r.round.logged.Swap(true) {
+			continue
+		}
 		cause := context.Cause(r.handlerCtx)
 		d.w.log.Error("handler is stuck: it has not returned since its context ended", "task", r.ID, "name", r.Name, "cause", cause, "stack", o.stack)
 		for _, m := range d.w.client.middleware {
@@ -149,6 +156,7 @@ func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) erro
 	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.client.namespace}
 	// If a task is stuck twice, the answer is about its older run: the newer one was claimed after that had ended.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
+	stuck = stuck[:min(len(stuck), maxConcurrency)] // the database's limit, which batches can exceed
 	p.TaskIDs, p.LeaseNumbers = named(stuck)
 	forced, err := ownCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
 	if err != nil {
@@ -207,10 +215,16 @@ func (w *Worker) detach(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseDetached) {
 		return
 	}
-	w.vitals.stuck.Add(-1)
 	w.vitals.detached.Add(1)
-	w.log.Warn("stuck handler detached: its slot is free, and its goroutine keeps running", "task", r.ID, "name", r.Name)
-	w.leases.forget(r)
-	w.slots.detach()
+	if r.round != nil {
+		w.log.Warn("task detached from its stuck batch handler, whose slot is free once it has no task left", "task", r.ID, "name", r.Name)
+		w.leases.forget(r)
+		r.round.leave(r)
+	} else {
+		w.vitals.stuck.Add(-1)
+		w.log.Warn("stuck handler detached: its slot is free, and its goroutine keeps running", "task", r.ID, "name", r.Name)
+		w.leases.forget(r)
+		w.slots.detach()
+	}
 	w.look.ring()
 }

@@ -263,6 +263,7 @@ type registration struct {
 	queue string // where its tasks go unless an enqueue says otherwise
 
 	definition Definition
+	batch      *batchType // nil for a plain handler
 }
 
 // Handle registers the handler for a task type. It must be called before Run.

@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -22,6 +23,8 @@ type dueTimer struct {
 	// ask returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
 	ask func(ctx context.Context, since time.Duration) time.Duration
 	at  time.Time // zero if unknown
+	// batchWait is the shortest BatchConfig.Wait, or 0. The timer must be set before that has passed.
+	batchWait time.Duration
 }
 
 func (d *dueTimer) forget() { d.at = time.Time{} }
@@ -29,8 +32,9 @@ func (d *dueTimer) forget() { d.at = time.Time{} }
 // wait is signal.wait, but also returns when a task is due. claimed is when the last claim began.
 func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, most time.Duration) (woken bool) {
 	end := time.Now().Add(most)
-	if d.ask != nil && !d.at.After(claimed) && most > idleAfter {
-		if woken = wake.wait(ctx, idleAfter); !woken && ctx.Err() == nil {
+	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))
+	if d.ask != nil && !d.at.After(claimed) && most > idle {
+		if woken = wake.wait(ctx, idle); !woken && ctx.Err() == nil {
 			d.at = d.dueAt(ctx, claimed)
 		}
 	}
@@ -57,17 +61,30 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	}
 }
 
-// nextDue asks when the worker's next task is due. Without an answer it falls back to the next poll.
+// nextDue asks when the worker's next task or partial batch is due.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
+	begun := time.Now()
+	left := w.askDue(ctx, gen.NextDueParams{Since: &since})
+	for _, name := range w.batchNames {
+		if wait := w.handlers[name].batch.config.Wait; wait > 0 {
+			asked := time.Now()
+			batchLeft := w.askDue(ctx, gen.NextDueParams{Since: new(since + asked.Sub(begun)), BatchOf: &name, BatchWait: &wait})
+			left = min(max(left-time.Since(asked), 0), batchLeft)
+		}
+	}
+	return left
+}
+
+// askDue falls back to the next poll if it gets no answer.
+func (w *Worker) askDue(ctx context.Context, p gen.NextDueParams) time.Duration {
 	under := w.leases.forClaims()
 	if under == nil {
 		return w.config.PollInterval
 	}
 	asking, cancel := context.WithTimeout(ctx, w.callLimit())
 	defer cancel()
-	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) {
-		return gen.NextDue(asking, db, gen.NextDueParams{LeaseID: under.id, Since: &since, Namespace: &w.client.namespace})
-	})
+	p.LeaseID, p.Namespace = under.id, &w.client.namespace
+	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(asking, db, p) })
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease
 			w.warn("find the next due task", err)
@@ -79,4 +96,6 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 
 // affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to the queue,
 // or may be the retry after a crash that others wait for.
-func (r *run) affectsClaims() bool { return r.keyed() || r.err != nil || r.handedBack || r.Attempt > 1 }
+func (r *run) affectsClaims() bool {
+	return r.keyed() || r.err != nil || r.handedBack || r.mayBeSuspect()
+}

@@ -76,7 +76,7 @@ const (
 	closeTimeout   = 4 * time.Second // and what the other two have left
 )
 
-// Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] and start it with [Worker.Run].
+// Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] or [HandleBatch] and start it with [Worker.Run].
 type Worker struct {
 	client   *Client
 	config   WorkerConfig
@@ -87,8 +87,9 @@ type Worker struct {
 	running atomic.Bool
 	settled sync.Once
 
-	taskNames []string // that it can run; nil for all
-	mixed     bool     // no queue goes before another
+	taskNames  []string // that it can run; nil for all
+	batchNames []string // those of them that have a batch handler
+	mixed      bool     // no queue goes before another
 
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
@@ -153,7 +154,7 @@ func (w *Worker) check() error {
 	case w.config.PollInterval < 0 || w.config.ReapInterval < 0 || w.config.DrainTimeout < 0:
 		return errors.New("pgqueue: PollInterval, ReapInterval and DrainTimeout must not be negative")
 	}
-	return nil
+	return w.checkBatches()
 }
 
 // version is that of this module in the running program.
@@ -278,6 +279,9 @@ func (w *Worker) settle() {
 	var queues []string
 	for name, h := range w.handlers {
 		w.taskNames, queues = append(w.taskNames, name), append(queues, h.queue)
+		if h.batch != nil {
+			w.batchNames = append(w.batchNames, name)
+		}
 		if len(w.config.Queues) > 0 && !slices.Contains(w.config.Queues, h.queue) && !slices.Contains(w.config.Queues, everyQueue) {
 			w.log.Warn("the worker has a handler for this task type, and does not serve its queue: add it to Queues", "name", name, "queue", h.queue)
 		}
@@ -286,6 +290,7 @@ func (w *Worker) settle() {
 		w.taskNames, queues = nil, append(queues, defaultQueue)
 	}
 	slices.Sort(w.taskNames)
+	slices.Sort(w.batchNames)
 	if w.mixed = len(w.config.Queues) == 0; w.mixed {
 		slices.Sort(queues)
 		w.config.Queues = slices.Compact(queues)

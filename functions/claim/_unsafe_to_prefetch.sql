@@ -1,8 +1,9 @@
 -- ids: those of the tasks after the first p_starting that must not wait inside a worker; null if there are none. A crash would spend a last
 -- attempt, a resource key would count a start that has not happened, and a suspect would be blamed for a crash in which it did not run.
--- They also include all from the first that exceeds a budget of p_bytes.
+-- They also include all from the first that exceeds a budget of p_bytes. The tasks of a batch (p_batch) all start immediately,
+-- so only that budget applies to them.
 create or replace function pgqueue._unsafe_to_prefetch(
-	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, out ids uuid[], out bytes_left bigint)
+	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[], out bytes_left bigint)
 returns record
 language plpgsql
 stable
@@ -11,7 +12,7 @@ declare
 	c alias for p_claimed;
 	v_task pgqueue.claimed_task;
 begin
-	if c.limited or c.suspects or c.last_attempts then
+	if (c.limited or c.suspects or c.last_attempts) and not p_batch then
 		select array_agg(p.id) into ids
 		from unnest(c.tasks[p_starting + 1:]) p
 		where p.attempt >= p.max_attempts or p.resource_keys <> '{}'

@@ -6,7 +6,9 @@ create or replace function pgqueue.claim(
 	namespace text default null,
 	prefetch integer default null,
 	prefetch_bytes bigint default null,
-	polling boolean default null)
+	polling boolean default null,
+	batch_of text default null,
+	batch_wait interval default null)
 returns setof pgqueue.claimed_task
 language plpgsql
 volatile
@@ -22,6 +24,9 @@ declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
 	v_task_names text[];
+	v_lease_names text[]; -- all of the lease's types, if v_task_names may be fewer
+	v_batch_names text[];
+	v_batch record;
 	v_most integer := coalesce(claim.max_tasks, 1);
 	v_left integer := v_most;
 	v_now timestamptz := pgqueue._now();
@@ -52,7 +57,8 @@ begin
 		raise exception using errcode = '22023', message = format('prefetch_bytes is %s, it must not be negative', v_bytes);
 	end if;
 	-- The row lock keeps the reaper from removing the lease before this claim is committed; it does not hold off a renewal.
-	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.suspects into v_queues, v_task_names, v_suspects
+	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.batch_names, l.suspects
+	into v_queues, v_task_names, v_batch_names, v_suspects
 	from pgqueue.lease l
 	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
 	order by l.id desc -- the newest version first
@@ -61,18 +67,37 @@ begin
 	if not found then
 		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
 			hint = 'Open a new one with pgqueue.open_lease().';
-	elsif v_suspects is not null then
-		select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_floor from pgqueue._running_suspects(v_namespace, claim.lease_id, null) s;
-		if v_floor = 0 then -- they have all ended; later claims need not check again
-			update pgqueue.lease l
-			set suspects = null
-			where l.namespace = v_namespace and l.id = claim.lease_id and l.suspects = v_suspects;
+	elsif num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- rare cases share one test
+		if v_suspects is not null then
+			select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_floor
+			from pgqueue._running_suspects(v_namespace, claim.lease_id, null) s;
+			if v_floor = 0 then -- they have all ended; later claims need not check again
+				update pgqueue.lease l
+				set suspects = null
+				where l.namespace = v_namespace and l.id = claim.lease_id and l.suspects = v_suspects;
+			end if;
+		end if;
+		v_lease_names := v_task_names;
+		v_task_names := pgqueue._claim_types(v_task_names, v_batch_names, claim.batch_of, claim.batch_wait);
+		if claim.batch_of is not null and claim.prefetch > 0 then
+			raise exception using errcode = '22023', message = 'a batch cannot be prefetched: pass either batch_of or prefetch';
+		elsif claim.batch_of is not null and v_bytes is not null then
+			prefetch := v_most - 1; -- the byte limit applies to all but the first task
+		end if;
+		if claim.batch_wait > interval '0' then
+			v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
+			v_cost := pgqueue._claim_reads(v_namespace);
+			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_most, claim.batch_wait, v_now, v_position.ranges);
+			if (v_batch.due_at <= v_now) is not true then
+				v_enough := v_most; -- claim nothing
+				v_cost := v_cost + 10 * v_batch.tasks; -- a position would not save reading these
+			end if;
 		end if;
 	end if;
 
 	v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
-	v_cost := pgqueue._claim_reads(v_namespace);
+	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
 	<<queues>>
 	foreach v_name in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_queue := nullif(v_name, '*');
@@ -90,7 +115,8 @@ begin
 				current_setting('transaction_isolation') <> 'read committed');
 			v_tasks := coalesce(v_found.tasks, '{}');
 			if cardinality(v_tasks) > v_left - claim.prefetch then
-				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_left - claim.prefetch, 0), v_bytes);
+				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_left - claim.prefetch, 0), v_bytes,
+					claim.batch_of is not null);
 				v_bytes := v_prefetch.bytes_left;
 				if v_prefetch.ids is not null then
 					v_enough := claim.prefetch;
@@ -103,6 +129,14 @@ begin
 			end if;
 			if v_found.suspects then
 				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+				if claim.batch_of is not null then
+					v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
+					v_tasks := v_batch.tasks;
+					if v_batch.complete then
+						v_enough := v_most - 1;
+						perform pgqueue._notify(v_namespace, v_queue);
+					end if;
+				end if;
 			end if;
 			if v_found.limited then
 				select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
@@ -149,14 +183,14 @@ begin
 	elsif claim.wait_for > interval '0' and v_left = v_most then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for, v_ranges) q;
 	elsif claim.wait_for = interval '0' and (v_left < v_most or claim.polling) then
-		v_quiet := v_left > 0;
+		v_quiet := v_left > 0 and (claim.batch_of is null or v_left = v_most); -- a batch of any size fills a slot
 		if claim.polling and not v_quiet then -- a full worker turns notifications on only for the sake of other workers
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id
 				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);
 			v_quiet := not found;
 		end if;
-		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_quiet, v_task_names) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_quiet, coalesce(v_lease_names, v_task_names)) q;
 	end if;
 end
 $$;
@@ -164,5 +198,6 @@ comment on function pgqueue.claim is
 'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list are skipped too.
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
+batch_of: one of the lease''s batch_names. The claim returns only tasks of that type, to be run together, and prefetch_bytes limits all but the first. Without it, the claim skips those types. batch_wait: with batch_of, claim nothing until max_tasks tasks are due or the oldest has been due this long; 0 (the default) to 1 day. Until then the tasks stay READY, and next_due returns the remaining time. A batch can be smaller or earlier than that, for example if a resource key is full.
 A lease gets only a few tasks at a time that were involved in repeated crashes; see reap_lost.
 Use READ COMMITTED. At stricter levels, concurrent claims on a queue fail with 40001, and claims slow down beside an old snapshot. Errors: PQ009 the lease has expired or is unknown, 22023 bad argument.';

@@ -2,6 +2,9 @@
 --
 -- Any of the tasks may have killed the worker, so all become suspects. A first crash restricts nothing. Each further one splits the
 -- suspects into quarters, and a last attempt runs without other suspects, so the culprit ends up failing alone.
+--
+-- The tasks of a batch are split from the first crash on, and get their attempt back unless they ran as the only suspect. Each such
+-- refund lowers the task's limit, so it cannot repeat forever.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]
 language plpgsql
@@ -14,6 +17,7 @@ declare
 	v_statuses pgqueue.task_status[];
 	v_ids uuid[];
 	v_suspects uuid[];
+	v_refunded tid[];
 	v_limits integer[];
 	v_numbers integer[];
 	v_attempts integer[];
@@ -23,22 +27,32 @@ begin
 		select t.*
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
-			select o.id, o.lease_number, o.attempt, o.max_attempts, o.started_at, o.crash_limit
+			select o.id, o.lease_number, o.attempt, o.max_attempts, o.started_at, o.crash_limit, o.ctid as place,
+				(o.name = any (p_lease.batch_names) and o.crash_limit is distinct from 1) is true as refunded
 			from pgqueue.task_live o
 			where o.namespace = p_lease.namespace and o.id = i.id
 			limit 1
 		) t
 	)
-	select array_agg(d.id), array_agg(case when d.attempt < d.max_attempts then 'READY' else 'LOST' end::pgqueue.task_status),
+	select array_agg(d.id), array_agg(case when d.attempt < d.max_attempts or d.refunded then 'READY' else 'LOST' end::pgqueue.task_status),
 		array_agg(d.lease_number), array_agg(d.attempt), array_agg(d.started_at), array_agg(d.id) filter (where d.crash_limit is not null),
-		array_agg(case when d.attempt + 1 >= d.max_attempts then 1 when d.crash_limit is null then 1000000
+		array_agg(d.place) filter (where d.refunded),
+		array_agg(case
+			when d.refunded then (least(d.crash_limit, (select count(*)::integer from dead o where o.refunded)) + 3) / 4
+			when d.attempt + 1 >= d.max_attempts then 1 when d.crash_limit is null then 1000000
 			else (select count(o.crash_limit)::integer + 3 from dead o) / 4 end)
-	into v_ids, v_statuses, v_numbers, v_attempts, v_starts, v_suspects, v_limits
+	into v_ids, v_statuses, v_numbers, v_attempts, v_starts, v_suspects, v_refunded, v_limits
 	from dead d;
 	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
 	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now, v_error
 	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
 	on conflict do nothing;
+	if v_refunded is not null then
+		update pgqueue.task_live t
+		set attempt = t.attempt - 1
+		from unnest(v_refunded) r (place)
+		where t.namespace = p_lease.namespace and t.ctid = r.place;
+	end if;
 	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
 	if p_lease.suspects is not null then -- for _diagnose_crashes
 		perform from pgqueue.lease l where l.namespace = p_lease.namespace and l.id = p_lease.id for no key update skip locked;

@@ -4,7 +4,8 @@ create or replace function pgqueue.open_lease(
 	queues text[] default null,
 	task_names text[] default null,
 	details jsonb default null,
-	namespace text default null)
+	namespace text default null,
+	batch_names text[] default null)
 returns uuid
 language plpgsql
 volatile
@@ -22,6 +23,10 @@ declare
 	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._name_error('worker', open_lease.worker, 200),
 		pgqueue._names_error('queues', open_lease.queues), pgqueue._names_error('task_names', open_lease.task_names));
 begin
+	if v_error is null and open_lease.batch_names is not null then
+		v_error := coalesce(pgqueue._names_error('batch_names', open_lease.batch_names),
+			case when (open_lease.batch_names <@ open_lease.task_names) is not true then 'task_names must include all batch_names' end);
+	end if;
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
@@ -38,9 +43,9 @@ begin
 		where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.worker = open_lease.worker
 			and l.details -> 'pgqueue_instance' = open_lease.details -> 'pgqueue_instance';
 	end if;
-	insert into pgqueue.lease (namespace, id, worker, length, queues, task_names, details, opened_at, renewed_at, expires_at)
-	values (v_namespace, v_id, open_lease.worker, v_length, open_lease.queues, open_lease.task_names, nullif(open_lease.details, 'null'),
-		coalesce(v_opened_at, v_now), v_now, pgqueue._later(v_now, v_length));
+	insert into pgqueue.lease (namespace, id, worker, length, queues, task_names, batch_names, details, opened_at, renewed_at, expires_at)
+	values (v_namespace, v_id, open_lease.worker, v_length, open_lease.queues, open_lease.task_names, open_lease.batch_names,
+		nullif(open_lease.details, 'null'), coalesce(v_opened_at, v_now), v_now, pgqueue._later(v_now, v_length));
 	return v_id;
 end
 $$;
@@ -49,4 +54,5 @@ comment on function pgqueue.open_lease is
 worker: a display name, 1 to 200 bytes. length: how long the lease lasts without a heartbeat, 100 ms to 30 days; default 30 seconds. Renew after a third of it.
 queues: 1 to 1000 queues to claim from unless a claim names others, or * for all; default {default}. task_names: 1 to 1000 task types that the worker can run; default all. Its claims skip other types.
 details: JSON describing the worker, such as its host and version, at most 1000 bytes; default none. list_workers shows it, along with the queues and task types. A worker that may replace its lease can give all of them the same unique "pgqueue_instance" here, to be listed once.
+batch_names: those of task_names that the worker runs in batches; default none. They are claimed only with claim''s batch_of. If the worker crashes, such a task spends an attempt only once it has been isolated as the cause.
 Errors: 22023 bad argument.';

@@ -16,6 +16,7 @@ declare
 	v_unknown text;
 	v_repeated jsonb;
 	v_now timestamptz := pgqueue._now();
+	v_hint text;
 	s pgqueue.schedule;
 begin
 	if jsonb_typeof(declare_schedules.schedules) is distinct from 'array' then
@@ -43,11 +44,23 @@ begin
 	end if;
 	-- Lock the rows in name order, so that applications that start concurrently cannot deadlock.
 	perform from pgqueue.schedule k where k.namespace = v_namespace and k.owner = declare_schedules.owner order by k.name for update;
-	for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r order by r.name collate "C" loop
-		s.namespace := v_namespace;
-		s.owner := declare_schedules.owner;
-		perform pgqueue._declare_schedule(s, v_now);
-	end loop;
+	begin
+		for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r order by r.name collate "C" loop
+			s.namespace := v_namespace;
+			s.owner := declare_schedules.owner;
+			perform pgqueue._declare_schedule(s, v_now);
+		end loop;
+	exception when invalid_parameter_value then
+		get stacked diagnostics v_hint = pg_exception_hint;
+		if s.name is null then
+			raise;
+		end if;
+		v_error := format('schedule %s: %s', to_jsonb(left(s.name, 200)), sqlerrm);
+		if v_hint <> '' then
+			raise exception using errcode = '22023', message = v_error, hint = v_hint;
+		end if;
+		raise exception using errcode = '22023', message = v_error;
+	end;
 	delete from pgqueue.schedule k
 	where k.namespace = v_namespace and k.owner = declare_schedules.owner
 		and k.name not in (select coalesce(i ->> 'name', '') from jsonb_array_elements(declare_schedules.schedules) i);
@@ -56,4 +69,4 @@ $$;
 comment on function pgqueue.declare_schedules is
 'Atomically replaces all of an application''s schedules, typically at startup. Its earlier schedules that are not listed are ended.
 owner: the application''s name. Other owners'' schedules are not affected. schedules: a JSON array of objects with the fields name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default ''default''.
-Errors: 22023 bad argument, PQ009 a schedule belongs to another owner.';
+Errors: 22023 bad argument, with the name of the schedule, PQ009 a schedule belongs to another owner.';

@@ -139,7 +139,7 @@ func (g *generator) onLease(function string) *call {
 		if g.with("leases", 90) {
 			length = 30 * time.Second
 		}
-		return newCall("open_lease", args{"worker": "w", "length": length})
+		return newCall("open_lease", g.addBatchType(args{"worker": "w", "length": length}))
 	}
 	return newCall(function, args{"lease_id": id})
 }
@@ -148,6 +148,7 @@ func (g *generator) claim() *call {
 	c := g.onLease("claim")
 	if c.function == "claim" {
 		c.args["max_tasks"] = oneOf(g, 1, 2, 3, 10)
+		g.addBatch(c.args)
 		if g.with("queues", 80) {
 			c.args["queues"] = oneOf(g, queues, queues[1:], []string{"*"})
 		}

@@ -11,7 +11,7 @@ import (
 var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
 	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
-	"failure tasks",
+	"failure tasks", "batch handlers",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.
@@ -46,11 +46,12 @@ type generator struct {
 	executions    []labelled[row]
 	requests      []labelled[args]
 	leaseEnds     map[string]time.Time
+	batchLeases   map[string]bool
 }
 
 func newGenerator(seed uint64, current bool) *generator {
 	g := &generator{
-		uses: map[string]bool{"": true}, current: current, leaseEnds: map[string]time.Time{},
+		uses: map[string]bool{"": true}, current: current, leaseEnds: map[string]time.Time{}, batchLeases: map[string]bool{},
 		now: time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC),
 	}
 	g.seed(seed)
@@ -119,6 +120,7 @@ func (g *generator) learn(c *call, a answer) {
 	case c.function == "open_lease":
 		id := decode[string](a)[0]
 		remember(g, &g.leases, id)
+		g.batchLeases[id] = c.args.has("batch_names")
 		g.leaseEnds[id] = g.now.Add(arg[time.Duration](c.args, "length"))
 	case c.function == "close_lease":
 		delete(g.leaseEnds, arg[string](c.args, "lease_id"))

@@ -86,7 +86,10 @@ func claimOrder(a, b *task) int {
 // claim checks that every claimed task may start and that no task without resource keys was skipped (L1).
 func (m *model) claim(a args, claimed []row) {
 	from := argOr(a, "queues", queues[:1])
-	wanted := func(t *task) bool { return m.runnable(t) && (from[0] == "*" || slices.Contains(from, t.queue)) }
+	wanted := func(t *task) bool {
+		return m.runnable(t) && m.claims(a, t) && (from[0] == "*" || slices.Contains(from, t.queue))
+	}
+	maySkip := m.checkBatch(a, m.where(wanted), claimed)
 	m.noteWaitingLanes()
 	for _, r := range claimed {
 		t := m.byID[r.ID]
@@ -105,7 +108,12 @@ func (m *model) claim(a args, claimed []row) {
 			_, rate, _ := m.limits.of(key)
 			m.reached.when(rate > 0, "start under a rate")
 		}
-		m.takeTurn(t)
+		t.batched = a.has("batch_of")
+		if m.leases[t.lease].batchLeaseNames == nil {
+			m.takeTurn(t)
+		} else {
+			clear(m.turns.passed) // claims for other types have their own cursor
+		}
 		m.reached.add("start")
 	}
 	for _, r := range claimed {
@@ -117,7 +125,7 @@ func (m *model) claim(a args, claimed []row) {
 		overtaken := slices.ContainsFunc(claimed, func(r row) bool { return r.Queue == t.queue && precedes(t, m.byID[r.ID]) })
 		// A claim isolates tasks before it checks resource keys, so the one that it preferred may not have started.
 		displaced := t.suspect && slices.ContainsFunc(m.tasks, func(u *task) bool { return u.suspect && wanted(u) && len(u.resources) > 0 })
-		if len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
+		if !maySkip && len(t.resources) == 0 && !m.mayBeIsolated(t) && !displaced && (overtaken || len(claimed) < arg[int](a, "max_tasks")) {
 			differ("L1 claim skipped a task", "%s", t.id)
 		}
 	}

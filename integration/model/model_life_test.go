@@ -106,7 +106,7 @@ func (m *model) changeLease(c *call, a answer) {
 	switch l := m.leases[id]; c.function {
 	case "open_lease":
 		length := arg[time.Duration](c.args, "length")
-		m.leases[decode[string](a)[0]] = &lease{length, m.now.Add(length)}
+		m.leases[decode[string](a)[0]] = &lease{length, m.now.Add(length), arg[[]string](c.args, "task_names")}
 	case "renew_lease":
 		same("lease renewed", id, decode[struct{ Renewed bool }](a)[0].Renewed, l != nil)
 		if l != nil {
@@ -130,6 +130,9 @@ func (m *model) reap() {
 	}
 	for _, t := range m.where(func(t *task) bool { return t.is(running) && m.leases[t.lease] == nil }) {
 		m.reached.add("reaped")
+		if m.refundsCrash(t) {
+			t.attempt--
+		}
 		t.suspect, t.backoff, t.backoffSlack = true, m.now, 0
 		if t.attempt >= t.maxAttempts && !t.cancelled {
 			m.end(t, lost)

@@ -21,6 +21,7 @@ type task struct {
 	lease                      string
 	cancelled, deleted, joined bool
 	suspect                    bool // it was reaped and has reported no outcome since (L18)
+	batched                    bool // its last claim was that of a batch
 	succeededLate              bool
 	follows, supersededBy      *task
 	usedSteps                  bool
@@ -44,6 +45,8 @@ func (t *task) activeKey() scoped { return scoped{t.name, t.key} }
 type lease struct {
 	length  time.Duration
 	expires time.Time
+	// batchLeaseNames are its task types if it runs plainType in batches, and otherwise nil.
+	batchLeaseNames []string
 }
 
 // model is the reference implementation of docs/guarantees.md for calls that do not overlap. Where the guarantees allow

@@ -65,6 +65,7 @@ var arguments = map[string][]string{
 	"list_locked":    {`array['{running}', '{running2}']::uuid[], '{1,1}'`},
 	"set_progress":   {`'{running}', 1, '1'`},
 	"guard":          {`'{running}', 1`},
+	"guard_many":     {`array['{running}', '{running2}']::uuid[], '{1,1}'`},
 	"save_step":      {`'{running}', 1, 'step'`},
 	"get_checkpoint": {`'{running}', 1`},
 	"sleep":          {`'{running}', 1, 'nap', '1 hour'`},

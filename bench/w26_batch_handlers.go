@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	batchedCalls = "pgqueue, HandleBatch"
+	callTime     = 50 * time.Millisecond
+	callSize     = 500
+	callSlots    = 2
+)
+
+// W26: a handler whose calls take the same time for one task as for many.
+func workload26() workload {
+	return workload{"W26", "batch handlers", func(e *env) []group {
+		g := group{Name: fmt.Sprintf("calls of %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}
+		for _, name := range []string{mine, batchedCalls} {
+			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
+				return e.drainInCalls(ctx, name == batchedCalls)
+			}})
+		}
+		return []group{g}
+	}}
+}
+
+// drainInCalls measures the same number of calls for both handlers, from the worker's start until its last outcome is committed.
+func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err error) {
+	i, err := e.instance(ctx, pgqueueSystem(), "")
+	if err != nil {
+		return s, err
+	}
+	if err := i.empty(ctx); err != nil {
+		return s, err
+	}
+	pool, q, err := i.connect(ctx, 2)
+	if err != nil {
+		return s, err
+	}
+	defer pool.Close()
+	working, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	tasks, written := e.tasks/callSize*2, 0
+	if batched {
+		tasks *= callSize
+	}
+	var ended time.Time
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Logger: quietLogger(), Middleware: []pgqueue.Middleware{{
+		Written: func(_ context.Context, _ string, outcomes int, _ time.Duration, err error) {
+			if err != nil {
+				return
+			}
+			if written += outcomes; written == tasks {
+				ended = time.Now()
+				stop()
+			}
+		},
+	}}})
+	if err != nil {
+		return s, err
+	}
+	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: callSlots})
+	call := func() error { time.Sleep(callTime); return nil }
+	if batched {
+		config := pgqueue.BatchConfig{Size: callSize, Wait: time.Second}
+		pgqueue.HandleBatch(w, plainOrder, config, func(context.Context, *pgqueue.Batch[order]) error { return call() })
+	} else {
+		pgqueue.Handle(w, plainOrder, func(context.Context, *pgqueue.Task[order]) error { return call() })
+	}
+	if err := errors.Join(q.load(ctx, tasks, false), i.vacuum(ctx)); err != nil {
+		return s, err
+	}
+	before, err := e.read(ctx)
+	if err != nil {
+		return s, err
+	}
+	if err := w.Run(working); err != nil {
+		return s, err
+	}
+	if s, err = e.since(ctx, before, written, ended.Sub(before.at)); err != nil {
+		return s, err
+	}
+	if c, err := q.count(ctx); err != nil || c != (counts{0, tasks}) {
+		return s, errors.Join(err, fmt.Errorf("of %d tasks, %d are pending and %d successful", tasks, c.pending, c.settled))
+	}
+	return s, i.leave(ctx, false)
+}
+
+func batchHandlerBars(g group, t *targets) {
+	t.atLeast(100, "rate, HandleBatch / Handle", ratio(g.samples(batchedCalls), g.samples(mine), rate))
+}

@@ -1,0 +1,54 @@
+-- When a batch of one type should be claimed. due_at: when its oldest due task will have waited p_wait; null if no task is due, and -infinity
+-- if p_size are. It is also -infinity if the answer would take too long to find, so a batch can be early but not late.
+-- tasks: how many it counted. p_ranges: those of the claim's position; null for none.
+create or replace function pgqueue._batch_due(
+	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz, p_ranges pgqueue._claim_range[],
+	out due_at timestamptz, out tasks integer)
+returns record
+language plpgsql
+stable
+as $$
+declare
+	v_max_lanes constant integer := p_size + 100;
+	v_max_rows constant integer := p_size + 10000;
+	v_oldest timestamptz;
+	v_cut_off boolean;
+begin
+	if p_ranges is null then
+		p_ranges := pgqueue._find_ranges(p_namespace, p_queues, array[p_task_name], p_now, v_max_lanes, true);
+		if cardinality(p_ranges) = v_max_lanes then
+			due_at := '-infinity';
+			tasks := 0;
+			return;
+		end if;
+	end if;
+	select count(*)::integer, min(m.run_after), bool_or(m.ordinal = v_max_rows) into tasks, v_oldest, v_cut_off
+	from (
+		select s.run_after, s.ordinal
+		from (
+			select d.name, d.run_after, row_number() over () as ordinal
+			from unnest(p_ranges) r
+			cross join lateral (
+				(select t.name, t.run_after
+				from pgqueue.task_live t
+				where r.last_due is null and t.namespace = p_namespace and t.id = r.id and (t.claimable and t.run_after <= p_now) is true
+				limit 1)
+				union all
+				(select t.name, t.run_after
+				from pgqueue.task_live t
+				where r.last_due is not null and t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority
+					and t.lane = r.lane and (t.run_after, t.id) >= (r.run_after, r.id) and t.run_after <= p_now
+				order by t.run_after, t.id
+				limit v_max_rows)
+			) d
+			where r.run_after <= p_now and (
+				select q.paused_at from pgqueue.queue q where q.namespace = p_namespace and q.name between r.queue and r.queue
+				order by q.name desc limit 1) is null
+			limit v_max_rows
+		) s
+		where s.name = p_task_name or s.ordinal = v_max_rows
+		limit p_size
+	) m;
+	due_at := case when tasks = p_size or v_cut_off then '-infinity' else pgqueue._later(v_oldest, p_wait) end;
+end
+$$;

@@ -1,0 +1,20 @@
+-- Keeps the suspects among the tasks just claimed out of a batch with other tasks, which would hide the cause of the next crash.
+-- If the batch is empty so far, it puts back the other tasks, and otherwise the suspects.
+-- tasks: those that stay. complete: there were suspects, so nothing more may join the batch.
+create or replace function pgqueue._separate_suspects(
+	p_namespace text, p_tasks pgqueue.claimed_task[], p_empty boolean, out tasks pgqueue.claimed_task[], out complete boolean)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_back uuid[];
+begin
+	select coalesce(bool_or(t.suspect), false), array_agg(c.id) filter (where t.suspect <> p_empty) into complete, v_back
+	from unnest(p_tasks) c
+	cross join lateral (
+		select o.crash_limit is not null as suspect from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1
+	) t;
+	tasks := pgqueue._put_back(p_namespace, p_tasks, case when complete then v_back end);
+end
+$$;

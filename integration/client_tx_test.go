@@ -1,0 +1,77 @@
+package integration_test
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func TestCallsInTheCallersTransaction(t *testing.T) {
+	t.Parallel()
+	daily := func(name, zone string, options ...pgqueue.EnqueueOption) pgqueue.Schedule {
+		return plainJob.Schedule(pgqueue.ScheduleOptions{Name: name, Cron: "0 2 * * *", Zone: zone}, job{}, options...)
+	}
+	scenarios(t, map[string]func(*testing.T, *env){
+		"EnqueueManyTx and ScheduleTx commit with it": func(t *testing.T, e *env) {
+			client := e.client(t)
+			for want, end := range []string{"rollback", "commit"} {
+				tx := e.openTransaction(t, readCommitted)
+				receipts, err := plainJob.EnqueueManyTx(t.Context(), client, tx, []job{{1}, {2}}, pgqueue.WithActiveKey("k"))
+				if err != nil || !receipts[0].Created() || receipts[1].TaskID != receipts[0].TaskID {
+					t.Fatalf("receipts %s, %v", show(receipts), err)
+				}
+				if next, err := client.ScheduleTx(t.Context(), tx, daily("tenant:1", "UTC")); err != nil || next.UTC().Hour() != 2 {
+					t.Fatalf("the next run is at %s, %v", next, err)
+				}
+				exec(t, tx, end)
+				if schedules, err := client.ListSchedules(t.Context()); err != nil || len(schedules) != want || e.tasks(t) != want {
+					t.Errorf("after %s: %d tasks and %d schedules, %v", end, e.tasks(t), len(schedules), err)
+				}
+			}
+			if _, err := client.ScheduleTx(t.Context(), e.pool, daily("bad", "Mars/Olympus")); !errors.Is(err, pgqueue.ErrInvalidArgument) {
+				t.Errorf("a bad zone gives %v", err)
+			}
+		},
+		"Schedules names the invalid one": func(t *testing.T, e *env) {
+			for _, bad := range []pgqueue.Schedule{
+				daily("tenant:2", "Mars/Olympus"), daily("tenant:2", "UTC", pgqueue.WithPriority(1000)), daily("tenant:2", "UTC", pgqueue.WithMetadata([]byte("{"))),
+				plainJob.Schedule(pgqueue.ScheduleOptions{Name: "tenant:2", Cron: "61 * * * *"}, job{}),
+				plainJob.Schedule(pgqueue.ScheduleOptions{Name: "tenant:2", Every: time.Millisecond}, job{}),
+			} {
+				err := e.client(t).Schedules(t.Context(), "app", daily("tenant:1", "UTC"), bad, daily("tenant:3", "UTC"))
+				if !errors.Is(err, pgqueue.ErrInvalidArgument) || strings.Count(err.Error(), `schedule "tenant:2": `) != 1 {
+					t.Errorf("the error is %v", err)
+				}
+			}
+		},
+		"a deadlock of EnqueueTx names EnqueueManyTx": func(t *testing.T, e *env) {
+			client, ended := e.client(t), make(chan error, 2)
+			send := func(tx *pgx.Conn, key string) error {
+				_, err := plainJob.EnqueueTx(t.Context(), client, tx, job{}, pgqueue.WithActiveKey(key))
+				return err
+			}
+			first, second := e.openTransaction(t, readCommitted), e.openTransaction(t, readCommitted)
+			if err := errors.Join(send(first, "a"), send(second, "b")); err != nil {
+				t.Fatal(err)
+			}
+			go func() { ended <- send(first, "b") }()
+			pgtest.WaitBlocked(t, e.pool, first.PgConn().PID())
+			go func() { ended <- send(second, "a") }()
+			err := cmp.Or(wait(t, ended), wait(t, ended))
+			//nolint:errorlint // the error keeps the driver's type
+			if failed, ok := err.(*pgconn.PgError); !ok || failed.Code != "40P01" || !strings.Contains(err.Error(), "EnqueueManyTx") {
+				t.Errorf("the error is %v", err)
+			}
+			exec(t, first, "rollback")
+			exec(t, second, "rollback")
+		},
+	})
+}

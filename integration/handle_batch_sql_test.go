@@ -1,0 +1,179 @@
+package integration_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// batchLease opens a lease that runs the type "job" in batches, and "work" singly.
+func (e *env) batchLease(t *testing.T) uuid.UUID {
+	t.Helper()
+	return value[uuid.UUID](t, e.pool, "select pgqueue.open_lease('w', '30 days', '{*}', '{job,work}', namespace => $1, batch_names => '{job}')", e.ns)
+}
+
+// jobs enqueues tasks of the type "job" with N from first to last. options are further arguments of enqueue, which may use i.
+func (e *env) jobs(t *testing.T, first, last int, options string) {
+	t.Helper()
+	exec(t, e.pool, `select pgqueue.enqueue('job', jsonb_build_object('n', i), namespace => $1`+options+`)
+		from generate_series($2::integer, $3::integer) i`, e.ns, first, last)
+}
+
+func (e *env) claimBatch(t *testing.T, lease uuid.UUID, size int, wait time.Duration) []gen.ClaimedTask {
+	t.Helper()
+	claimed, err := gen.Claim(t.Context(), e.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: &size, BatchOf: ptr("job"), BatchWait: &wait, Namespace: &e.ns})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return claimed
+}
+
+// wantTally compares the tasks of the namespace, counted by status and attempt, with a text such as "FAILED/2: 1, SUCCESSFUL/1: 9".
+func (e *env) wantTally(t *testing.T, want string) {
+	t.Helper()
+	got := value[string](t, e.pool, `select string_agg(format('%s/%s: %s', status, attempt, n), ', ' order by status::text, attempt)
+		from (select status, attempt, count(*) as n from pgqueue.task where namespace = $1::text group by 1, 2) c`, e.ns)
+	if got != want {
+		t.Errorf("the tasks are %s, want %s", got, want)
+	}
+}
+
+// Y1, Y2: a batch is claimed when it is full or has waited, and until then its tasks are untouched.
+func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	clock.stop(t, noon)
+	for name, options := range map[string]string{
+		"one lane": "", "many lanes": ", fairness_key => 'k' || i % 2, priority => i % 3, queue => 'q' || i % 2", "position": "",
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := e.scope()
+			lease := e.batchLease(t)
+			expect := func(tasks int, due time.Duration) {
+				t.Helper()
+				clock.forward(t, time.Millisecond) // past the enqueues
+				claimed := e.claimBatch(t, lease, 5, time.Minute)
+				left, err := gen.NextDue(t.Context(), e.pool, gen.NextDueParams{LeaseID: lease, BatchOf: ptr("job"), BatchWait: ptr(time.Minute), Namespace: &e.ns})
+				if err != nil || len(claimed) != tasks || left.Round(time.Second) != due {
+					t.Fatalf("claimed %d tasks, next due in %s, %v; want %d and %s", len(claimed), left, err, tasks, due)
+				}
+			}
+			if name == "position" {
+				exec(t, e.pool, "select pgqueue.enqueue_arrays(array_fill('other'::text, '{1000}'), namespace => $1)", e.ns)
+				clock.forward(t, time.Minute)
+			}
+			expect(0, 24*time.Hour)
+			if name == "position" && !value[bool](t, e.pool, "select count(ranges) > 0 from pgqueue.claim_position where namespace = $1::text", e.ns) {
+				t.Fatal("the claim saved no position, so each one will read the other tasks again")
+			}
+			e.jobs(t, 1, 2, options)
+			clock.forward(t, 20*time.Second)
+			e.jobs(t, 3, 4, options)
+			// None of these fills the batch.
+			plain := e.add(t, gen.EnqueueParams{})
+			e.jobs(t, 0, 0, ", delay => '9 days'")
+			exec(t, e.pool, "select pgqueue.pause_queue('paused', $1)", e.ns)
+			e.jobs(t, 0, 0, ", queue => 'paused'")
+			expect(0, 40*time.Second)
+			e.starts(t, e.pool, lease, plain)
+			if n := value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text and lease_number > 0", e.ns); n != 1 {
+				t.Errorf("%d tasks have been claimed, want only the plain one", n)
+			}
+			clock.forward(t, 39*time.Second)
+			expect(0, time.Second)
+			clock.forward(t, time.Second)
+			expect(4, 24*time.Hour)
+			e.jobs(t, 5, 10, options)
+			expect(5, time.Minute)
+			expect(0, time.Minute)
+		})
+	}
+	checkInvariants(t, e.pool)
+}
+
+func TestY1_BatchClaims(t *testing.T) {
+	t.Parallel()
+	scenarios(t, map[string]func(*testing.T, *env){
+		"last attempts and resource keys join a batch, within their limits": func(t *testing.T, e *env) {
+			e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(3)})
+			e.jobs(t, 1, 5, ", resource_keys => '{k}'")
+			e.jobs(t, 6, 9, ", max_attempts => 1")
+			p := gen.ClaimParams{LeaseID: e.batchLease(t), MaxTasks: ptr(7), BatchOf: ptr("job"), PrefetchBytes: ptr[int64](1 << 20), Namespace: &e.ns}
+			if _, err := gen.Claim(t.Context(), e.pool, p); err != nil {
+				t.Fatal(err)
+			}
+			e.wantTally(t, "READY/0: 2, RUNNING/1: 7")
+		},
+		"guard_many returns the lost tasks and locks the others": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 2, "")
+			claimed, tx := e.claimBatch(t, e.batchLease(t), 2, 0), e.openTransaction(t, readCommitted)
+			ids := []uuid.UUID{claimed[0].ID, claimed[1].ID}
+			lost, err := gen.GuardMany(t.Context(), tx, gen.GuardManyParams{TaskIDs: ids, LeaseNumbers: []int{claimed[0].LeaseNumber, 0}, Namespace: &e.ns})
+			if err != nil || !slices.Equal(lost, ids[1:]) {
+				t.Errorf("lost: %v, %v", lost, err)
+			}
+			e.crash(t)
+			e.wantAttempt(t, ids[0], gen.TaskStatusRunning, 1)
+			e.wantAttempt(t, ids[1], gen.TaskStatusReady, 0)
+			exec(t, tx, "rollback")
+			e.reap(t, e.pool)
+		},
+		"bad arguments": func(t *testing.T, e *env) {
+			lease := e.batchLease(t)
+			for call, words := range map[string]string{
+				"claim('%s', batch_of => 'work'":                                "one of the lease's batch_names",
+				"claim('%s', batch_wait => '1 s'":                               "needs batch_of",
+				"claim('%s', batch_of => 'job', batch_wait => '-1 s'":           "from 0 to 1 day",
+				"claim('%s', batch_of => 'job', prefetch => 1":                  "cannot be prefetched",
+				"next_due('%s', batch_of => 'job', batch_wait => '2 days'":      "from 0 to 1 day",
+				"open_lease('%s', batch_names => '{job}'":                       "must include",
+				"open_lease('%s', task_names => '{a}', batch_names => '{a, b}'": "must include",
+				"guard_many('{%s}', '{}'":                                       "must agree",
+			} {
+				_, err := e.pool.Exec(t.Context(), "select pgqueue."+fmt.Sprintf(call, lease)+", namespace => $1)", e.ns)
+				refused(t, err, words)
+			}
+		},
+	})
+}
+
+// Y4: only the task that kills its worker spends attempts, although new tasks keep arriving.
+func TestY4_PoisonTaskInABatch(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cases := map[string]func(*testing.T, *env){}
+	for attempts, poison := range map[int]int{1: 1, 2: 20, 3: 7} {
+		cases[fmt.Sprintf("%d attempts, position %d", attempts, poison)] = func(t *testing.T, e *env) {
+			options, total := fmt.Sprintf(", max_attempts => %d", attempts), 20
+			e.jobs(t, 1, total, options)
+			var crashes []int
+			for lease := e.batchLease(t); len(crashes) < 10; {
+				running := e.claimBatch(t, lease, 20, 0)
+				if len(running) == 0 {
+					break
+				}
+				if slices.ContainsFunc(running, func(c gen.ClaimedTask) bool { return string(c.Payload) == fmt.Sprintf(`{"n": %d}`, poison) }) {
+					crashes = append(crashes, len(running))
+					e.crash(t)
+					e.jobs(t, total+1, total+3, options)
+					lease, total = e.batchLease(t), total+3
+					continue
+				}
+				for _, task := range running {
+					e.complete(t, e.pool, task)
+				}
+			}
+			if crashes[0] != 20 || crashes[1] > 5 || len(crashes) > 3+attempts || slices.Max(crashes[len(crashes)-attempts:]) != 1 {
+				t.Errorf("the batches that crashed had %v tasks", crashes)
+			}
+			e.wantTally(t, fmt.Sprintf("LOST/%d: 1, SUCCESSFUL/1: %d", attempts, total-1))
+		}
+	}
+	scenarios(t, cases)
+}

@@ -1,0 +1,288 @@
+package integration_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+type jobBatch = pgqueue.Batch[job]
+
+// batchRig is a worker with one slot and a batch handler, which records the tasks of each call.
+type batchRig struct {
+	*pgqueue.Worker
+
+	mu    sync.Mutex
+	calls [][]int
+}
+
+type batchSetup struct {
+	pgqueue.BatchConfig
+
+	worker     func(*pgqueue.WorkerConfig)
+	middleware []pgqueue.Middleware
+}
+
+func (e *env) batchRig(t *testing.T, s batchSetup, handler func(context.Context, *jobBatch) error) *batchRig {
+	t.Helper()
+	client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Logger: testLog(t), Middleware: s.middleware})
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := pgqueue.WorkerConfig{
+		Concurrency: 1, Lease: time.Hour, ReapInterval: 24 * time.Hour, PollInterval: 50 * time.Millisecond, NoListen: true, NoPruning: true,
+	}
+	if s.worker != nil {
+		s.worker(&config)
+	}
+	r := &batchRig{Worker: pgqueue.NewWorker(client, config)}
+	pgqueue.HandleBatch(r.Worker, plainJob, s.BatchConfig, func(ctx context.Context, b *jobBatch) error {
+		var call []int
+		for _, args := range b.Args() {
+			call = append(call, args.N)
+		}
+		r.mu.Lock()
+		r.calls = append(r.calls, call)
+		r.mu.Unlock()
+		return handler(ctx, b)
+	})
+	return r
+}
+
+func (r *batchRig) drain(t *testing.T, wantCalls string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := errors.Join(r.RunUntilEmpty(ctx), ctx.Err()); err != nil {
+		t.Fatal(err)
+	}
+	r.wantCalls(t, wantCalls)
+}
+
+func (r *batchRig) wantCalls(t *testing.T, want string) {
+	t.Helper()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if got := fmt.Sprint(r.calls); want != "" && got != want {
+		t.Errorf("the calls had %s, want %s", got, want)
+	}
+}
+
+func (e *env) awaitCount(t *testing.T, status gen.TaskStatus, want int) {
+	t.Helper()
+	eventually(t, func() bool { return e.countStatus(t, status) == want }, func() string { return fmt.Sprintf("not %d tasks are %s", want, status) })
+}
+
+func succeedBatch(context.Context, *jobBatch) error { return nil }
+
+func hasJob(b *jobBatch, n int) bool { return slices.Contains(b.Args(), job{n}) }
+
+func sized(size int) batchSetup { return batchSetup{BatchConfig: pgqueue.BatchConfig{Size: size}} }
+
+// Y1, Y2, Y3: sizes, waits and outcomes.
+func TestY3_BatchOutcomes(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	scenarios(t, map[string]func(*testing.T, *env){
+		"each task has its own outcome, and a drain does not wait": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 5, "")
+			e.add(t, gen.EnqueueParams{TaskName: "job", Payload: json.RawMessage(`"undecodable"`), MaxAttempts: ptr(1)})
+			e.jobs(t, 6, 8, ", max_attempts => 1")
+			e.batchRig(t, batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 6, Wait: time.Hour}}, func(_ context.Context, b *jobBatch) error {
+				if hasJob(b, 6) {
+					b.Fail(b.Tasks[0], pgqueue.Discard(nil))
+					b.Fail(b.Tasks[1], nil)
+					return errors.New("for the other two")
+				}
+				b.Fail(b.Tasks[0], pgqueue.RetryAfter(time.Hour, nil))
+				b.Fail(b.Tasks[1], pgqueue.Snooze(time.Hour))
+				return b.Tasks[2].SetResult("three")
+			}).drain(t, "[[1 2 3 4 5] [6 7 8]]")
+			e.wantTally(t, "DISCARDED/1: 1, FAILED/1: 3, READY/0: 1, READY/1: 1, SUCCESSFUL/1: 3")
+			if got := value[string](t, e.pool, "select payload ->> 'n' from pgqueue.task where namespace = $1::text and result = '\"three\"'", e.ns); got != "3" {
+				t.Errorf("task %s has the result", got)
+			}
+		},
+		"a timer ends the wait of a partial batch": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 2, ", delay => '200 ms'")
+			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Wait: 200 * time.Millisecond}, worker: func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour }}
+			r := e.batchRig(t, s, func(_ context.Context, b *jobBatch) error {
+				if b.Tasks[0].Waited < s.Wait {
+					t.Errorf("the batch was claimed after %s", b.Tasks[0].Waited)
+				}
+				return nil
+			})
+			start(t, r.Worker)
+			e.awaitCount(t, pgqueue.Successful, 2)
+		},
+		"a shutdown returns a running batch, and leaves a partial one alone": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 5, "")
+			begun := make(chan struct{})
+			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 3, Wait: time.Hour}, worker: func(c *pgqueue.WorkerConfig) { c.Concurrency = 2 }}
+			r := e.batchRig(t, s, func(ctx context.Context, _ *jobBatch) error {
+				close(begun)
+				<-ctx.Done()
+				if !errors.Is(context.Cause(ctx), pgqueue.ErrShutdown) {
+					t.Errorf("the cause is %v", context.Cause(ctx))
+				}
+				return ctx.Err()
+			})
+			stop := start(t, r.Worker)
+			receive(t, begun, "the call")
+			e.wantTally(t, "READY/0: 2, RUNNING/1: 3")
+			r.Abandon()
+			stop()
+			e.wantTally(t, "READY/0: 5")
+			r.wantCalls(t, "[[1 2 3]]")
+		},
+		"MaxBytes": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 7, ", metadata => to_jsonb(repeat('x', 10000))")
+			e.batchRig(t, batchSetup{BatchConfig: pgqueue.BatchConfig{MaxBytes: 25_000}}, succeedBatch).drain(t, "[[1 2 3] [4 5 6] [7]]")
+			e.wantTally(t, "SUCCESSFUL/1: 7")
+		},
+		"one transaction completes all that have not failed": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 6, ", max_attempts => 1")
+			db := stdlib.OpenDBFromPool(e.pool)
+			defer db.Close()
+			e.batchRig(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+				tx, err := db.BeginTx(ctx, nil)
+				if err != nil {
+					return err
+				}
+				defer tx.Rollback()
+				b.Fail(b.Tasks[0], pgqueue.Discard(nil))
+				if err := errors.Join(b.Tasks[1].SetResult(1), b.CompleteTx(ctx, pgqueue.SQLTx(tx))); err != nil || hasJob(b, 4) {
+					return err // the second batch forgets to commit
+				}
+				defer e.wantTally(t, "READY/0: 3, RUNNING/1: 1, SUCCESSFUL/1: 2")
+				return tx.Commit()
+			}).drain(t, "[[1 2 3] [4 5 6]]")
+			e.wantTally(t, "DISCARDED/1: 2, FAILED/1: 2, SUCCESSFUL/1: 2")
+		},
+	})
+}
+
+// Y4, Y5: what one task does to its batch costs the others no attempt.
+func TestY4_Y5_BatchIsolation(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	failsAlone := func(fault func(), want string) func(*testing.T, *env) {
+		return func(t *testing.T, e *env) {
+			e.jobs(t, 1, 8, ", max_attempts => 1")
+			e.batchRig(t, sized(8), func(_ context.Context, b *jobBatch) error {
+				if hasJob(b, 3) {
+					fault()
+				}
+				return nil
+			}).drain(t, "[[1 2 3 4 5 6 7 8] [1 2 3 4] [1 2] [3 4] [3] [4] [5 6 7 8]]")
+			e.wantTally(t, "FAILED/1: 1, SUCCESSFUL/1: 7")
+			got := value[string](t, e.pool, "select error || error_trace from pgqueue.attempt where namespace = $1::text", e.ns)
+			if !strings.HasPrefix(got, want) || !strings.Contains(got, "handle_batch_test.go") {
+				t.Errorf("the attempt has %s", got)
+			}
+		}
+	}
+	scenarios(t, map[string]func(*testing.T, *env){
+		"panic":  failsAlone(func() { panic("poison") }, "panic: poison"),
+		"Goexit": failsAlone(runtime.Goexit, "the handler ended its goroutine"),
+		"crash": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 8, ", max_attempts => 1")
+			e.batchRig(t, sized(8), func(_ context.Context, b *jobBatch) error {
+				if hasJob(b, 3) {
+					e.crash(t)
+					return errors.New("never written")
+				}
+				return nil
+			}).drain(t, "[[1 2 3 4 5 6 7 8] [1 2] [3 4] [3] [4] [5 6] [7 8]]")
+			e.wantTally(t, "FAILED/1: 1, SUCCESSFUL/1: 7") // its worker still reports on the LOST task
+		},
+		"a panic repeats only what was not committed": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 4, ", max_attempts => 1")
+			e.batchRig(t, sized(4), func(ctx context.Context, b *jobBatch) error {
+				err := pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error {
+					err := b.CompleteTx(ctx, tx)
+					if len(b.Tasks) == 4 {
+						panic("before the commit")
+					}
+					return err
+				})
+				if hasJob(b, 1) {
+					panic("after the commit")
+				}
+				return err
+			}).drain(t, "[[1 2 3 4] [1 2] [3 4]]")
+			e.wantTally(t, "SUCCESSFUL/1: 4")
+		},
+		"a shorter timeout": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 4, ", max_attempts => 1, timeout => case when i in (2, 3) then interval '200 ms' end")
+			e.batchRig(t, sized(4), func(ctx context.Context, b *jobBatch) error {
+				if _, limited := ctx.Deadline(); limited {
+					<-ctx.Done()
+				}
+				return ctx.Err()
+			}).drain(t, "")
+			e.wantTally(t, "FAILED/1: 2, SUCCESSFUL/1: 2")
+			if n := value[int](t, e.pool, "select count(*) from pgqueue.attempt where namespace = $1::text and error like '%timed out%'", e.ns); n != 2 {
+				t.Errorf("%d attempts timed out", n)
+			}
+		},
+		"cancellation": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 3, ", max_attempts => 1")
+			s := batchSetup{worker: renewing}
+			e.batchRig(t, s, func(ctx context.Context, b *jobBatch) error {
+				if hasJob(b, 2) {
+					e.cancel(t, b.Tasks[1].ID)
+					<-ctx.Done()
+				}
+				for _, task := range b.Tasks {
+					b.Fail(task, ctx.Err())
+				}
+				return nil
+			}).drain(t, "[[1 2 3] [1 3]]")
+			e.wantTally(t, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
+		},
+		"a task is lost before CompleteTx": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 3, ", max_attempts => 1")
+			e.batchRig(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+				if hasJob(b, 2) {
+					exec(t, e.pool, "select pgqueue.cancel($1, $2, force => true)", b.Tasks[1].ID, e.ns)
+				}
+				return pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error { return b.CompleteTx(ctx, tx) })
+			}).drain(t, "[[1 2 3] [1 3]]")
+			e.wantTally(t, "DISCARDED/1: 1, SUCCESSFUL/1: 2")
+		},
+		"a stuck handler is reported once, and ForceAfter frees its slot": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 6, ", max_attempts => 1, timeout => case when i <= 3 then interval '200 ms' end")
+			log, release := &watched{}, make(chan struct{})
+			s := sized(3)
+			s.worker = func(c *pgqueue.WorkerConfig) { forcing(c); logTo(t, log)(c) }
+			r := e.batchRig(t, s, func(_ context.Context, b *jobBatch) error {
+				if !hasJob(b, 4) {
+					ignoreContext(t, release)
+				}
+				return nil
+			})
+			r.drain(t, "")
+			close(release)
+			awaitHealth(t, r.Worker, func(h pgqueue.Health) bool { return h.DetachedHandlers == 0 })
+			e.wantTally(t, "FAILED/1: 3, SUCCESSFUL/1: 3")
+			if text := log.String(); strings.Count(text, "handler is stuck") != 1 || !strings.Contains(text, "ignoreContext") {
+				t.Errorf("the log has:\n%s", text)
+			}
+		},
+	})
+}

@@ -1,0 +1,141 @@
+package integration_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+var singleJob = pgqueue.Define("work", pgqueue.TaskOptions[json.RawMessage]{})
+
+func aroundHandlers(f func(context.Context, *pgqueue.Task[json.RawMessage], pgqueue.HandlerFunc) error) []pgqueue.Middleware {
+	return []pgqueue.Middleware{{Handle: func(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
+		return func(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error { return f(ctx, task, next) }
+	}}}
+}
+
+// Y6, Y7: batches with middleware and other handlers.
+func TestY6_Y7_BatchesInAWorker(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	scenarios(t, map[string]func(*testing.T, *env){
+		"middleware wraps each task": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 4, ", max_attempts => 1, metadata => to_jsonb(i)")
+			type key struct{}
+			var mu sync.Mutex
+			var seen []string
+			s := batchSetup{middleware: aroundHandlers(func(ctx context.Context, task *pgqueue.Task[json.RawMessage], next pgqueue.HandlerFunc) error {
+				if string(task.Metadata) == "1" {
+					return pgqueue.Discard(nil)
+				}
+				err := next(context.WithValue(ctx, key{}, task.ID), task)
+				mu.Lock()
+				defer mu.Unlock()
+				seen = append(seen, fmt.Sprintf("%s %s", task.Metadata, task.StatusAfter(err)))
+				return err
+			})}
+			e.batchRig(t, s, func(ctx context.Context, b *jobBatch) error {
+				for _, task := range b.Tasks {
+					if b.Context(task).Value(key{}) != task.ID || ctx.Value(key{}) != nil {
+						t.Errorf("task %d does not have its own context", task.Args.N)
+					}
+				}
+				if hasJob(b, 2) {
+					panic("poison")
+				}
+				return nil
+			}).drain(t, "[[2 3 4] [2] [3 4]]")
+			if slices.Sort(seen); strings.Join(seen, ", ") != "2 FAILED, 2 READY, 3 READY, 3 SUCCESSFUL, 4 READY, 4 SUCCESSFUL" {
+				t.Errorf("the middleware saw %q", seen)
+			}
+			e.wantTally(t, "DISCARDED/1: 1, FAILED/1: 1, SUCCESSFUL/1: 2")
+		},
+		"middleware that admits few tasks at a time causes no deadlock": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 6, "")
+			admitted := make(chan struct{}, 2)
+			s := batchSetup{middleware: aroundHandlers(func(ctx context.Context, task *pgqueue.Task[json.RawMessage], next pgqueue.HandlerFunc) error {
+				admitted <- struct{}{}
+				defer func() { <-admitted }()
+				return next(ctx, task)
+			})}
+			e.batchRig(t, s, succeedBatch).drain(t, "")
+			e.wantTally(t, "SUCCESSFUL/1: 6")
+		},
+		"batches and plain tasks take turns at one slot": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 6, "")
+			for range 3 {
+				e.add(t, gen.EnqueueParams{})
+			}
+			s := sized(2)
+			s.worker = func(c *pgqueue.WorkerConfig) { c.NoPrefetch = true }
+			r := e.batchRig(t, s, succeedBatch)
+			pgqueue.Handle(r.Worker, singleJob, func(context.Context, *pgqueue.Task[json.RawMessage]) error {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				r.calls = append(r.calls, nil)
+				return nil
+			})
+			r.drain(t, "[[] [1 2] [] [3 4] [] [5 6]]")
+		},
+		"slow batches leave plain tasks their share of the slots": func(t *testing.T, e *env) {
+			const plain = 20
+			e.jobs(t, 1, 20, "")
+			exec(t, e.pool, "select pgqueue.enqueue('work', namespace => $1) from generate_series(1, $2::integer)", e.ns, plain)
+			var handled atomic.Int32
+			release, s := make(chan struct{}), sized(2)
+			s.worker = func(c *pgqueue.WorkerConfig) { c.Concurrency, c.NoPrefetch = 4, true }
+			r := e.batchRig(t, s, func(context.Context, *jobBatch) error {
+				ignoreContext(t, release)
+				return nil
+			})
+			pgqueue.Handle(r.Worker, singleJob, func(context.Context, *pgqueue.Task[json.RawMessage]) error {
+				if handled.Add(1) == plain {
+					close(release)
+				}
+				return nil
+			})
+			r.drain(t, "")
+			e.wantTally(t, "SUCCESSFUL/1: 40")
+		},
+		"bad configuration": func(t *testing.T, e *env) {
+			for words, config := range map[string]pgqueue.BatchConfig{
+				"Size is 10001": {Size: 10001}, "Size is -1": {Size: -1}, "Wait is -1s": {Wait: -time.Second}, "MaxBytes": {MaxBytes: -1}, "HandleOther": {},
+			} {
+				r := e.batchRig(t, batchSetup{BatchConfig: config}, succeedBatch)
+				if words == "HandleOther" {
+					pgqueue.HandleOther(r.Worker, func(context.Context, *pgqueue.Task[json.RawMessage]) error { return errors.ErrUnsupported })
+				}
+				if err := r.RunUntilEmpty(t.Context()); err == nil || !strings.Contains(err.Error(), words) {
+					t.Errorf("the error is %v, want %q", err, words)
+				}
+			}
+		},
+	})
+}
+
+// Y6: metrics count tasks, not calls.
+func TestY6_BatchMetrics(t *testing.T) {
+	t.Parallel()
+	h := newHouse(t)
+	collect := h.useMetrics(t)
+	h.exec(t, "select pgqueue.enqueue('job', '{}') from generate_series(1, 5)")
+	w := h.quick()
+	pgqueue.HandleBatch(w, plainJob, pgqueue.BatchConfig{}, succeedBatch)
+	if err := w.RunUntilEmpty(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if m := collect(); total(m["pgqueue.claimed"]) != 5 || total(m["pgqueue.executed"]) != 5 {
+		t.Errorf("metrics: %v", m)
+	}
+}

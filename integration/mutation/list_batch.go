@@ -1,0 +1,20 @@
+package mutation
+
+// batchHandlers are the faults in claiming and reclaiming batches.
+var batchHandlers = []Mutation{
+	{
+		Name:  "partial batch that does not wait",
+		Edits: []Edit{{"claim", "v_enough := v_most; -- claim nothing", ""}},
+		Tests: "TestY2_",
+	},
+	{
+		Name:  "crash that costs a whole batch its attempts",
+		Edits: []Edit{{"_reap_tasks", "o.name = any (p_lease.batch_names)", "false"}},
+		Tests: "TestY4_Poison",
+	},
+	{
+		Name:  "suspects in a batch with new tasks",
+		Edits: []Edit{{"_separate_suspects", "case when complete then v_back end", "null"}},
+		Tests: "TestY4_Poison",
+	},
+}

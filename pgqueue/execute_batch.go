@@ -1,0 +1,308 @@
+package pgqueue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// Each task of a batch is executed like a plain one, on a goroutine of its own: it has its own timeout, middleware, steps and outcome. Its
+// innermost handler joins the batch, and waits for the result of the call that the tasks share.
+
+const (
+	// firstStall is how long tasks wait for others that do not come out of middleware, and laterStall how long once that has happened.
+	// Middleware may be waiting for something that those tasks hold, such as a connection.
+	firstStall = time.Second
+	laterStall = 20 * time.Millisecond
+)
+
+// errRepeat is what middleware sees for a task that runs again because of another task in its batch.
+var errRepeat = fmt.Errorf("another task interrupted the batch: %w", Snooze(0))
+
+// errLeftBatch is for a task that was detached, or whose middleware has returned, before the handler was called with it.
+var errLeftBatch = errors.New("the task's batch has ended without it")
+
+// batchRound is one execution of the tasks of a batch. It usually makes one call of the handler.
+type batchRound struct {
+	w     *Worker
+	kind  *batchType
+	begun time.Time
+	frame *run // identifies the handler's goroutine in a stack dump
+
+	joined chan *batchMember
+	left   chan *run     // a task has finished or was detached
+	done   chan struct{} // all have
+
+	panicked atomic.Bool
+	logged   atomic.Bool // as stuck
+}
+
+// batchMember is a task that has passed its middleware.
+type batchMember struct {
+	run  *run
+	ctx  context.Context
+	task any // a *Task[T]
+
+	// The result, which is set before ready is closed.
+	err    error
+	trace  string
+	repeat bool
+	ready  chan struct{}
+}
+
+// executeBatch runs the tasks of a batch in the caller's slot.
+func (w *Worker) executeBatch(runs []*run) {
+	kind := w.handlers[runs[0].Name].batch
+	defer kind.slots.Add(-1)
+	w.executeRounds(kind, runs)
+}
+
+// executeRounds runs tasks until each has an outcome. It ends because a repeat has either lost a task or, after a panic, half of them.
+func (w *Worker) executeRounds(kind *batchType, runs []*run) {
+	if len(runs) == 0 {
+		return
+	}
+	b := &batchRound{
+		w: w, kind: kind, begun: time.Now(), frame: &run{},
+		joined: make(chan *batchMember), left: make(chan *run), done: make(chan struct{}),
+	}
+	b.execute(runs)
+	var repeats []*run
+	for _, r := range runs {
+		if r.phase.Load() == phaseReturned && r.repeat {
+			next := &run{ClaimedTask: r.ClaimedTask, lease: r.lease, ctx: r.ctx, cancel: r.cancel, progress: r.progress, batched: true}
+			w.leases.replace(r, next)
+			w.ran.Add(-1)
+			repeats = append(repeats, next)
+		}
+	}
+	half := 0
+	if b.panicked.Load() {
+		half = len(repeats) / 2
+	}
+	w.executeRounds(kind, repeats[:half])
+	w.executeRounds(kind, repeats[half:])
+}
+
+// execute starts the tasks, and calls the handler when each has either joined or left. Calls do not overlap, unless one has been detached.
+func (b *batchRound) execute(runs []*run) {
+	defer close(b.done)
+	present := make(map[*run]int, len(runs)) // the position of each task that has not left
+	for i, r := range runs {
+		present[r], r.round = i, b
+		go func() {
+			defer b.leave(r)
+			b.w.execute(r)
+		}()
+	}
+	var waiting []*batchMember
+	var returned chan struct{}
+	calling := make(map[*run]bool)
+	stall := time.NewTimer(firstStall)
+	defer stall.Stop()
+	for stalled := false; len(present) > 0; {
+		stall.Stop()
+		switch {
+		case len(calling) > 0 || len(waiting) == 0:
+		case len(waiting) >= len(present) || stalled:
+			slices.SortFunc(waiting, func(a, b *batchMember) int { return cmp.Compare(present[a.run], present[b.run]) })
+			for _, m := range waiting {
+				calling[m.run] = true
+			}
+			returned = make(chan struct{})
+			go b.call(waiting, returned)
+			waiting, stalled = nil, false
+		case b.kind.stalled.Load():
+			stall.Reset(laterStall)
+		default:
+			stall.Reset(firstStall)
+		}
+		select {
+		case m := <-b.joined:
+			waiting = append(waiting, m)
+		case r := <-b.left:
+			delete(present, r)
+			delete(calling, r)
+		case <-returned:
+			returned = nil
+			clear(calling)
+		case <-stall.C:
+			if stalled = true; !b.kind.stalled.Swap(true) {
+				b.w.log.Warn("middleware holds up some tasks of a batch, so the handler is called with fewer", "name", b.kind.name,
+					"tasks", len(waiting), "of", len(present))
+			}
+		}
+	}
+	for _, m := range waiting {
+		m.err = errLeftBatch
+		close(m.ready)
+	}
+}
+
+func (b *batchRound) leave(r *run) {
+	select {
+	case b.left <- r:
+	case <-b.done:
+	}
+}
+
+// join is the innermost handler of a task.
+func (b *batchRound) join(ctx context.Context, r *run, task any) error {
+	m := &batchMember{run: r, ctx: ctx, task: task, ready: make(chan struct{})}
+	select {
+	case b.joined <- m:
+	case <-b.done:
+		return errLeftBatch
+	}
+	<-m.ready
+	if r.repeat = m.repeat; m.repeat {
+		return errRepeat
+	}
+	r.trace = cmp.Or(m.trace, r.trace)
+	return m.err
+}
+
+// cause returns why the task's context has ended, or nil.
+func (m *batchMember) cause() error { return cmp.Or(context.Cause(m.ctx), context.Cause(m.run.ctx)) }
+
+// call runs the handler and gives each member its result.
+func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
+	defer func() {
+		for _, m := range all {
+			close(m.ready)
+		}
+		close(returned)
+	}()
+	var members []*batchMember
+	for _, m := range all {
+		if m.err = m.cause(); m.err == nil {
+			members = append(members, m)
+		}
+	}
+	if len(members) == 0 {
+		return
+	}
+	ctx, cancel := sharedContext(members)
+	defer cancel()
+	begun, exited := time.Now(), true
+	defer func() {
+		if !exited {
+			b.afterReturn(ctx, members, time.Since(begun))
+		} else if p := recover(); p != nil {
+			b.afterPanic(members, fmt.Errorf("panic: %s", describePanic(p)))
+		} else {
+			b.afterPanic(members, errExited)
+		}
+	}()
+	b.frame.invoke(func() { b.kind.call(ctx, members) })
+	exited = false
+}
+
+// sharedContext returns a context that ends with the first of the members' contexts.
+func sharedContext(members []*batchMember) (context.Context, context.CancelFunc) {
+	first := members[0].run
+	ctx, cancel := context.WithCancelCause(context.WithValue(context.WithoutCancel(first.ctx), runKey{}, first))
+	var earliest time.Time
+	var stops []func() bool
+	for _, m := range members {
+		stops = append(stops, context.AfterFunc(m.ctx, func() {
+			if !errors.Is(m.ctx.Err(), context.DeadlineExceeded) { // that one is left to the deadline, so that Err reports it
+				cancel(context.Cause(m.ctx))
+			}
+		}))
+		if deadline, ok := m.ctx.Deadline(); ok && (earliest.IsZero() || deadline.Before(earliest)) {
+			earliest = deadline
+		}
+	}
+	stopTimer := func() {}
+	if !earliest.IsZero() {
+		ctx, stopTimer = context.WithDeadlineCause(ctx, earliest, ErrTimeout)
+	}
+	return ctx, func() {
+		for _, stop := range stops {
+			stop()
+		}
+		stopTimer()
+		cancel(nil)
+	}
+}
+
+// afterReturn repeats the tasks that have failed in a call that another task interrupted.
+func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
+	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
+		// Deadlines that are nearly equal count as one, or each would cost a call. Middleware sets them for one task after the other.
+		limit := deadline.Add(took / 20)
+		for _, m := range members {
+			if own, ok := m.ctx.Deadline(); ok && !own.After(limit) && m.err != nil {
+				<-m.ctx.Done()
+			}
+		}
+	}
+	var innocent []*batchMember
+	interrupted := false
+	for _, m := range members {
+		if m.cause() != nil {
+			interrupted = true
+		} else if m.err != nil {
+			innocent = append(innocent, m)
+		}
+	}
+	if interrupted {
+		b.repeat(innocent)
+	}
+}
+
+// afterPanic fails a task that was alone, and otherwise repeats all. It runs on the stack that panicked.
+func (b *batchRound) afterPanic(members []*batchMember, err error) {
+	trace := string(debug.Stack())
+	for _, m := range members {
+		m.err, m.trace = err, trace
+	}
+	if len(members) == 1 {
+		return
+	}
+	b.panicked.Store(true)
+	b.w.log.Error("batch handler panicked, repeating its tasks in halves", "name", b.kind.name, "tasks", len(members), "error", err, "stack", trace)
+	b.repeat(members)
+}
+
+// repeat marks tasks to run again, except those that the handler has completed in a transaction that committed.
+func (b *batchRound) repeat(members []*batchMember) {
+	var completed []*run
+	for _, m := range members {
+		if m.run.completed {
+			completed = append(completed, m.run)
+		}
+	}
+	committed, err := b.w.ended(completed)
+	if err != nil {
+		b.w.warn("check the transaction of an interrupted batch", err)
+	}
+	for _, m := range members {
+		switch {
+		case committed[m.run]:
+			m.err = nil
+		case err == nil || !m.run.completed: // otherwise it fails, which the database ignores if it was completed
+			m.repeat = true
+		}
+	}
+}
+
+// ended returns the runs whose task is no longer running. It waits for a transaction that has locked one.
+func (w *Worker) ended(runs []*run) (map[*run]bool, error) {
+	if len(runs) == 0 {
+		return nil, nil
+	}
+	w.borrowing.Lock()
+	defer w.borrowing.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), w.callLimit())
+	defer cancel()
+	return ownCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
+}

@@ -1,0 +1,213 @@
+package pgqueue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+const (
+	defaultBatchSize = 100
+	maxBatchSize     = 10000
+	maxBatchWait     = 24 * time.Hour
+)
+
+// BatchConfig configures a batch handler.
+type BatchConfig struct {
+	// Size is the maximum number of tasks per call, up to 10,000. Defaults to 100.
+	Size int
+	// Wait is how long a due task may wait for its batch to fill, up to 24 hours. It stays READY meanwhile. The default, 0, runs whatever
+	// is due as soon as a slot is free. A worker with ExitWhenEmpty does not wait.
+	Wait time.Duration
+	// MaxBytes limits the payloads and metadata of a batch, not counting its first task. Defaults to 4 MiB.
+	MaxBytes int
+}
+
+// HandleBatch registers a handler that receives up to config.Size tasks of a type per call. A call uses one of the worker's Concurrency slots.
+// It must be called before Run, which validates config. It cannot be combined with [HandleOther].
+//
+// What f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error fails their attempts,
+// as with [Handle].
+//
+// A task loses no attempt because another one in its batch causes a panic or a crash, is cancelled, or has a shorter timeout. Instead f is
+// called with it again, so f must be idempotent. After a panic or crash the batches get smaller, until the task that causes it fails alone.
+//
+// [Middleware].Handle runs once for each task, concurrently, around the call of f.
+func HandleBatch[T any](w *Worker, t *TaskType[T], config BatchConfig, f func(ctx context.Context, batch *Batch[T]) error) {
+	config.Size, config.MaxBytes = cmp.Or(config.Size, defaultBatchSize), cmp.Or(config.MaxBytes, maxPrefetchBytes)
+	config.Wait = wholeMilliseconds(config.Wait)
+	call := func(ctx context.Context, members []*batchMember) {
+		b := &Batch[T]{Tasks: make([]*Task[T], len(members)), contexts: make(map[*run]context.Context, len(members))}
+		for i, m := range members {
+			b.Tasks[i], b.contexts[m.run] = m.task.(*Task[T]), m.ctx
+		}
+		err := f(ctx, b)
+		for _, m := range members {
+			m.err = cmp.Or(b.Err(m.task.(*Task[T])), err)
+		}
+	}
+	Handle(w, t, func(ctx context.Context, task *Task[T]) error { return task.run.round.join(ctx, task.run, task) })
+	h := w.handlers[t.name]
+	h.batch = &batchType{name: t.name, config: config, call: call}
+	w.handlers[t.name] = h
+}
+
+// batchType is a task type with a batch handler.
+type batchType struct {
+	name   string
+	config BatchConfig
+	// call runs the handler, and sets each member's err.
+	call func(ctx context.Context, members []*batchMember)
+
+	slots   atomic.Int32 // how many its batches occupy
+	stalled atomic.Bool  // middleware has held up one of its batches
+}
+
+func (w *Worker) checkBatches() error {
+	for name, h := range w.handlers {
+		if h.batch == nil {
+			continue
+		}
+		switch config := h.batch.config; {
+		case w.other != nil:
+			return errors.New("pgqueue: HandleBatch cannot be combined with HandleOther, which would claim the same tasks: use two workers and queues")
+		case config.Size < 1 || config.Size > maxBatchSize:
+			return fmt.Errorf("pgqueue: HandleBatch(%q): Size is %d, it must be from 1 to %d", name, config.Size, maxBatchSize)
+		case config.Wait < 0 || config.Wait > maxBatchWait:
+			return fmt.Errorf("pgqueue: HandleBatch(%q): Wait is %s, it must be from 0 to 24 hours", name, config.Wait)
+		case config.MaxBytes < 0:
+			return fmt.Errorf("pgqueue: HandleBatch(%q): MaxBytes must not be negative", name)
+		}
+	}
+	return nil
+}
+
+// shortestBatchWait returns the smallest positive Wait, or 0.
+func (w *Worker) shortestBatchWait() (shortest time.Duration) {
+	for _, name := range w.batchNames {
+		if wait := w.handlers[name].batch.config.Wait; wait > 0 {
+			shortest = min(cmp.Or(shortest, wait), wait)
+		}
+	}
+	return shortest
+}
+
+// Batch holds the tasks of one call of a batch handler. Its methods are safe for concurrent use.
+type Batch[T any] struct {
+	// Tasks are in the order of their claim. There is at least one. A task whose payload cannot be decoded has failed, and is not included.
+	Tasks []*Task[T]
+
+	contexts map[*run]context.Context
+
+	mu       sync.Mutex
+	failures map[*run]error
+}
+
+// Args returns the arguments of the tasks, in the same order.
+func (b *Batch[T]) Args() []T {
+	args := make([]T, len(b.Tasks))
+	for i, task := range b.Tasks {
+		args[i] = task.Args
+	}
+	return args
+}
+
+// Fail gives one task an outcome of its own, as if a plain handler had returned err for it. That includes [Snooze], [Discard] and
+// [RetryAfter]. It does nothing if err is nil.
+func (b *Batch[T]) Fail(task *Task[T], err error) {
+	if err == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.failures == nil {
+		b.failures = make(map[*run]error)
+	}
+	b.failures[task.left()] = err
+}
+
+// Err returns the last error that was passed to Fail for a task, or nil.
+func (b *Batch[T]) Err(task *Task[T]) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.failures[task.left()]
+}
+
+// Context returns the context that a plain handler would get for a task, with the values that middleware has added, such as its span.
+// The batch handler's own context has none of those.
+func (b *Batch[T]) Context(task *Task[T]) context.Context {
+	return cmp.Or(b.contexts[task.left()], context.Background())
+}
+
+// Guard is [Task.Guard] for all tasks, in one statement. If it returns ErrLeaseLost, roll back and return that error. The handler is then
+// called again with the tasks that the worker still holds.
+func (b *Batch[T]) Guard(ctx context.Context, tx DB) error { return guardTasks(ctx, tx, b.Tasks) }
+
+// CompleteTx is [Task.CompleteTx] for all tasks that have not been passed to Fail, so call it after Fail and SetResult. It includes Guard.
+func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
+	tasks := slices.DeleteFunc(slices.Clone(b.Tasks), func(task *Task[T]) bool { return b.Err(task) != nil })
+	if err := guardTasks(ctx, tx, tasks); err != nil {
+		return err
+	}
+	runs := runsOf(tasks)
+	if len(tasks) > 0 && tasks[0].client != nil {
+		lost, err := gen.CompleteMany(ctx, tx, tasks[0].client.completion(runs))
+		if err != nil {
+			return wrap(err)
+		}
+		if len(lost) > 0 { // tx is not a transaction, so the guard has not held
+			return ErrLeaseLost
+		}
+	}
+	for _, r := range runs {
+		r.completed = true
+	}
+	return nil
+}
+
+func guardTasks[T any](ctx context.Context, tx DB, tasks []*Task[T]) error {
+	if len(tasks) == 0 || tasks[0].client == nil {
+		return nil
+	}
+	client, runs := tasks[0].client, runsOf(tasks)
+	lost, err := client.lostRuns(ctx, runs[0].lease.bind(tx), runs)
+	if err != nil {
+		return wrap(err)
+	}
+	if len(lost) == 0 {
+		return client.trackTx(ctx, tx)
+	}
+	for r := range lost {
+		r.cancel(ErrLeaseLost)
+	}
+	return ErrLeaseLost
+}
+
+// lostRuns guards runs, and returns those whose task is no longer running under their lease number.
+func (c *Client) lostRuns(ctx context.Context, db gen.DB, runs []*run) (map[*run]bool, error) {
+	p := gen.GuardManyParams{Namespace: &c.namespace}
+	p.TaskIDs, p.LeaseNumbers = named(runs)
+	ids, err := gen.GuardMany(ctx, db, p)
+	lost := make(map[*run]bool)
+	for _, r := range runs {
+		if slices.Contains(ids, r.ID) {
+			lost[r] = true
+		}
+	}
+	return lost, err
+}
+
+func runsOf[T any](tasks []*Task[T]) []*run {
+	runs := make([]*run, len(tasks))
+	for i, task := range tasks {
+		runs[i] = task.left()
+	}
+	return runs
+}

@@ -1,0 +1,149 @@
+package pgqueue
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+const (
+	// After an empty claim, a busy worker skips a batch type for restFactor times as long as that claim took, and at most for maxRest.
+	// The claim has counted the tasks of a partial batch, which is too expensive to repeat every few milliseconds.
+	restFactor = 10
+	maxRest    = 100 * time.Millisecond
+)
+
+// source is a set of task types that are claimed together: one type with a batch handler, or all types with plain handlers.
+type source struct {
+	batch     *batchType // nil for the plain handlers
+	lastTurn  int
+	restUntil time.Time
+	maxTasks  int // for the next batch; 0 for its Size
+	rank      int
+}
+
+// turns divides a worker's free slots among its sources.
+type turns struct {
+	w       *Worker
+	sources []*source
+	turn    int
+
+	ahead   ahead
+	backlog bool // the last plain claim got all that it asked for, and only tasks of a kind that can be prefetched
+}
+
+// claimed describes one claim from each source, or from those that found a free slot.
+type claimed struct {
+	tasks      int
+	more       bool // more tasks may be due
+	prefetched bool
+}
+
+func newTurns(w *Worker) *turns {
+	t := &turns{w: w}
+	if len(w.batchNames) < len(w.handlers) || w.other != nil {
+		t.sources = append(t.sources, &source{})
+	}
+	for _, name := range w.batchNames {
+		t.sources = append(t.sources, &source{batch: w.handlers[name].batch})
+	}
+	return t
+}
+
+// claim gives each source a turn while slots are free and ctx lasts. The claims themselves end only with claiming.
+func (t *turns) claim(ctx, claiming context.Context, p *pace) (c claimed, err error) {
+	t.sort()
+	for _, s := range t.sources {
+		if t.w.slots.taken() >= t.w.config.Concurrency || ctx.Err() != nil {
+			break
+		}
+		if (c.more || p.flows) && time.Now().Before(s.restUntil) { // the worker is about to claim again anyway
+			continue
+		}
+		t.turn++
+		s.lastTurn = t.turn
+		params := gen.ClaimParams{WaitFor: p.waitFor(), Polling: optional(p.polling())}
+		if s.batch == nil {
+			err = t.claimPlain(claiming, params, &c)
+		} else {
+			err = t.claimBatch(claiming, s, params, &c)
+		}
+		if err != nil {
+			break
+		}
+	}
+	return c, err
+}
+
+// sort puts those sources first that have less than an equal share of the slots, starting with the one whose turn was longest ago.
+// Turns alone would leave a source of slow handlers with nearly all slots.
+func (t *turns) sort() {
+	if len(t.sources) == 1 {
+		return
+	}
+	share, plain := max(t.w.config.Concurrency/len(t.sources), 1), t.w.slots.taken()
+	for _, s := range t.sources {
+		if s.batch != nil {
+			s.rank = int(s.batch.slots.Load())
+			plain -= s.rank
+		}
+	}
+	for _, s := range t.sources {
+		if s.batch == nil {
+			s.rank = plain
+		}
+		s.rank = max(s.rank, share-1)
+		if time.Now().Before(s.restUntil) {
+			s.rank = maxConcurrency
+		}
+	}
+	slices.SortFunc(t.sources, func(a, b *source) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.lastTurn, b.lastTurn))
+	})
+}
+
+// claimPlain claims a task for each free slot, and prefetches short tasks.
+func (t *turns) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimed) error {
+	w := t.w
+	prefetch := min(w.prefetchSize(&t.ahead, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
+	maxTasks := w.slots.take(prefetch)
+	p.MaxTasks, p.Prefetch = &maxTasks, &prefetch
+	if prefetch > 0 {
+		p.PrefetchBytes = new(int64(maxPrefetchBytes))
+	}
+	result, err := w.claim(ctx, p)
+	t.ahead.returned, t.ahead.taskBytes = time.Now(), result.bytes/max(result.tasks, 1)
+	t.backlog = result.tasks == maxTasks && !result.urgent
+	w.slots.release(maxTasks - result.tasks)
+	c.tasks += result.tasks
+	c.more = c.more || result.tasks >= maxTasks-prefetch
+	c.prefetched = prefetch > 0
+	return err
+}
+
+// claimBatch claims a batch for one slot. The database returns nothing while a partial batch should still wait.
+func (t *turns) claimBatch(ctx context.Context, s *source, p gen.ClaimParams, c *claimed) error {
+	w, config := t.w, s.batch.config
+	p.BatchOf, p.MaxTasks, p.PrefetchBytes = &s.batch.name, new(cmp.Or(s.maxTasks, config.Size)), new(int64(config.MaxBytes))
+	if !w.config.ExitWhenEmpty {
+		p.BatchWait = optional(config.Wait)
+	}
+	w.slots.takeOne()
+	begun := time.Now()
+	result, err := w.claim(ctx, p)
+	if result.tasks == 0 {
+		w.slots.release(1)
+		s.restUntil = time.Now().Add(min(restFactor*time.Since(begun), maxRest))
+		return err
+	}
+	// The database has to claim and return the tasks that exceed MaxBytes, so do not ask for many more than have fitted.
+	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
+		s.maxTasks = min(2*result.tasks, config.Size)
+	}
+	c.tasks += result.tasks
+	c.more = true // even a partial batch may have been cut short by MaxBytes or a crash
+	return err
+}
