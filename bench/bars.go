@@ -22,6 +22,7 @@ var workloadBars = map[string]func(group, *targets){
 	"W13": scheduleBars, "W14": awaitBars, "W15": groupBars, "W16": timerBars, "W17": steadyBars, "W18": fairnessBars,
 	"W19": stepBars, "W20": citusBars, "W23": liveBars, "W24": liveSnapshotBars, "W25": keySnapshotBars,
 	"W26": batchHandlerBars,
+	"W27": sequenceBars,
 }
 
 // bars compares what this run measured with the targets.

@@ -37,6 +37,8 @@ type pgqueueQueue struct {
 	kind   requestKind
 	// resourceKey names one for each task that load enqueues; nil for none.
 	resourceKey func() string
+	// sequenceKey does the same for the task with a number.
+	sequenceKey func(n int) string
 	// grouped lets load enqueue a group: all tasks but one are its members.
 	grouped bool
 }
@@ -111,6 +113,9 @@ func (q *pgqueueQueue) loadInto(ctx context.Context, tasks int, half bool, group
 			}
 			if q.resourceKey != nil {
 				r.ResourceKeys = []string{q.resourceKey()}
+			}
+			if q.sequenceKey != nil {
+				r.SequenceKey = q.sequenceKey(n)
 			}
 			requests = append(requests, r)
 		}

@@ -17,7 +17,7 @@ type scale struct {
 	slowTasks     int                // W5, of systems that are slow: their figures are per task all the same
 	latencies     int                // W6
 	pending       int                // W7
-	snapshot      int                // W8
+	snapshot      int                // W8, W27
 	history       []int              // W9
 	pruned        int                // W10
 	lasting       int                // W11; 0 leaves it out

@@ -79,6 +79,7 @@ func systems() []system {
 	return []system{
 		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueForgetfulSystem(),
 		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(), pgqueueTenantsSystem(),
+		pgqueueSequencesSystem(),
 		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),
 		bareSystem(), bareLoopsSystem(), bareInsertSystem(), bareHeldSystem(),
 	}

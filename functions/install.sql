@@ -95,6 +95,8 @@
 {{ template "wait/_inherit_backoff.sql" . }}
 {{ template "wait/_release_followers.sql" . }}
 {{ template "wait/_set_waits.sql" . }}
+{{ template "wait/_sequence_wait.sql" . }}
+{{ template "wait/_end_sequence_waits.sql" . }}
 {{ template "wait/_task_wait.sql" . }}
 {{ template "wait/_waited_key.sql" . }}
 {{ template "wait/_waited_task.sql" . }}
@@ -144,6 +146,23 @@
 {{ template "key/forget_window.sql" . }}
 {{ template "key/_take_keys.sql" . }}
 
+-- sequence
+{{ template "sequence/_sequence_id.sql" . }}
+{{ template "sequence/_find_entry.sql" . }}
+{{ template "sequence/_count_entries.sql" . }}
+{{ template "sequence/_lock_sequences.sql" . }}
+{{ template "sequence/_append_to_sequences.sql" . }}
+{{ template "sequence/_rejoin_sequence.sql" . }}
+{{ template "sequence/_cannot_await.sql" . }}
+{{ template "sequence/_pass_turns.sql" . }}
+{{ template "sequence/_leave_sequences.sql" . }}
+{{ template "sequence/_skip_vacant_entries.sql" . }}
+{{ template "sequence/_retire_sequences.sql" . }}
+{{ template "sequence/_check_sequences.sql" . }}
+{{ template "sequence/_halted_sequences.sql" . }}
+{{ template "sequence/explain_sequence.sql" . }}
+{{ template "sequence/list_halted_sequences.sql" . }}
+
 -- request
 {{ template "request/_new_request.sql" . }}
 {{ template "request/_item.sql" . }}
@@ -156,6 +175,8 @@
 {{ template "request/_mismatch.sql" . }}
 {{ template "request/_template_keys.sql" . }}
 {{ template "request/_apply_templates.sql" . }}
+{{ template "request/_template_failure.sql" . }}
+{{ template "request/_resolve_sequence.sql" . }}
 {{ template "request/_declared_key.sql" . }}
 {{ template "request/_resolve_keys.sql" . }}
 {{ template "request/_resolve.sql" . }}
@@ -165,6 +186,7 @@
 -- type
 {{ template "type/_selector.sql" . }}
 {{ template "type/_check_on_failure.sql" . }}
+{{ template "type/_check_template.sql" . }}
 {{ template "type/declare_task.sql" . }}
 {{ template "type/list_failure_types.sql" . }}
 {{ template "type/adopt_pending.sql" . }}
@@ -249,6 +271,7 @@
 {{ template "batch/_unfinished.sql" . }}
 {{ template "batch/_batch_rest.sql" . }}
 {{ template "batch/_take_free_keys.sql" . }}
+{{ template "batch/_take_batch_sequences.sql" . }}
 {{ template "batch/_take_batch_keys.sql" . }}
 {{ template "batch/_batch_duplicates.sql" . }}
 {{ template "batch/_batch_replacements.sql" . }}
@@ -417,6 +440,7 @@
 {{ template "maintenance/_mark_finished.sql" . }}
 {{ template "maintenance/_end_superseded.sql" . }}
 {{ template "maintenance/_sweep_groups.sql" . }}
+{{ template "maintenance/_sweep_sequences.sql" . }}
 {{ template "maintenance/_sweep_steps.sql" . }}
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
@@ -466,6 +490,8 @@
 {{ template "diagnose/_diagnose_failure_tasks.sql" . }}
 {{ template "diagnose/_diagnose_failing_keys.sql" . }}
 {{ template "diagnose/_diagnose_groups.sql" . }}
+{{ template "diagnose/_diagnose_sequences.sql" . }}
+{{ template "diagnose/_sequence_violations.sql" . }}
 {{ template "diagnose/_diagnose_crashes.sql" . }}
 {{ template "diagnose/_stuck_handlers.sql" . }}
 {{ template "diagnose/_diagnose_handlers.sql" . }}

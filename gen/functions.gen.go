@@ -552,6 +552,32 @@ func graphNodeTargets(r *GraphNode) []any {
 	}
 }
 
+// HaltedSequence is a row of pgqueue.halted_sequence.
+//
+// A halted sequence and the task that halts it; see list_halted_sequences.
+type HaltedSequence struct {
+	// The sequence key.
+	SequenceKey string
+	// The task to retry or discard.
+	TaskID uuid.UUID
+	// Its type.
+	TaskName string
+	// FAILED, LOST or DISCARDED.
+	Status TaskStatus
+	// When it ended.
+	FinishedAt time.Time
+	// How many tasks wait for it, counted up to 10,000.
+	TasksBehind int64
+}
+
+const haltedSequenceColumns = "r.sequence_key, r.task_id, r.task_name, r.status, r.finished_at, r.tasks_behind"
+
+func haltedSequenceTargets(r *HaltedSequence) []any {
+	return []any{
+		&r.SequenceKey, (*[16]byte)(&r.TaskID), &r.TaskName, &r.Status, &r.FinishedAt, &r.TasksBehind,
+	}
+}
+
 // KeyExplanation is a row of pgqueue.key_explanation.
 //
 // The result of explain_key for one key.
@@ -1024,6 +1050,38 @@ const scopeStateColumns = "r.key, r.capacity, r.rate, r.per, r.running, r.waitin
 func scopeStateTargets(r *ScopeState) []any {
 	return []any{
 		&r.Key, &r.Capacity, &r.Rate, &r.Per, &r.Running, &r.Waiting, &r.OpensAt, (*[]byte)(&r.Holders),
+	}
+}
+
+// SequenceExplanation is a row of pgqueue.sequence_explanation.
+//
+// A task's place in its sequence; see explain_sequence.
+type SequenceExplanation struct {
+	// The task's sequence key.
+	SequenceKey string
+	// Whether the sequence continues if this task ends unsuccessfully.
+	ContinueSequence bool
+	// How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.
+	TasksAhead *int64
+	// The same for the tasks after it.
+	TasksBehind *int64
+	// The first task of the sequence, which may be this one. Null if the sequence is empty.
+	FirstTaskID *uuid.UUID
+	// The status of the first task.
+	FirstStatus TaskStatus
+	// Whether the first task halts the sequence.
+	Halted bool
+	// Whether this task halts the sequence, or will when its turn comes.
+	Halts bool
+}
+
+const sequenceExplanationColumns = "r.sequence_key, r.continue_sequence, r.tasks_ahead, r.tasks_behind, r.first_task_id, r.first_status, r.halted, " +
+	"r.halts"
+
+func sequenceExplanationTargets(r *SequenceExplanation) []any {
+	return []any{
+		&r.SequenceKey, &r.ContinueSequence, &r.TasksAhead, &r.TasksBehind, nullUUID{&r.FirstTaskID},
+		(*label)(&r.FirstStatus), &r.Halted, &r.Halts,
 	}
 }
 
@@ -2068,6 +2126,8 @@ type DeclareTaskParams struct {
 	FairnessKey        *string
 	OnFailure          *string
 	OnFailureDiscarded *bool
+	SequenceKey        *string
+	ContinueSequence   *bool
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -2094,15 +2154,18 @@ type DeclareTaskParams struct {
 // exactly one value.
 //
 // on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST.
-// It applies to existing tasks too. That failure task gets the same payload and metadata, and no active or window key; see
-// get_failure. If this call omits on_failure, the stored one is kept; ” removes it. on_failure_discarded: with on_failure,
-// also enqueue it for DISCARDED tasks, except superseded ones; default false.
+// It applies to existing tasks too. That failure task gets the same payload and metadata, and no active, window or sequence
+// key; see get_failure. If this call omits on_failure, the stored one is kept; ” removes it. on_failure_discarded: with
+// on_failure, also enqueue it for DISCARDED tasks, except superseded ones; default false.
 //
-// keep_limits: if true, keep the stored resource_keys, fairness_key and max_payload_bytes when this call omits them; default
-// false.
+// sequence_key: the sequence key of tasks that are enqueued without one, written like fairness_key, such as
+// 'customer:{$.customer_id}'. continue_sequence: the type's default; see enqueue.
+//
+// keep_limits: if true, keep the stored resource_keys, fairness_key, sequence_key, continue_sequence and max_payload_bytes when
+// this call omits them; default false.
 //
 // Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad
-// fairness key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.
+// fairness or sequence key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.
 func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2126,6 +2189,8 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "on_failure", "text", p.OnFailure)
 	optional(&a, "on_failure_discarded", "boolean", p.OnFailureDiscarded)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
+	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
@@ -2219,8 +2284,9 @@ type DiscardParams struct {
 
 // Discard calls pgqueue.discard.
 //
-// Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Errors: PQ008 unknown task, PQ009 the task is in
-// another state (use pgqueue.cancel for a RUNNING task).
+// Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Its sequence continues without it. A DISCARDED task
+// is accepted too if it halts its sequence. Errors: PQ008 unknown task, PQ009 the task is in another state (use pgqueue.cancel
+// for a RUNNING task).
 func Discard(ctx context.Context, db DB, p DiscardParams) error {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -2294,28 +2360,30 @@ func EndSchedule(ctx context.Context, db DB, p EndScheduleParams) error {
 type EnqueueParams struct {
 	TaskName string
 
-	Payload      json.RawMessage
-	Queue        *string
-	Priority     *int
-	RunAfter     *time.Time
-	Delay        *time.Duration
-	ActiveKey    *string
-	WindowKey    *string
-	WindowLength *time.Duration
-	MaxAttempts  *int
-	Backoff      *time.Duration
-	MaxBackoff   *time.Duration
-	Timeout      *time.Duration
-	Lease        *time.Duration
-	ResourceKeys []string
-	Metadata     json.RawMessage
-	ScheduledAt  *time.Time
-	OnDuplicate  *string
-	DelayAtMost  *time.Duration
-	GroupID      *uuid.UUID
-	Wait         *bool
-	Namespace    *string
-	FairnessKey  *string
+	Payload          json.RawMessage
+	Queue            *string
+	Priority         *int
+	RunAfter         *time.Time
+	Delay            *time.Duration
+	ActiveKey        *string
+	WindowKey        *string
+	WindowLength     *time.Duration
+	MaxAttempts      *int
+	Backoff          *time.Duration
+	MaxBackoff       *time.Duration
+	Timeout          *time.Duration
+	Lease            *time.Duration
+	ResourceKeys     []string
+	Metadata         json.RawMessage
+	ScheduledAt      *time.Time
+	OnDuplicate      *string
+	DelayAtMost      *time.Duration
+	GroupID          *uuid.UUID
+	Wait             *bool
+	Namespace        *string
+	FairnessKey      *string
+	SequenceKey      *string
+	ContinueSequence *bool
 }
 
 // Enqueue calls pgqueue.enqueue.
@@ -2356,10 +2424,15 @@ type EnqueueParams struct {
 // fairness_key: 1 to 512 bytes, such as tenant:42. Within a queue and priority, the keys that have due tasks take turns, and
 // tasks without a key share one turn; see set_fairness_weight. Default the type's key, or none.
 //
+// sequence_key: 1 to 512 bytes, such as customer:42. The tasks of a namespace with one sequence key run one at a time, in the
+// order in which their enqueues commit, whatever their types, queues and priorities. A duplicate takes no place, and a REPLACED
+// task keeps its own key and place. Default the type's key, or none. continue_sequence: if true, the sequence continues when
+// this task ends unsuccessfully. By default it halts until the task is retried or discarded; see list_halted_sequences.
+//
 // group_id: an open group (see open_group) that the new or existing task joins.
 //
-// wait: what to do if an uncommitted transaction has enqueued the same key. If true (default), wait for it, up to lock_timeout.
-// If false, fail immediately with 40001.
+// wait: what to do if an uncommitted transaction has enqueued the same active, window or sequence key. If true (default), wait
+// for it, up to lock_timeout. If false, fail immediately with 40001.
 //
 // namespace: default 'default'. A declared type (declare_task) has its own defaults for queue, priority and policy, and its
 // keys apply to every call.
@@ -2395,6 +2468,8 @@ func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
+	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
 }
 
@@ -2426,6 +2501,8 @@ type EnqueueArraysParams struct {
 	GroupID            *uuid.UUID
 	Namespace          *string
 	FairnessKeys       []*string
+	SequenceKeys       []*string
+	ContinueSequences  []*bool
 }
 
 // EnqueueArrays calls pgqueue.enqueue_arrays.
@@ -2434,7 +2511,8 @@ type EnqueueArraysParams struct {
 // tasks. Omit arrays that no item needs. The others must be as long as task_names, with null where an item uses the default.
 //
 // Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs,
-// max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys.
+// max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys, sequence_keys,
+// continue_sequences.
 //
 // Arrays not described below correspond to the arguments of pgqueue.enqueue.
 //
@@ -2469,6 +2547,8 @@ func EnqueueArrays(ctx context.Context, db DB, p EnqueueArraysParams) ([]Receipt
 	optional(&a, "group_id", "uuid", p.GroupID)
 	optional(&a, "namespace", "text", p.Namespace)
 	optionalSlice(&a, "fairness_keys", "text[]", p.FairnessKeys)
+	optionalSlice(&a, "sequence_keys", "text[]", p.SequenceKeys)
+	optionalSlice(&a, "continue_sequences", "boolean[]", p.ContinueSequences)
 	return many(ctx, db, receiptColumns, "pgqueue.enqueue_arrays", &a, receiptTargets)
 }
 
@@ -2519,28 +2599,30 @@ func EnqueueMany(ctx context.Context, db DB, p EnqueueManyParams) ([]Receipt, er
 type EnqueueUniqueParams struct {
 	TaskName string
 
-	Payload      json.RawMessage
-	Queue        *string
-	Priority     *int
-	RunAfter     *time.Time
-	Delay        *time.Duration
-	ActiveKey    *string
-	WindowKey    *string
-	WindowLength *time.Duration
-	MaxAttempts  *int
-	Backoff      *time.Duration
-	MaxBackoff   *time.Duration
-	Timeout      *time.Duration
-	Lease        *time.Duration
-	ResourceKeys []string
-	Metadata     json.RawMessage
-	ScheduledAt  *time.Time
-	OnDuplicate  *string
-	DelayAtMost  *time.Duration
-	GroupID      *uuid.UUID
-	Wait         *bool
-	Namespace    *string
-	FairnessKey  *string
+	Payload          json.RawMessage
+	Queue            *string
+	Priority         *int
+	RunAfter         *time.Time
+	Delay            *time.Duration
+	ActiveKey        *string
+	WindowKey        *string
+	WindowLength     *time.Duration
+	MaxAttempts      *int
+	Backoff          *time.Duration
+	MaxBackoff       *time.Duration
+	Timeout          *time.Duration
+	Lease            *time.Duration
+	ResourceKeys     []string
+	Metadata         json.RawMessage
+	ScheduledAt      *time.Time
+	OnDuplicate      *string
+	DelayAtMost      *time.Duration
+	GroupID          *uuid.UUID
+	Wait             *bool
+	Namespace        *string
+	FairnessKey      *string
+	SequenceKey      *string
+	ContinueSequence *bool
 }
 
 // EnqueueUnique calls pgqueue.enqueue_unique.
@@ -2577,6 +2659,8 @@ func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, 
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
+	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
 }
 
@@ -2639,6 +2723,25 @@ func ExplainScope(ctx context.Context, db DB, p ExplainScopeParams) (ScopeState,
 	a.add("key", "text", p.Key)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, scopeStateColumns, "pgqueue.explain_scope", &a, scopeStateTargets)
+}
+
+// ExplainSequenceParams are the arguments of pgqueue.explain_sequence. What is nil is left out and takes the function's
+// default.
+type ExplainSequenceParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// ExplainSequence calls pgqueue.explain_sequence.
+//
+// Returns a task's sequence key, its place in the sequence, and the first task, which all the others wait for. Returns no row
+// for an unknown task or one without a sequence key. namespace: default 'default'.
+func ExplainSequence(ctx context.Context, db DB, p ExplainSequenceParams) ([]SequenceExplanation, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, sequenceExplanationColumns, "pgqueue.explain_sequence", &a, sequenceExplanationTargets)
 }
 
 // ExplainTaskParams are the arguments of pgqueue.explain_task. What is nil is left out and takes the function's default.
@@ -2816,17 +2919,18 @@ type FingerprintParams struct {
 	ResourceKeys []string
 	Metadata     json.RawMessage
 	FairnessKey  *string
+	SequenceKey  *string
 }
 
 // Fingerprint calls pgqueue.fingerprint.
 //
 // Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue,
-// priority, requested start, active key, window key, resource keys, payload, metadata and, if there is one, the fairness key.
-// Enqueues with the same window key and different fingerprints conflict (PQ001).
+// priority, requested start, active key, window key, resource keys, payload, metadata and, if they are set, the fairness key
+// and the sequence key. Enqueues with the same window key and different fingerprints conflict (PQ001).
 //
 // The queue defaults to 'default' and the priority to 0; a declared type's defaults are not applied. The hash excludes the
-// policy (max_attempts, backoff, timeout, lease), the window length and the metadata fields traceparent and tracestate. Empty
-// metadata counts as none.
+// policy (max_attempts, backoff, timeout, lease, continue_sequence), the window length and the metadata fields traceparent and
+// tracestate. Empty metadata counts as none.
 func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2840,6 +2944,7 @@ func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error
 	optionalSlice(&a, "resource_keys", "text[]", p.ResourceKeys)
 	optionalSlice(&a, "metadata", "jsonb", p.Metadata)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
 	return one(ctx, db, "r", "pgqueue.fingerprint", &a, value[[]byte])
 }
 
@@ -3382,6 +3487,29 @@ func ListFairnessWeights(ctx context.Context, db DB, p ListFairnessWeightsParams
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, weightRuleColumns, "pgqueue.list_fairness_weights", &a, weightRuleTargets)
+}
+
+// ListHaltedSequencesParams are the arguments of pgqueue.list_halted_sequences. What is nil is left out and takes the
+// function's default.
+type ListHaltedSequencesParams struct {
+	After        *uuid.UUID
+	MaxSequences *int
+	Namespace    *string
+}
+
+// ListHaltedSequences calls pgqueue.list_halted_sequences.
+//
+// Lists the sequences that an unsuccessful task has halted, oldest task first. To continue one, pass that task to retry or
+// discard.
+//
+// after: the last task_id of the previous page. max_sequences: 1 to 10000, default 100. namespace: default 'default'. Errors:
+// 22023 bad argument.
+func ListHaltedSequences(ctx context.Context, db DB, p ListHaltedSequencesParams) ([]HaltedSequence, error) {
+	var a args
+	optional(&a, "after", "uuid", p.After)
+	optional(&a, "max_sequences", "integer", p.MaxSequences)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, haltedSequenceColumns, "pgqueue.list_halted_sequences", &a, haltedSequenceTargets)
 }
 
 // ListLockedParams are the arguments of pgqueue.list_locked. What is nil is left out and takes the function's default.
@@ -4157,6 +4285,8 @@ type RetryParams struct {
 // free. If a newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one
 // finishes first. Tasks that were discarded because this one did not succeed wait for it again (waiting_tasks).
 //
+// A task that halts its sequence keeps its place. One that has left its sequence goes to the end of it.
+//
 // A task whose group was never released keeps its start time and waits for its members again. If a required member has failed,
 // the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
 //
@@ -4606,7 +4736,7 @@ type SpawnChildrenParams struct {
 // enqueue. namespace: default 'default'.
 //
 // Errors: those of enqueue_many; PQ011 the task is no longer running under this lease number, 22023 bad argument, a limit is
-// exceeded or a key returns the task itself, 42501 the caller may not enqueue.
+// exceeded, a key returns the task itself or a child would come after it in its sequence, 42501 the caller may not enqueue.
 func SpawnChildren(ctx context.Context, db DB, p SpawnChildrenParams) ([]Receipt, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -4622,28 +4752,30 @@ func SpawnChildren(ctx context.Context, db DB, p SpawnChildrenParams) ([]Receipt
 type TryEnqueueParams struct {
 	TaskName string
 
-	Payload      json.RawMessage
-	Queue        *string
-	Priority     *int
-	RunAfter     *time.Time
-	Delay        *time.Duration
-	ActiveKey    *string
-	WindowKey    *string
-	WindowLength *time.Duration
-	MaxAttempts  *int
-	Backoff      *time.Duration
-	MaxBackoff   *time.Duration
-	Timeout      *time.Duration
-	Lease        *time.Duration
-	ResourceKeys []string
-	Metadata     json.RawMessage
-	ScheduledAt  *time.Time
-	OnDuplicate  *string
-	DelayAtMost  *time.Duration
-	GroupID      *uuid.UUID
-	Wait         *bool
-	Namespace    *string
-	FairnessKey  *string
+	Payload          json.RawMessage
+	Queue            *string
+	Priority         *int
+	RunAfter         *time.Time
+	Delay            *time.Duration
+	ActiveKey        *string
+	WindowKey        *string
+	WindowLength     *time.Duration
+	MaxAttempts      *int
+	Backoff          *time.Duration
+	MaxBackoff       *time.Duration
+	Timeout          *time.Duration
+	Lease            *time.Duration
+	ResourceKeys     []string
+	Metadata         json.RawMessage
+	ScheduledAt      *time.Time
+	OnDuplicate      *string
+	DelayAtMost      *time.Duration
+	GroupID          *uuid.UUID
+	Wait             *bool
+	Namespace        *string
+	FairnessKey      *string
+	SequenceKey      *string
+	ContinueSequence *bool
 }
 
 // TryEnqueue calls pgqueue.try_enqueue.
@@ -4676,6 +4808,8 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
+	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
 }
 
@@ -4684,28 +4818,30 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 type TryEnqueueUniqueParams struct {
 	TaskName string
 
-	Payload      json.RawMessage
-	Queue        *string
-	Priority     *int
-	RunAfter     *time.Time
-	Delay        *time.Duration
-	ActiveKey    *string
-	WindowKey    *string
-	WindowLength *time.Duration
-	MaxAttempts  *int
-	Backoff      *time.Duration
-	MaxBackoff   *time.Duration
-	Timeout      *time.Duration
-	Lease        *time.Duration
-	ResourceKeys []string
-	Metadata     json.RawMessage
-	ScheduledAt  *time.Time
-	OnDuplicate  *string
-	DelayAtMost  *time.Duration
-	GroupID      *uuid.UUID
-	Wait         *bool
-	Namespace    *string
-	FairnessKey  *string
+	Payload          json.RawMessage
+	Queue            *string
+	Priority         *int
+	RunAfter         *time.Time
+	Delay            *time.Duration
+	ActiveKey        *string
+	WindowKey        *string
+	WindowLength     *time.Duration
+	MaxAttempts      *int
+	Backoff          *time.Duration
+	MaxBackoff       *time.Duration
+	Timeout          *time.Duration
+	Lease            *time.Duration
+	ResourceKeys     []string
+	Metadata         json.RawMessage
+	ScheduledAt      *time.Time
+	OnDuplicate      *string
+	DelayAtMost      *time.Duration
+	GroupID          *uuid.UUID
+	Wait             *bool
+	Namespace        *string
+	FairnessKey      *string
+	SequenceKey      *string
+	ContinueSequence *bool
 }
 
 // TryEnqueueUnique calls pgqueue.try_enqueue_unique.
@@ -4738,6 +4874,8 @@ func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Rec
 	optional(&a, "wait", "boolean", p.Wait)
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
+	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
 }
 
@@ -4777,8 +4915,9 @@ type WakeStepParams struct {
 // WakeStep calls pgqueue.wake_step.
 //
 // Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases
-// the groups and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long
-// cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+// the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a
+// snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes
+// behind.
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in

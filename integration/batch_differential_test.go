@@ -63,6 +63,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	}
 	if kind != plainItems {
 		item.FairnessKey = text("fairness", 3, "f", "g")
+		item.SequenceKey = text("sequence", 2, "s", "t")
 	}
 	switch kind {
 	case plainItems:
@@ -72,6 +73,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		return item
 	case windowItems: // mostly equal requests, so that windows replay instead of conflicting
 		item = batchItem{request: request{TaskName: "send", Namespace: ns, ActiveKey: item.ActiveKey, MaxAttempts: number("attempts", 4, 3)}}
+		item.SequenceKey = text("window's sequence", 4, "s")
 		if item.WindowKey = text("window", 1, "a", "b", "c", "d", ""); *item.WindowKey == "" {
 			item.WindowKey = nil
 			return item
@@ -182,6 +184,8 @@ func (w *twin) stored(ctx context.Context) ([]string, error) {
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
 			'generation', t.generation is not null))::text from pgqueue.task t where t.namespace = $1::text
 		union all select 'lock ' || (to_jsonb(l) || jsonb_build_object('key', encode(uuid_send(l.key), 'hex')))::text from pgqueue.unique_lock l where l.namespace = $1::text
+		union all select 'place ' || e.task_id::text || ' ' || rank() over (partition by e.key order by e.number)::text
+			from pgqueue.sequence_entry e where e.namespace = $1::text and e.task_id is not null
 		union all select 'member ' || (to_jsonb(m) - 'joined_at')::text from pgqueue.group_member m where m.namespace = $1::text
 		union all select 'window ' || to_jsonb(w)::text from pgqueue.unique_window w where w.namespace = $1::text`, w.ns)
 	if err != nil {

@@ -38,7 +38,7 @@ func (i batchItem) MarshalJSON() ([]byte, error) {
 		members["unique"] = true
 	}
 	for name, text := range map[string]*string{"queue": i.Queue, "active_key": i.ActiveKey, "window_key": i.WindowKey, "on_duplicate": i.OnDuplicate,
-		"fairness_key": i.FairnessKey} {
+		"fairness_key": i.FairnessKey, "sequence_key": i.SequenceKey} {
 		if text != nil {
 			members[name] = *text
 		}

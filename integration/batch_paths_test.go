@@ -81,6 +81,7 @@ func (e *env) asArrays(items []batchItem) gen.EnqueueArraysParams {
 		ScheduledAts:  itemColumn(items, func(i batchItem) *time.Time { return i.ScheduledAt }),
 		OnDuplicates:  itemColumn(items, func(i batchItem) *string { return i.OnDuplicate }),
 		FairnessKeys:  itemColumn(items, func(i batchItem) *string { return i.FairnessKey }),
+		SequenceKeys:  itemColumn(items, func(i batchItem) *string { return i.SequenceKey }),
 		DelaysAtMost:  itemColumn(items, func(i batchItem) *time.Duration { return i.DelayAtMost }),
 		Uniques:       itemColumn(items, func(i batchItem) *bool { return map[bool]*bool{true: ptr(true)}[i.Unique] }),
 		Namespace:     &e.ns,

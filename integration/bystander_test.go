@@ -26,7 +26,7 @@ var bystanderCalls = map[string][]string{
 		`'{type}', '1'`, `'{type}', active_key => '{lock}'`, `'{type}', active_key => '{held}'`, `'{type}', active_key => '{lock}', wait => false`,
 		`'{type}', window_key => '{window}', window_length => '1 hour'`, `'{type}', window_key => '{window}', window_length => '1 hour', wait => false`,
 	},
-	"try_enqueue":        {`'{type}', active_key => '{lock}', resource_keys => '{r}'`},
+	"try_enqueue":        {`'{type}', active_key => '{lock}', resource_keys => '{r}'`, `'{type}', sequence_key => '{lock}'`},
 	"try_enqueue_unique": {`'{type}', active_key => '{lock}'`},
 	"enqueue_many": {
 		`'[{"task_name": "{type}"}, {"task_name": "{type}", "active_key": "{lock}"}, {"task_name": "{type}", "active_key": "{lock} 2"}]'`,
@@ -73,6 +73,7 @@ var bystanderCalls = map[string][]string{
 
 	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},
 	"count_waiting": {``}, "list_causes": {``}, "get_scope": {`'{type} run 1'`}, "group_graph": {`'{group}'`}, "run_now": {`array['{ready}']::uuid[], '1 minute'`},
+	"explain_sequence": {`'{ready}'`}, "list_halted_sequences": {``},
 	"set_fairness_weight": {`'{type}:*', 2`}, "list_fairness_keys": {``}, "list_fairness_weights": {``},
 	"guard": {`'{run 1}', 1`}, "wake_step": {``}, "explain_scope": {`'{type} run 1'`}, "list_scopes": {``},
 	"declare_scope": {`'{type} run 1', 2`, `'{type}:*', rate => 2, per => '1 second'`}, "close_scope": {`'{type} run 1', delay => '1 hour'`},

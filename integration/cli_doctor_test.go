@@ -12,12 +12,12 @@ func cliDoctor(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		s.created(t, "t", "--delay", "1h")
 		out := s.run(t, "", "doctor", "--thorough")
-		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n26 checks fine.\n"} {
+		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n27 checks fine.\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("doctor does not print %q:\n%s", want, out)
 			}
 		}
-		if out := s.run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n17 checks fine.\n") {
+		if out := s.run(t, "", "doctor", "--namespace", "default"); !strings.HasSuffix(out, "\n18 checks fine.\n") {
 			t.Errorf("doctor for one namespace prints:\n%s", out)
 		}
 	})
@@ -58,7 +58,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
-		"\n20 checks fine, 9 warnings, 5 critical.\n",
+		"\n21 checks fine, 9 warnings, 5 critical.\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("doctor does not print %q:\n%s", want, out)

@@ -29,6 +29,23 @@ var illnesses = map[string]illness{
 			clock.forward(t, 6*time.Minute)
 		},
 	},
+	"halted sequence": {
+		check: "sequences", severity: gen.SeverityWarning, words: "of type send became FAILED 0 seconds ago, and 1 task waits behind it.",
+		cause: func(t *testing.T, e *env, clock clock) {
+			clock.stop(t, noon)
+			e.fail(t, e.pool, e.wantDue(t, e.sequence(t, 2)[0])[0], gen.TaskStatusFailed)
+		},
+	},
+	"sequence without maintenance": {
+		check: "sequences", severity: gen.SeverityCritical, words: "is next in its sequence, but has not got its turn",
+		cause: func(t *testing.T, e *env, clock clock) {
+			ids := e.sequence(t, 2)
+			e.discard(t, e.pool, ids[1])
+			e.runInOrder(t, ids[0])
+			e.sequence(t, 1)
+			clock.forward(t, 3*time.Minute)
+		},
+	},
 	"no worker for the queue": {
 		check: "waiting_tasks", severity: gen.SeverityWarning, words: "No worker serves queue other: a task has been due for 0 seconds.", byHand: true,
 		cause: func(t *testing.T, e *env, clock clock) {

@@ -77,9 +77,9 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 		}
 		fine[f.CheckName] = 1
 	}
-	want := 14
+	want := 15
 	if p.Namespace == nil {
-		want = 22
+		want = 23
 	}
 	if p.Thorough != nil && *p.Thorough {
 		want++

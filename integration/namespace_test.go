@@ -28,6 +28,7 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.declare_task('refund', 'refunds', namespace => $1),
 			pgqueue.declare_task('order', on_failure => 'refund', on_failure_discarded => true, namespace => $1)`, ns)
 		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1) from pgqueue.enqueue('order', namespace => $1) r", ns)
+		exec(t, e.pool, "select pgqueue.enqueue('t', queue => 'ordered', sequence_key => 's', namespace => $1)", ns)
 		for range 9 { // enough for a row in resource_state
 			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)

@@ -51,29 +51,31 @@ func requestPaths(ctx context.Context, e *env) map[string]requestPath {
 
 // requestSamples has, for each field of Request, a request in which that field changes what is stored.
 var requestSamples = map[string]pgqueue.Request{
-	"TaskName":     {TaskName: "named"},
-	"Payload":      {Payload: json.RawMessage(`{"a": "<1.0>"}`)},
-	"Unique":       {Unique: true},
-	"ActiveKey":    {ActiveKey: "k"},
-	"WindowKey":    {WindowKey: "w", Window: time.Hour},
-	"Window":       {WindowKey: "w", Window: time.Second},
-	"Latest":       {ActiveKey: "k", Latest: true, Delay: time.Hour},
-	"DelayAtMost":  {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
-	"GroupID":      {GroupID: pgqueue.TaskID{1}}, // replaced by an open group
-	"Queue":        {Queue: "q"},
-	"Priority":     {Priority: ptr(5)},
-	"RunAfter":     {RunAfter: noon.Add(time.Hour + 999)},
-	"Delay":        {Delay: time.Hour},
-	"ScheduledAt":  {ScheduledAt: noon.Add(time.Hour + 999)},
-	"MaxAttempts":  {MaxAttempts: 3},
-	"Backoff":      {Backoff: time.Minute},
-	"MaxBackoff":   {MaxBackoff: time.Minute},
-	"Timeout":      {Timeout: time.Minute},
-	"Lease":        {Lease: time.Minute},
-	"ResourceKeys": {ResourceKeys: []string{"r"}},
-	"FairnessKey":  {FairnessKey: "tenant:1"},
-	"Metadata":     {Metadata: json.RawMessage(`{"m": 1}`)},
-	"NoWait":       {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
+	"TaskName":         {TaskName: "named"},
+	"Payload":          {Payload: json.RawMessage(`{"a": "<1.0>"}`)},
+	"Unique":           {Unique: true},
+	"ActiveKey":        {ActiveKey: "k"},
+	"WindowKey":        {WindowKey: "w", Window: time.Hour},
+	"Window":           {WindowKey: "w", Window: time.Second},
+	"Latest":           {ActiveKey: "k", Latest: true, Delay: time.Hour},
+	"DelayAtMost":      {ActiveKey: "k", Latest: true, Delay: time.Hour, DelayAtMost: time.Hour},
+	"GroupID":          {GroupID: pgqueue.TaskID{1}}, // replaced by an open group
+	"Queue":            {Queue: "q"},
+	"Priority":         {Priority: ptr(5)},
+	"RunAfter":         {RunAfter: noon.Add(time.Hour + 999)},
+	"Delay":            {Delay: time.Hour},
+	"ScheduledAt":      {ScheduledAt: noon.Add(time.Hour + 999)},
+	"MaxAttempts":      {MaxAttempts: 3},
+	"Backoff":          {Backoff: time.Minute},
+	"MaxBackoff":       {MaxBackoff: time.Minute},
+	"Timeout":          {Timeout: time.Minute},
+	"Lease":            {Lease: time.Minute},
+	"ResourceKeys":     {ResourceKeys: []string{"r"}},
+	"FairnessKey":      {FairnessKey: "tenant:1"},
+	"SequenceKey":      {SequenceKey: "s"},
+	"ContinueSequence": {SequenceKey: "s", ContinueSequence: true},
+	"Metadata":         {Metadata: json.RawMessage(`{"m": 1}`)},
+	"NoWait":           {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
 }
 
 // Every field of Request has the same effect through every entry point, or is rejected by name.
@@ -102,7 +104,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		members, err := client.GroupResults(t.Context(), r.GroupID)
 		return show(len(members)) + value[string](t, e.pool, `
-			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key) order by t.id)::text
+			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key, 'sequence', k.sequence_key) order by t.id)::text
 			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
 			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
 	}

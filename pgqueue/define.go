@@ -97,13 +97,17 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	if o.OnFailure != nil {
 		p.OnFailure, p.OnFailureDiscarded = new(o.OnFailure.declaration().TaskName), optional(o.OnFailureDiscarded)
 	}
+	if o.SequenceKey != nil || o.ContinueSequence {
+		p.ContinueSequence = &o.ContinueSequence
+	}
 	p.OnDuplicate = (&Request{Latest: o.Latest}).onDuplicate()
 	return p
 }
 
 // Register declares the types in the database: their defaults, and that their active and window keys are required, also of enqueues from
-// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys, fairness_key and max_payload_bytes, which only
-// pgqueue.declare_task can set. TaskOptions.ResourceKeys and FairnessKey are Go functions, so they apply only to enqueues through the Go type.
+// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys, fairness_key, sequence_key and
+// max_payload_bytes, which only pgqueue.declare_task can set. TaskOptions.ResourceKeys, FairnessKey and SequenceKey are Go functions, so they
+// apply only to enqueues through the Go type.
 // It also declares the type of each OnFailure. Without an OnFailure, it keeps the declared one; see [NoFailureTask].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {

@@ -39,7 +39,7 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 	}
 	o := &t.options
 	// Unexported fields may exist only for the key functions.
-	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil
+	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
 	if string(payload) == "{}" && (o.UniquePayload || !keysReadArgs) && onlyUnexported(args) {
 		return nil, invalidArgument("%T has only unexported fields, so its payload is always {}: export them or implement json.Marshaler", args)
 	}

@@ -71,7 +71,7 @@ type Error struct {
 	TaskID *TaskID
 	// HolderID is the pending task that holds the active key, for ErrCompositionConflict and, if known, ErrRace.
 	HolderID *TaskID
-	// Cause of ErrRace: key_taken, holder_changed, window_changed, lock_timeout or busy.
+	// Cause of ErrRace: key_taken, holder_changed, window_changed, sequence_changed, lock_timeout or busy.
 	// For ErrInvalidState, failure_task if a retry would make both a task and its failure task run.
 	Cause string
 

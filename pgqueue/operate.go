@@ -33,7 +33,8 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 	})
 }
 
-// Discard marks a READY, FAILED or LOST task DISCARDED. Errors: ErrUnknownTask, ErrInvalidState.
+// Discard marks a READY, FAILED or LOST task DISCARDED. Its sequence continues without it, so it also accepts a DISCARDED task that
+// halts one. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.Discard(ctx, db, gen.DiscardParams{TaskID: id, Namespace: &c.namespace})

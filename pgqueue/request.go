@@ -31,6 +31,11 @@ type Request struct {
 	DelayAtMost time.Duration
 	// GroupID is an open group that the new or existing task joins; see Client.OpenGroup.
 	GroupID TaskID
+	// SequenceKey, such as "customer:42", makes the tasks of a namespace that share it run one at a time, in the order in which
+	// their enqueues commit. It has the same limits as ActiveKey. A task that ends unsuccessfully halts its sequence until it is
+	// retried or discarded, unless it has ContinueSequence.
+	SequenceKey      string
+	ContinueSequence bool
 
 	// Queue defaults to "default".
 	Queue string
@@ -83,6 +88,9 @@ func (a *arguments) bind() {
 	bindValue(a, "timeout", &one.Timeout, &many.Timeouts, func(r *Request) *time.Duration { return optional(r.Timeout) })
 	bindValue(a, "lease", &one.Lease, &many.Leases, func(r *Request) *time.Duration { return optional(r.Lease) })
 	bindValue(a, "fairness_key", &one.FairnessKey, &many.FairnessKeys, func(r *Request) *string { return optional(r.FairnessKey) })
+	bindValue(a, "sequence_key", &one.SequenceKey, &many.SequenceKeys, func(r *Request) *string { return optional(r.SequenceKey) })
+	bindValue(a, "continue_sequence", &one.ContinueSequence, &many.ContinueSequences,
+		func(r *Request) *bool { return optional(r.ContinueSequence) })
 	bindValue(a, "unique", new(*bool), &many.Uniques, func(r *Request) *bool { return optional(r.Unique) })
 	bindJSON(a, "payload", &one.Payload, &many.Payloads, func(r *Request) json.RawMessage { return r.Payload })
 	bindJSON(a, "metadata", &one.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
@@ -106,7 +114,7 @@ func (r Request) Check() error {
 		return r.err
 	}
 	for _, t := range []struct{ what, text string }{
-		{"active_key", r.ActiveKey}, {"window_key", r.WindowKey}, {"fairness_key", r.FairnessKey},
+		{"active_key", r.ActiveKey}, {"window_key", r.WindowKey}, {"fairness_key", r.FairnessKey}, {"sequence_key", r.SequenceKey},
 	} {
 		if !utf8.ValidString(t.text) {
 			return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: %s is not valid UTF-8: %q", t.what, t.text), err: ErrInvalidKey}
@@ -212,6 +220,13 @@ type TaskOptions[T any] struct {
 	OnFailure Definition
 	// OnFailureDiscarded also enqueues OnFailure for a task that is cancelled or discarded, unless it is superseded.
 	OnFailureDiscarded bool
+
+	// SequenceKey returns the key, such as "customer:42", whose tasks run one at a time and in order. It must not be empty. See
+	// Request.SequenceKey.
+	SequenceKey func(args T) string
+	// ContinueSequence lets a sequence continue after a task has ended unsuccessfully. By default it halts until an operator retries
+	// or discards that task. It requires SequenceKey.
+	ContinueSequence bool
 }
 
 // conflict describes the first conflict between the options, if any.
@@ -223,6 +238,8 @@ func (o *TaskOptions[T]) conflict() string {
 		return "UniqueRequest and a positive Window must be set together"
 	case o.Latest && !o.UniquePayload && o.UniqueWhileActive == nil:
 		return "Latest needs UniqueWhileActive"
+	case o.ContinueSequence && o.SequenceKey == nil:
+		return "ContinueSequence needs SequenceKey"
 	case o.DelayAtMost != 0 && (!o.Latest || o.Delay <= 0 || o.Delay > o.DelayAtMost):
 		return "DelayAtMost needs Latest and a positive Delay that does not exceed it"
 	}
@@ -240,7 +257,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	*r = Request{
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
-		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost,
+		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost, ContinueSequence: o.ContinueSequence,
 	}
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
@@ -254,6 +271,12 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 			return
 		}
 		r.Window = o.Window
+	}
+	if o.SequenceKey != nil {
+		if r.SequenceKey = o.SequenceKey(args); r.SequenceKey == "" {
+			*r = Request{err: emptyKey(t.name, "sequence_key")}
+			return
+		}
 	}
 	if o.ResourceKeys != nil {
 		r.ResourceKeys = o.ResourceKeys(args)

@@ -64,6 +64,7 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.enqueue_unique('send', '{"to": "a"}', active_key => 'a', window_key => 'w', window_length => '1 day');
 		select pgqueue.set_fairness_weight('tenant:*', 2);
 		select pgqueue.enqueue('fails', fairness_key => 'tenant:1');
+		select pgqueue.enqueue('ordered', queue => 'billing', sequence_key => 's');
 		select pgqueue.declare_scope('api:*', rate => 10, per => '1 second');
 		select pgqueue.enqueue('call', resource_keys => '{api:acme}');
 		with opened as materialized (select pgqueue.open_lease('worker 1') as id),

@@ -82,7 +82,10 @@ func newDiscardCommand(a *app) *cobra.Command {
 	takes := []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
 	return a.operation("Discard READY, FAILED or LOST tasks",
 		`Marks each task DISCARDED. Discarding a READY task releases its active key. To
-stop a RUNNING task, use pgqueue cancel.`,
+stop a RUNNING task, use pgqueue cancel.
+
+A sequence continues without a discarded task. To continue one that a DISCARDED
+task halts, pass that task's ID.`,
 		operation{name: "discard", ends: true, takes: takes, unasked: takes, do: func(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (operated, error) {
 			return operated{ID: id, Done: "DISCARDED", Status: pgqueue.Discarded}, c.Discard(ctx, id)
 		}})

@@ -47,6 +47,8 @@ var members = []member{
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
 	{"priority", kindInt, func(r *pgqueue.Request) any { return &r.Priority }, "", "-100 to 100, higher first (default 0)"},
 	{"fairness_key", kindKey, func(r *pgqueue.Request) any { return &r.FairnessKey }, "it is empty, a key is 1 to 512 bytes", "take turns with the other keys of the queue, such as tenant:42"},
+	{"sequence_key", kindKey, func(r *pgqueue.Request) any { return &r.SequenceKey }, "it is empty, a key is 1 to 512 bytes", "run after the earlier tasks with this key, such as customer:42"},
+	{"continue_sequence", kindBool, func(r *pgqueue.Request) any { return &r.ContinueSequence }, "", "do not halt the sequence if this task ends unsuccessfully"},
 	{"delay", kindSpan, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
 	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
 	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},

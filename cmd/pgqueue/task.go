@@ -118,8 +118,21 @@ type taskOut struct {
 	FailureTaskStatus *pgqueue.TaskStatus `json:"failure_task_status"`
 	FailedTaskID      *pgqueue.TaskID     `json:"failed_task_id"`
 	FailedTaskRetried bool                `json:"failed_task_retried"`
+	// Sequence is null for a task without a sequence key.
+	Sequence *sequenceOut `json:"sequence"`
 
 	childrenByStep []children.Step
+}
+
+type sequenceOut struct {
+	SequenceKey      string             `json:"sequence_key"`
+	ContinueSequence bool               `json:"continue_sequence"`
+	TasksAhead       *int64             `json:"tasks_ahead"`
+	TasksBehind      *int64             `json:"tasks_behind"`
+	FirstTaskID      *pgqueue.TaskID    `json:"first_task_id"`
+	FirstStatus      pgqueue.TaskStatus `json:"first_status,omitempty"`
+	Halted           bool               `json:"halted"`
+	Halts            bool               `json:"halts"`
 }
 
 type attemptOut struct {
@@ -194,6 +207,11 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, given(l.FailureTaskStatus)
 		out.FailedTaskID, out.FailedTaskRetried = l.FailedTaskID, l.Outdated
 	}
+	sequence, err := c.ExplainSequence(ctx, id)
+	if err != nil {
+		return err
+	}
+	out.Sequence = (*sequenceOut)(sequence)
 	if a.json {
 		return a.printJSON(out)
 	}

@@ -82,6 +82,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.FairnessKey != nil {
 		line("fairness key", "%s", *t.FairnessKey)
 	}
+	a.printSequence(t.Sequence)
 	if t.ActiveKey != nil {
 		line("active key", "%s, %s", *t.ActiveKey, holder(t))
 	}
@@ -114,6 +115,18 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
 	}
+}
+
+func (a *app) printSequence(s *sequenceOut) {
+	if s == nil {
+		return
+	}
+	place, ahead := waits.Place((*pgqueue.SequenceExplanation)(s))
+	if ahead {
+		place += " " + s.FirstTaskID.String() + "."
+	}
+	a.fact("sequence key", "%s", s.SequenceKey)
+	a.sentences("sequence", place)
 }
 
 // holder tells who has the active key of a task now.

@@ -2,7 +2,7 @@
 --
 -- 1. _batch_duplicates gives their receipts to the requests that write nothing.
 -- 2. _take_batch_keys locks the keys that the others may write, in the lock order. This is the only step that waits for keys.
--- 3. _create_tasks inserts the tasks of those that got their keys.
+-- 3. _create_tasks inserts the tasks of those that got their keys, at the ends of their sequences.
 -- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
 --    _batch_rest enqueues the others in order.
 --
@@ -24,6 +24,8 @@ declare
 	v_ids uuid[];
 	v_lock_keys uuid[];
 	v_windows uuid[];
+	v_sequenced boolean;
+	v_reasons text[];
 	v_refusals pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
 	v_grouped boolean;
@@ -43,9 +45,14 @@ begin
 	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
 		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
-		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end, bool_or(i.grouped)
-	into v_ids, v_lock_keys, v_windows, v_refusals, v_grouped
-	from (select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal, (u.r).grouped from (select unnest(p_requests)) u (r) offset 0) i;
+		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end, bool_or(i.grouped),
+		count(i.sequence_key) > 0
+	into v_ids, v_lock_keys, v_windows, v_refusals, v_grouped, v_sequenced
+	from (
+		select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key
+		from (select unnest(p_requests)) u (r)
+		offset 0
+	) i;
 	if v_refusals is not null and v_windows is null and not p_continue then -- no earlier request can conflict
 		perform pgqueue._raise_item(v_refusals);
 	elsif v_snapshot then
@@ -56,7 +63,8 @@ begin
 	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key exists, or if
 	-- it has to wait: a duplicate must not wait for the transaction that is completing its holder. Citus would run it as COPY, which hides
 	-- the error's code.
-	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and current_setting('citus.version', true) is null;
+	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and not v_sequenced
+		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
 		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between v_lock_keys[1] and v_lock_keys[1]
 		order by l.key desc limit 1;
@@ -74,7 +82,8 @@ begin
 			else
 				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals);
 				select k.creates, k.busy into v_creates, v_busy
-				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy) k;
+				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy,
+					v_sequenced) k;
 				if v_snapshot then
 					v_receipts := v_refusals;
 				elsif v_grouped then -- existing tasks that join a group must outlive this transaction
@@ -91,7 +100,11 @@ begin
 			-- Until now other tasks may have had the keys, and the new ones must be dated after them.
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
-				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now);
+				if v_sequenced then
+					v_reasons := pgqueue._append_to_sequences(p_namespace, array(
+						select case when i.creates then (i.r).sequence_key end from (select unnest(p_requests), unnest(v_creates)) i (r, creates)), v_ids);
+				end if;
+				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now, v_reasons);
 			end if;
 			exit;
 		exception when sqlstate 'PQP01' then

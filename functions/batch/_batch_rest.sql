@@ -18,7 +18,7 @@ begin
 		where pgqueue._unfinished(i.window_hash, i.receipt))
 	loop
 		r := p_requests[v_n];
-		if p_busy && array[r.window_hash, r.lock_key] then
+		if p_busy && array[r.window_hash, r.lock_key, pgqueue._sequence_id(r.sequence_key)] then
 			v_receipt := pgqueue._race('busy', r.task_name, r.active_key, p_error);
 		elsif (p_receipts[v_n]).ordinal is not null then
 			-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.

@@ -1,9 +1,9 @@
--- Locks the keys that the unfinished requests may write, window keys first. A key goes to the first request that has it.
+-- Locks the keys that the unfinished requests may write, in the lock order. A key goes to the first request that has it.
 -- creates: for each request, whether it got all its keys and so creates a task; none does without p_create.
--- busy: the keys that p_skip_busy made it leave out.
+-- busy: the keys that p_skip_busy made it leave out. p_sequenced: some requests have a sequence key.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
-	p_create boolean, p_skip_busy boolean, out creates boolean[], out busy uuid[])
+	p_create boolean, p_skip_busy boolean, p_sequenced boolean, out creates boolean[], out busy uuid[])
 returns record
 language plpgsql
 volatile
@@ -14,6 +14,7 @@ declare
 	v_begun timestamptz;
 	v_with_window uuid[];
 	v_with_key uuid[];
+	v_in_order boolean[];
 	v_spare_windows uuid[];
 	v_spare_keys uuid[];
 begin
@@ -26,20 +27,24 @@ begin
 		return;
 	elsif p_skip_busy then
 		select w.taken, w.busy into v_with_window, busy
-		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_windows, v_wants_window, true) w;
+		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_windows, v_wants_window, 'window') w;
 		select k.taken, array_cat(_take_batch_keys.busy, k.busy) into v_with_key, busy
-		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_lock_keys, v_wants_key, false) k;
+		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_lock_keys, v_wants_key, 'active') k;
 	else
 		v_with_window := case when p_windows is not null then pgqueue._take_windows(p_namespace, p_requests, p_ids, v_wants_window) end;
 		v_with_key := pgqueue._take_keys(p_namespace, p_ids, p_lock_keys, v_wants_key);
+	end if;
+	if p_sequenced then
+		select s.in_order, array_cat(_take_batch_keys.busy, s.busy) into v_in_order, busy
+		from pgqueue._take_batch_sequences(p_namespace, p_requests, p_ids, v_wants_key, v_with_window, v_with_key, p_skip_busy) s;
 	end if;
 	select array_agg(c.creates), array_agg(i.window_hash) filter (where i.got_window and not c.creates),
 		array_agg(i.lock_key) filter (where i.got_key and not c.creates)
 	into creates, v_spare_windows, v_spare_keys
 	from (
-		select u.wanted, u.window_hash, u.lock_key, u.id in (select unnest(v_with_window)) as got_window,
+		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key, u.id in (select unnest(v_with_window)) as got_window,
 			u.id in (select unnest(v_with_key)) as got_key
-		from unnest(p_ids, p_windows, p_lock_keys, v_wants_key) u (id, window_hash, lock_key, wanted)
+		from unnest(p_ids, p_windows, p_lock_keys, v_wants_key, v_in_order) u (id, window_hash, lock_key, wanted, in_order)
 		offset 0
 	) i
 	cross join lateral (

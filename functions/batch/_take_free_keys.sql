@@ -1,8 +1,8 @@
--- Takes the wanted window keys or active keys of a batch one at a time, in the lock order, and skips those that lock_timeout stops it from
--- getting. Returns the IDs that got their key, and the keys that are busy. Even such a short wait must keep the order: a transaction that
--- waits for this one would be told of a deadlock if it checked for one at that moment.
+-- Takes the wanted keys of one kind (window, active or sequence) one at a time, in the lock order, and skips those that lock_timeout stops
+-- it from getting. Returns the first ID of each key that it got, and the keys that are busy. Even such a short wait must keep the order: a
+-- transaction that waits for this one would be told of a deadlock if it checked for one at that moment.
 create or replace function pgqueue._take_free_keys(
-	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_are_windows boolean,
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	out taken uuid[], out busy uuid[])
 returns record
 language plpgsql
@@ -20,8 +20,11 @@ begin
 		order by i.key, i.n
 	loop
 		begin
-			if p_are_windows then
+			if p_kind = 'window' then
 				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_n]], array[p_ids[v_n]], '{true}'))[1];
+			elsif p_kind = 'sequence' then
+				perform pgqueue._lock_sequences(p_namespace, array[p_keys[v_n]]);
+				v_id := p_ids[v_n];
 			else
 				v_id := (pgqueue._take_keys(p_namespace, array[p_ids[v_n]], array[p_keys[v_n]], null))[1];
 			end if;

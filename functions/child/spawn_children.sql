@@ -73,6 +73,7 @@ begin
 			raise exception using errcode = '22023',
 				message = format('item %s has a key of its parent, which cannot be its own child', v_own);
 		end if;
+		perform pgqueue._raise(e) from pgqueue._cannot_await(v_namespace, spawn_children.task_id, v_receipts) e where e.error_code is not null;
 		select jsonb_agg(r.task_id order by r.ordinal) into v_ids from unnest(v_receipts) r;
 		update pgqueue.step s
 		set result = v_ids
@@ -90,4 +91,4 @@ comment on function pgqueue.spawn_children is
 'Enqueues the children of a running task exactly once, as a named step; see await_children and list_children. Returns one receipt per item. If the step exists, it enqueues nothing and returns the first call''s task IDs as REUSED, without further details.
 Keys apply as in enqueue_many, so an existing task can become a child, and several parents can share one. If an item is rejected, nothing is stored. The caller needs both grant_worker and grant_producer. It fences its transaction as guard does.
 task_id, lease_number: from claim. name: as for save_step. items: 0 to 10000 items of enqueue_many, without after. wait: see enqueue. namespace: default ''default''.
-Errors: those of enqueue_many; PQ011 the task is no longer running under this lease number, 22023 bad argument, a limit is exceeded or a key returns the task itself, 42501 the caller may not enqueue.';
+Errors: those of enqueue_many; PQ011 the task is no longer running under this lease number, 22023 bad argument, a limit is exceeded, a key returns the task itself or a child would come after it in its sequence, 42501 the caller may not enqueue.';

@@ -10,6 +10,7 @@ declare
 	-- More ranges than this would cost a claim more than they save.
 	v_most constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
 	v_oldest bigint := p.version;
+	v_costly boolean;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
 		return; -- its snapshot can be much older than p_now
@@ -18,8 +19,16 @@ begin
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + interval '2 ms' * p.scan_cost;
 		end if;
+	elsif cardinality(p.ranges) * 20 > p.scan_cost then
+		-- A task that arrives with an old due time, as those of sequences do, costs about 20 entries. Unless a snapshot makes the scan grow,
+		-- many of them are cheaper to find without a position.
+		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * 20 > p.scan_cost
+			and not pgqueue._snapshot_before(p.scan_xid);
 	end if;
-	if p.ranges is not null and p.expires_at > p_now then
+	if v_costly then
+		p.ranges := null;
+		p.expires_at := p_now + interval '2 ms' * p.scan_cost;
+	elsif p.ranges is not null and p.expires_at > p_now then
 		-- Each range moves up to its first due task. A locked or suspect task that is still at the start is split off as a single.
 		p.ranges := array(
 			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range

@@ -12,6 +12,7 @@ values
 	('resource_keys', 'NAMESPACE', 'No resource key has blocked tasks for long.'),
 	('schedules', 'NAMESPACE', 'No schedule is late.'),
 	('groups', 'NAMESPACE', 'No group has been open for a day.'),
+	('sequences', 'NAMESPACE', 'No sequence is halted.'),
 	('stuck_handlers', 'NAMESPACE', 'No handler is known to be stuck.'),
 	('stuck_tasks', 'NAMESPACE', 'No task waits for something that cannot happen.'),
 	('poison_tasks', 'NAMESPACE', 'No task repeatedly crashes its worker.'),

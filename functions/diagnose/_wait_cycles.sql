@@ -1,5 +1,7 @@
 -- The tasks that wait for themselves through others: the strongly connected components of the graph of waiting tasks, by the path-based algorithm, in
 -- linear time. p_limit bounds the tasks and dependencies that it reads; null reads all.
+-- A sequence alone has no cycle. So of the tasks that wait only for their turn, the graph has those that another task waits for, and each
+-- task has an edge to the previous one of its sequence in the graph.
 create or replace function pgqueue._wait_cycles(p_namespace text, p_limit integer)
 returns table (task_id uuid, details text)
 language plpgsql
@@ -8,6 +10,8 @@ as $$
 declare
 	v_ids uuid[];
 	v_predecessors uuid[];
+	v_sources uuid[];
+	v_targets uuid[];
 	v_numbers jsonb; -- of each id in v_ids
 	v_from integer[];
 	v_to integer[];
@@ -21,13 +25,12 @@ declare
 	v_open integer := 0;
 	n integer;
 begin
-	select array_agg(d.id), array_agg(pgqueue._waited_task(d.waits[1])), jsonb_object_agg(d.id, d.ordinality), array_agg(0), array_agg(0)
-	into v_ids, v_predecessors, v_numbers, v_next, v_place
-	from pgqueue._dependent_tasks(p_namespace, p_limit) with ordinality d;
-	select array_agg(e.source order by e.source), array_agg((v_numbers -> e.target::text)::integer order by e.source) into v_from, v_to
+	select array_agg(d.id), array_agg(pgqueue._waited_task(d.waits[1])) into v_ids, v_predecessors
+	from pgqueue._dependent_tasks(p_namespace, p_limit) d;
+	select array_agg(a.source), array_agg(a.target) into v_sources, v_targets
 	from (
-		select i.number::integer as source, m.task_id as target
-		from unnest(v_ids, v_predecessors) with ordinality i (id, predecessor, number)
+		select i.id as source, m.task_id as target
+		from unnest(v_ids, v_predecessors) i (id, predecessor)
 		cross join lateral (
 			(select o.task_id from pgqueue.group_member o
 			where o.namespace = p_namespace and o.state in ('PENDING', 'UNTRACKED') and o.group_id = i.id
@@ -36,7 +39,28 @@ begin
 			select i.predecessor
 		) m
 		limit 10 * p_limit
-	) e
+	) a;
+	perform from pgqueue.sequence_lock l where l.namespace = p_namespace order by l.key limit 1;
+	if found then
+		v_ids := v_ids || array(
+			select distinct t.id
+			from unnest(v_targets) i (id)
+			cross join lateral (
+				select o.id, o.status, o.waits_for from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1
+			) t
+			where t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'sequence')
+			order by t.id);
+		select v_sources || array_agg(a.id), v_targets || array_agg(a.previous) into v_sources, v_targets
+		from (
+			select i.id, lag(i.id) over (partition by e.key order by e.number) as previous
+			from unnest(v_ids) i (id)
+			cross join lateral {{ template "entry of" "i.id" }} e
+		) a;
+	end if;
+	select jsonb_object_agg(i.id, i.number), array_agg(0), array_agg(0) into v_numbers, v_next, v_place
+	from unnest(v_ids) with ordinality i (id, number);
+	select array_agg(e.source order by e.source), array_agg((v_numbers -> e.target::text)::integer order by e.source) into v_from, v_to
+	from (select (v_numbers -> a.source::text)::integer as source, a.target from unnest(v_sources, v_targets) a (source, target)) e
 	where v_numbers ? e.target::text;
 	for v_edge in reverse coalesce(cardinality(v_from), 0) .. 1 loop
 		v_next[v_from[v_edge]] := v_edge;

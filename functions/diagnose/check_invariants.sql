@@ -141,6 +141,7 @@ begin
 			format('the count of %s tasks of type %s in queue %s is off by %s; after manual changes, call recount_tasks',
 				m.status, m.name, m.queue, -m.missing)
 		from pgqueue._miscounted(v_namespace) m;
+		return query select s.* from pgqueue._sequence_violations(v_namespace) s;
 	end loop;
 end
 $$;

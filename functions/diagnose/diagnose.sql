@@ -36,6 +36,7 @@ begin
 			|| array(select f from pgqueue._diagnose_scopes(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_schedules(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_groups(v_namespace, v_now) f)
+			|| array(select f from pgqueue._diagnose_sequences(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_stuck(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_crashes(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_failures(v_namespace, v_now) f)

@@ -1,5 +1,5 @@
--- Enqueues one request: resolves it, takes its window key and then its active key, and inserts the task. If a key leads to an existing
--- task, that task is returned instead. A refusal is returned, not raised.
+-- Enqueues one request: resolves it, takes its window key, its active key and its sequence, and inserts the task. If a key leads to an
+-- existing task, that task is returned instead. A refusal is returned, not raised.
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
 -- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded, and with p_snapshot if reads may be out of date.
@@ -82,24 +82,34 @@ begin
 			perform pgqueue._restamp(p_namespace, r, v_id, v_now);
 		end if;
 	end if;
-	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, v_follows) > 0 then
+	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, v_follows, r.sequence_key) > 0 then
+		if r.sequence_key is not null then
+			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
+			if pgqueue._now() - v_now >= interval '1 millisecond' then -- it may have waited for another producer
+				v_now := pgqueue._now();
+				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
+				perform pgqueue._restamp(p_namespace, r, v_id, v_now);
+			end if;
+			v_waits := pgqueue._append_to_sequences(p_namespace, array[r.sequence_key], array[v_id]);
+			v_waits_for := v_waits[1];
+		end if;
 		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
 		r.run_after := coalesce(r.run_after, r.batch_time);
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if r.awaits is not null or v_follows is not null then
-			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits)]);
+			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);
 			v_waits_for := v_waits[1];
 			v_also_waits_for := nullif(v_waits[2:], '{}');
 		end if;
 	end if;
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
 		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane,
-			requeued_at)
+		sequence_key, requeued_at)
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
-		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)),
+		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key,
 		-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
 		case when r.task_id is not null then v_now end);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),

@@ -49,6 +49,7 @@ begin
 					case
 						when v_context like '%._take_window(%' then 'window_changed'
 						when v_context like '%._take_over(%' then 'holder_changed'
+						when v_context similar to '%._(lock|append_to)_sequences\(%' then 'sequence_changed'
 						else 'key_taken'
 					end, p_request.task_name, p_request.active_key, sqlerrm);
 		end;

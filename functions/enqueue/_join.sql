@@ -9,13 +9,28 @@ declare
 	r alias for p_request;
 	v_group uuid := r.group_id;
 	v_receipt pgqueue.receipt := pgqueue._not_open(p_namespace, v_group);
+	v_refusal pgqueue.receipt;
 begin
-	if v_receipt.error_code is null then
-		r.group_id := null;
-		r.grouped := true;
-		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_snapshot);
-		perform pgqueue._add_members(p_namespace, v_group, array[v_receipt]);
+	if v_receipt.error_code is not null then
+		return v_receipt;
 	end if;
+	r.group_id := null;
+	r.grouped := true;
+	perform from pgqueue._find_entry(p_namespace, v_group);
+	if not found then
+		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_snapshot);
+	else
+		begin -- only the enqueue shows which task joins, so it is rolled back if that one cannot
+			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_snapshot);
+			v_refusal := pgqueue._cannot_await(p_namespace, v_group, array[v_receipt]);
+			if v_refusal.error_code is not null then
+				raise sqlstate 'PQP02';
+			end if;
+		exception when sqlstate 'PQP02' then
+			return v_refusal;
+		end;
+	end if;
+	perform pgqueue._add_members(p_namespace, v_group, array[v_receipt]);
 	return v_receipt;
 end
 $$;

@@ -69,7 +69,8 @@ begin
 		woken := array(
 			select q
 			from unnest(v_end.ended) e
-			cross join lateral pgqueue._ended(p_namespace, array[row(e.task_id, e.lock_key, e.resource_keys, null)::pgqueue._ended_task]) q);
+			cross join lateral pgqueue._ended(p_namespace,
+				array[row(e.task_id, e.lock_key, e.resource_keys, null, e.sequence_status)::pgqueue._ended_task]) q);
 		changed := true;
 	end if;
 	verdict := 'DONE';

@@ -9,7 +9,8 @@ create or replace function pgqueue.fingerprint(
 	window_key text default null,
 	resource_keys text[] default null,
 	metadata jsonb default null,
-	fairness_key text default null)
+	fairness_key text default null,
+	sequence_key text default null)
 returns bytea
 language plpgsql
 stable
@@ -22,9 +23,10 @@ begin
 	return pgqueue._fingerprint(jsonb_populate_record(null::pgqueue._request, jsonb_build_object(
 		'task_name', fingerprint.task_name, 'payload', fingerprint.payload, 'queue', fingerprint.queue, 'priority', fingerprint.priority,
 		'run_after', fingerprint.run_after, 'delay', fingerprint.delay, 'active_key', fingerprint.active_key, 'window_key', fingerprint.window_key,
-		'resource_keys', fingerprint.resource_keys, 'metadata', fingerprint.metadata, 'fairness_key', fingerprint.fairness_key)));
+		'resource_keys', fingerprint.resource_keys, 'metadata', fingerprint.metadata, 'fairness_key', fingerprint.fairness_key,
+		'sequence_key', fingerprint.sequence_key)));
 end
 $$;
 comment on function pgqueue.fingerprint is
-'Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority, requested start, active key, window key, resource keys, payload, metadata and, if there is one, the fairness key. Enqueues with the same window key and different fingerprints conflict (PQ001).
-The queue defaults to ''default'' and the priority to 0; a declared type''s defaults are not applied. The hash excludes the policy (max_attempts, backoff, timeout, lease), the window length and the metadata fields traceparent and tracestate. Empty metadata counts as none.';
+'Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority, requested start, active key, window key, resource keys, payload, metadata and, if they are set, the fairness key and the sequence key. Enqueues with the same window key and different fingerprints conflict (PQ001).
+The queue defaults to ''default'' and the priority to 0; a declared type''s defaults are not applied. The hash excludes the policy (max_attempts, backoff, timeout, lease, continue_sequence), the window length and the metadata fields traceparent and tracestate. Empty metadata counts as none.';

@@ -1,4 +1,5 @@
 -- Deletes archived tasks that the caller has locked, and returns their IDs. Members of a pending group are set aside instead, see task.kept_for.
+-- So is a task that halts a sequence, under its own ID. A retry or discard reopens it, which ends that.
 create or replace function pgqueue._delete_archived(p_namespace text, p_places tid[])
 returns uuid[]
 language plpgsql
@@ -31,6 +32,13 @@ begin
 		)
 		update pgqueue.task_history t set kept_for = n.id from needed n where t.namespace = p_namespace and t.ctid = n.place;
 	end if;
+	update pgqueue.task_history t
+	set kept_for = t.id
+	where t.namespace = p_namespace and t.ctid = any (array(
+		select h.ctid
+		from pgqueue.task_history h
+		where h.namespace = p_namespace and h.ctid = any (p_places) and h.sequence_key is not null
+			and (select e.halts from {{ template "entry of" "h.id" }} e)));
 	-- Updated rows have left their places. Results can be large, so only those that a group needs are collected.
 	with gone as (
 		delete from pgqueue.task_history t

@@ -31,6 +31,7 @@ begin
 				order by r.task_name desc
 				limit 1
 			), case when t.status = 'SUCCESSFUL' then v_usual else v_failed_usual end)
+		and (t.sequence_key is null or (select e.halts from {{ template "entry of" "t.id" }} e) is not true)
 		-- What waits for it may want its result.
 		and (
 			select true

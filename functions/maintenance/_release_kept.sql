@@ -26,6 +26,7 @@ begin
 		cross join lateral (
 			select t.ctid as place from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for between f.id and f.id
+				and t.id <> f.id -- it halts a sequence, see _delete_archived
 			order by t.kept_for for no key update skip locked
 		) k
 		offset v_skipped

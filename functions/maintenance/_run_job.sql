@@ -51,6 +51,8 @@ begin
 		end loop;
 	elsif p_job = 'delete steps' then -- items: IDs of deleted tasks
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
+	elsif p_job = 'check sequences' then -- items: places in sequence_entry
+		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
 	elsif p_job in ('wake', 'wake from floors') then -- items: resource keys
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)
 		into v_free, v_places, opens_at

@@ -1,5 +1,5 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: groups or signals have more work. more_keys: it stopped before the last resource key.
+-- pause: the time until the next step. woken: the queues to notify. unfinished: groups, signals or sequences have more work. more_keys: it stopped before the last resource key.
 --
 -- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
 -- time (the chore 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
@@ -18,6 +18,7 @@ declare
 	v_followers_freed boolean;
 	v_groups record;
 	v_steps record;
+	v_sequences record;
 	v_keys text[];
 	v_freed record;
 begin
@@ -35,6 +36,10 @@ begin
 	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
 	woken := woken || v_groups.woken || v_steps.woken;
 	unfinished := v_groups.unfinished or v_steps.unfinished;
+	-- After the others, because they can end tasks.
+	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
+	woken := woken || v_sequences.woken;
+	unfinished := unfinished or v_sequences.unfinished;
 	if v_searching then
 		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
 		v_chore.position := v_keys[1000];
@@ -52,6 +57,7 @@ begin
 	end if;
 	-- Where it found work, calls are racing and may miss each other again.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
+		when v_sequences.woken is not null then interval '0.1 seconds'
 		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c

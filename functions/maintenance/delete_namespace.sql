@@ -36,6 +36,7 @@ begin
 	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;
+	delete from pgqueue.sequence_lock l where l.namespace = v_namespace;
 	delete from pgqueue.lease l where l.namespace = v_namespace and (l.expires_at > v_now) is not true;
 	-- Two passes, because the first misses a task that concurrently moves to the other partition.
 	for v_pass in 1 .. 2 loop
@@ -43,6 +44,7 @@ begin
 		get diagnostics v_deleted = row_count;
 		v_tasks := v_tasks + v_deleted;
 	end loop;
+	delete from pgqueue.sequence_entry e where e.namespace = v_namespace;
 	delete from pgqueue.group_member m where m.namespace = v_namespace;
 	delete from pgqueue.group_check c where c.namespace = v_namespace;
 	delete from pgqueue.step s where s.namespace = v_namespace;

@@ -78,7 +78,8 @@ begin
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.place
 		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
-		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null) as ended
+		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
+			t.sequence_key) as ended
 	)
 	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null),
 		(select array_agg(i.tally order by i.ordinal) from item i where (i.tally).status is not null),

@@ -10,13 +10,18 @@ strict
 as $$
 declare
 	v_held bigint;
-	v_limited bigint;
+	v_limited bigint; -- with resource keys or a sequence key
 	v_freed bigint := bigint '0';
 	v_members uuid[];
 	v_keys uuid[];
 	v_holders uuid[];
+	v_resource_keys text[];
+	v_sequenced boolean;
 begin
-	select count(e.lock_key), count(e.resource_keys), array_agg(e.task_id) filter (where e.grouped) into v_held, v_limited, v_members from unnest(p_tasks) e;
+	select count(e.lock_key), count(*) filter (where e.resource_keys is not null or e.sequence_status is not null),
+		array_agg(e.task_id) filter (where e.grouped)
+	into v_held, v_limited, v_members
+	from unnest(p_tasks) e;
 	if v_held > 0 then
 		-- Delete the rows of the active keys that still name these tasks. No promise depends on it, because a key whose task is settled counts as free.
 		-- So a row that somebody else has locked is skipped, and left to the next enqueue or release_stale().
@@ -69,7 +74,15 @@ begin
 		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e where e.lock_key is not null)));
 	end if;
 	if v_limited > 0 then
-		return query select pgqueue._wake(p_namespace, array(select k from unnest(p_tasks) e cross join lateral unnest(e.resource_keys) k));
+		select array_agg(k) filter (where k is not null), count(e.sequence_status) > 0 into v_resource_keys, v_sequenced
+		from unnest(p_tasks) e
+		left join lateral unnest(e.resource_keys) k on true;
+		if v_resource_keys is not null then
+			return query select pgqueue._wake(p_namespace, v_resource_keys);
+		end if;
+		if v_sequenced then
+			return query select unnest(pgqueue._leave_sequences(p_namespace, p_tasks));
+		end if;
 	end if;
 	if v_members is not null then
 		return query select unnest(a.woken) from pgqueue._advance_groups(p_namespace, v_members, null, 'OUTCOME', 200 + 2 * cardinality(v_members)) a;

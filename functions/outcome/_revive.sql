@@ -12,13 +12,14 @@ as $$
 declare
 	v_now timestamptz := pgqueue._now();
 	v_lock uuid;
+	v_sequence_key text;
 	v_waits text[];
 	v_member text;
 	v_predecessor uuid;
 	v_due timestamptz;
 	v_retried pgqueue.retried;
 begin
-	select t.lock_key into v_lock
+	select t.lock_key, t.sequence_key into v_lock, v_sequence_key
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
@@ -26,6 +27,9 @@ begin
 	elsif v_lock is not null then
 		v_retried.key_holder_id := pgqueue._reclaim_key(p_namespace, v_lock, p_task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
+	end if;
+	if v_sequence_key is not null then
+		perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(v_sequence_key)]);
 	end if;
 	if not pgqueue._reopen(p_namespace, p_task_id, '{FAILED,LOST,DISCARDED}') then
 		return null;
@@ -59,6 +63,9 @@ begin
 		if not found then
 			v_waits := array_remove(v_waits, pgqueue._task_wait(v_predecessor));
 		end if;
+	end if;
+	if v_sequence_key is not null then
+		v_waits := pgqueue._rejoin_sequence(p_namespace, p_task_id, v_sequence_key, v_waits);
 	end if;
 	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,

@@ -14,10 +14,7 @@ begin
 	if r.fairness_key is null and y.fairness_key is not null then
 		v_keys := pgqueue._template_keys(y.fairness_key, r.payload);
 		if (cardinality(v_keys) = 1 and v_keys[1] <> '') is not true then
-			r.refusal := pgqueue._refusal('PQ005',
-				format('key_selector_failed: fairness_key %s of task %s must select one string, number or boolean, and not be empty',
-					to_jsonb(y.fairness_key), to_jsonb(r.task_name)),
-				jsonb_build_object('what', 'fairness_key', 'selector', y.fairness_key));
+			r.refusal := pgqueue._template_failure('fairness_key', y.fairness_key, r.task_name);
 			return r;
 		end if;
 		r.fairness_key := v_keys[1];

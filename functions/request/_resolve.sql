@@ -41,7 +41,8 @@ begin
 		end if;
 	end if;
 	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.window_key,
-			r.window_length, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length, y.active_selector) > 0 then
+			r.window_length, r.sequence_key, r.continue_sequence, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length,
+			y.active_selector, y.sequence_key) > 0 then
 		if (r.refusal).error_code is not null then
 			return r;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
@@ -65,6 +66,9 @@ begin
 				v_valid := v_valid and (octet_length(v_key) <= 512 and v_key !~ E'^$|[*\u0001-\u001f\u007f-\u009f]') is true
 					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
 			end loop;
+		end if;
+		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
+			r := pgqueue._resolve_sequence(r, y);
 		end if;
 		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
 			or v_asked is not null and (r.active_key is null or v_asked = 'BY_PAYLOAD');

@@ -15,8 +15,13 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('discard', discard.namespace);
 	v_now timestamptz := pgqueue._now();
+	v_statuses pgqueue.task_status[] := '{READY,FAILED,LOST}'::pgqueue.task_status[];
 begin
-	if not pgqueue._reopen(v_namespace, discard.task_id, '{READY,FAILED,LOST}') then
+	perform from pgqueue._find_entry(v_namespace, discard.task_id) e where e.halts;
+	if found then
+		v_statuses := v_statuses || 'DISCARDED'::pgqueue.task_status;
+	end if;
+	if not pgqueue._reopen(v_namespace, discard.task_id, v_statuses) then
 		perform pgqueue._invalid_state(v_namespace, 'discard', discard.task_id, 'READY, FAILED or LOST');
 	end if;
 	perform pgqueue._notify(v_namespace, q)
@@ -24,4 +29,4 @@ begin
 end
 $$;
 comment on function pgqueue.discard is
-'Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Errors: PQ008 unknown task, PQ009 the task is in another state (use pgqueue.cancel for a RUNNING task).';
+'Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Its sequence continues without it. A DISCARDED task is accepted too if it halts its sequence. Errors: PQ008 unknown task, PQ009 the task is in another state (use pgqueue.cancel for a RUNNING task).';

@@ -19,7 +19,9 @@ create or replace function pgqueue.declare_task(
 	keep_limits boolean default null,
 	fairness_key text default null,
 	on_failure text default null,
-	on_failure_discarded boolean default null)
+	on_failure_discarded boolean default null,
+	sequence_key text default null,
+	continue_sequence boolean default null)
 returns void
 language plpgsql
 volatile
@@ -57,16 +59,8 @@ begin
 		end if;
 		perform pgqueue._selector('resource_keys', substring(v_template from '\{(.+)\}$'));
 	end loop;
-	-- A path without its braces would put all tenants under one key.
-	if declare_task.fairness_key !~ '^[^{}]+$|^[^{}]*\{.+\}$' or declare_task.fairness_key ~ '^[^{]*[$][.]' then
-		raise exception using errcode = '22023', message = format('fairness_key is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}',
-			to_jsonb(declare_task.fairness_key));
-	end if;
-	perform pgqueue._selector('fairness_key', substring(declare_task.fairness_key from '\{(.+)\}$'));
-	v_refusal := pgqueue._key_error('fairness_key', substring(declare_task.fairness_key from '^[^{]+'));
-	if v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
-	end if;
+	perform pgqueue._check_template('fairness_key', declare_task.fairness_key);
+	perform pgqueue._check_template('sequence_key', declare_task.sequence_key);
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
 		perform pgqueue._raise(pgqueue._refusal('PQ007',
 			'invalid_window: ' || coalesce(v_length_error, 'a declared window key and window_length must be used together')));
@@ -92,19 +86,22 @@ begin
 	end if;
 	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
 		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy,
-		on_failure, on_failure_discarded)
+		on_failure, on_failure_discarded, sequence_key, continue_sequence)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,
 		coalesce(declare_task.active_key_required, false) or v_active_selector is not null, v_active_selector,
 		v_window_required, v_window_selector, declare_task.window_length, declare_task.resource_keys, declare_task.on_duplicate, v_now,
 		declare_task.fairness_key, v_policy,
-		nullif(declare_task.on_failure, ''), coalesce(declare_task.on_failure_discarded, false))
+		nullif(declare_task.on_failure, ''), coalesce(declare_task.on_failure_discarded, false),
+		declare_task.sequence_key, declare_task.continue_sequence)
 	on conflict on constraint task_type_pkey do update
 	set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts,
 		backoff = excluded.backoff, max_backoff = excluded.max_backoff, timeout = excluded.timeout, lease = excluded.lease,
 		max_payload_bytes = coalesce(excluded.max_payload_bytes, case when declare_task.keep_limits then y.max_payload_bytes end),
 		resource_keys = coalesce(excluded.resource_keys, case when declare_task.keep_limits then y.resource_keys end),
 		fairness_key = coalesce(excluded.fairness_key, case when declare_task.keep_limits then y.fairness_key end),
+		sequence_key = coalesce(excluded.sequence_key, case when declare_task.keep_limits then y.sequence_key end),
+		continue_sequence = coalesce(excluded.continue_sequence, case when declare_task.keep_limits then y.continue_sequence end),
 		active_required = excluded.active_required, active_selector = excluded.active_selector,
 		window_required = excluded.window_required, window_selector = excluded.window_selector,
 		window_length = excluded.window_length, on_duplicate = excluded.on_duplicate,
@@ -121,6 +118,7 @@ active_key_required: callers must pass active_key, or get PQ004. active_key_sele
 window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
 resource_keys: keys added to every task of the type; see declare_scope. ''api:acme'' is a literal key. In ''tenant:{$.tenant_id}'', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces a key, and anything else raises PQ005. on_duplicate: the type''s default, REUSE or LATEST; see enqueue. namespace: default ''default''.
 fairness_key: the key of tasks that are enqueued without one, written like an element of resource_keys. A path must select exactly one value.
-on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST. It applies to existing tasks too. That failure task gets the same payload and metadata, and no active or window key; see get_failure. If this call omits on_failure, the stored one is kept; '''' removes it. on_failure_discarded: with on_failure, also enqueue it for DISCARDED tasks, except superseded ones; default false.
-keep_limits: if true, keep the stored resource_keys, fairness_key and max_payload_bytes when this call omits them; default false.
-Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad fairness key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';
+on_failure: a declared type, of which a task is enqueued in the transaction that ends a task of this type as FAILED or LOST. It applies to existing tasks too. That failure task gets the same payload and metadata, and no active, window or sequence key; see get_failure. If this call omits on_failure, the stored one is kept; '''' removes it. on_failure_discarded: with on_failure, also enqueue it for DISCARDED tasks, except superseded ones; default false.
+sequence_key: the sequence key of tasks that are enqueued without one, written like fairness_key, such as ''customer:{$.customer_id}''. continue_sequence: the type''s default; see enqueue.
+keep_limits: if true, keep the stored resource_keys, fairness_key, sequence_key, continue_sequence and max_payload_bytes when this call omits them; default false.
+Errors: 22023 and 22004 bad argument or selector, or an on_failure that is not declared or would form a loop, PQ006 bad fairness or sequence key, PQ007 bad window, PQ009 active_key_selector changed while pending tasks have keys from the old one.';

@@ -112,6 +112,7 @@ func runWorker(ctx context.Context, pool *pgxpool.Pool, s workerSpec, j *journal
 		pgqueue.Handle(w, orderType, shop{pool}.fulfill)
 		pgqueue.Handle(w, refundType, shop{pool}.refund)
 	}
+	pgqueue.Handle(w, sequencedType, func(ctx context.Context, t *pgqueue.Task[int]) error { return handleSequenced(ctx, t, pool) })
 	return w.Run(ctx)
 }
 

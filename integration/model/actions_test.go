@@ -74,6 +74,7 @@ var actions = []action{
 	{"types", 2, func(*generator) *call { return newCall("adopt_pending", args{"task_name": adoptedType}) }},
 	{"fairness", 2, (*generator).backlog},
 	{"fairness", 2, (*generator).setWeight},
+	{"sequences", 6, (*generator).discardAgain},
 	{"limits", 5, (*generator).declareScope},
 	{"limits", 1, func(g *generator) *call {
 		return newCall("close_scope", args{"key": oneOf(g, "r:1", "r:2", "r:*"), "delay": oneOf(g, time.Second, time.Minute)})
@@ -117,6 +118,9 @@ func (g *generator) setup() []*call {
 			"task_name": declaredType, "active_key_selector": "$.k", "on_duplicate": "LATEST", "priority": 1,
 			"resource_keys": []string{declaredKey},
 		}))
+		if g.usesSequences() {
+			calls[len(calls)-1].args["sequence_key"] = declaredSequence + "{$.k}"
+		}
 	}
 	return calls
 }

@@ -3,6 +3,7 @@ package model_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -123,6 +124,7 @@ func (c *concurrent) run(who *client, next *call) answer {
 	case a.code == "40001" && strict:
 		c.reached.add("serialization failure")
 	case a.code == "22023" && (next.function == "adopt_pending" || next.function == "enqueue_many" && reportsErrors(next)):
+	case a.code == "22023" && strings.Contains(a.message, "in their sequence"):
 	case !slices.Contains([]string{"PQ001", "PQ002", "PQ008", "PQ009"}, a.code):
 		differ("error of "+next.function, "%s %s", a.code, a.message)
 	}
@@ -227,7 +229,7 @@ func (c *concurrent) finish() {
 	c.drain(c)
 	c.ledger.checkSettled()
 	for _, t := range c.tasks {
-		if r := c.view[t.value]; r != nil && isPending(r.Status) && r.reason("task")+r.reason("member")+r.reason("group") == "" {
+		if r := c.view[t.value]; r != nil && isPending(r.Status) && r.reason("task")+r.reason("member")+r.reason("group")+r.reason("sequence") == "" {
 			differ("a task that may run never ran", "%s", r.ID)
 		}
 	}

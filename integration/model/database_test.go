@@ -35,7 +35,7 @@ const prepareView = `prepare tasks as select to_json(r) from (
 	from public.tasks() v) r`
 
 // explain_task is called only where it can add something that the model tracks.
-const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for like 'member %'
+const explainColumns = `case when waits_for like 'task %' or status = 'READY' and waits_for ~ '^(member|group) '
 	then (select e.waits_for from pgqueue.explain_task(v.id) e) end as explained,
 	case when status = 'DISCARDED' and active_key is not null
 	then (select e.superseded_by from pgqueue.explain_task(v.id) e) end as superseded_by`
@@ -69,7 +69,7 @@ type row struct {
 	SupersededBy string    `json:"superseded_by"`
 }
 
-// reason returns the rest of the task's wait reason of one kind (task, member, group or key), or "".
+// reason returns the rest of the task's wait reason of one kind (task, member, group, sequence or key), or "".
 func (r *row) reason(kind string) string {
 	if r == nil {
 		return ""

@@ -12,6 +12,7 @@ var features = []string{
 	"active", "latest", "window", "delay", "resources", "limits", "groups", "after", "queues", "types",
 	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
 	"failure tasks", "batch handlers",
+	"sequences",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.
@@ -170,6 +171,7 @@ func (g *generator) request() args {
 		r["priority"] = oneOf(g, -1, 0, 1)
 	}
 	g.addFairnessKey(r)
+	g.addSequenceKey(r)
 	if g.chance(10) {
 		r["metadata"], r["timeout"] = oneOf(g, 1, 2), oneOf(g, time.Minute, time.Hour)
 	}

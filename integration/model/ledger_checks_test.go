@@ -124,6 +124,7 @@ func (l *ledger) checkSettled() {
 		}
 	}
 	l.db.query(setClock(l.now))
+	l.checkTurns(edges)
 	cycle := cyclic(edges)
 	same("G14 cycle reported", "check_invariants", l.db.checkInvariants(true), cycle)
 	l.reached.when(cycle, "cycle")

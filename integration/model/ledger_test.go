@@ -14,6 +14,8 @@ type ledger struct {
 	windows  map[scoped]time.Time // when each ends
 	limits   limits
 	requests int
+	// sequences holds the tasks of each sequence key in commit order.
+	sequences map[string][]*entry
 }
 
 // entry is what is known about one task.
@@ -23,6 +25,8 @@ type entry struct {
 	request   int // position of the payload in commit order
 	notBefore time.Time
 	key       *keyRecord
+
+	continues bool // continue_sequence
 
 	open    bool
 	members []*dependency
@@ -49,6 +53,7 @@ type keyRecord struct {
 func newLedger(h *history) *ledger {
 	return &ledger{
 		history: h, entries: map[string]*entry{}, keys: map[scoped]*keyRecord{}, windows: map[scoped]time.Time{}, limits: newLimits(),
+		sequences: map[string][]*entry{},
 	}
 }
 
@@ -89,6 +94,7 @@ func (l *ledger) commit(events []event, before view) {
 		check()
 	}
 	l.checkExclusion(before)
+	l.checkSequences()
 }
 
 func (l *ledger) keyRecord(key scoped) *keyRecord {
@@ -110,7 +116,7 @@ func (l *ledger) enqueued(ev event) {
 			same("I1 race at READ COMMITTED", ev.function, r.ErrorCode == "40001" && !ev.strict, false)
 			continue
 		}
-		item := new(model).resolve(ev.items[i])
+		item := (&model{sequences: sequences{declared: l.usesSequences()}}).resolve(ev.items[i])
 		name := arg[string](item, "task_name")
 		if key := (scoped{name, arg[string](item, "window_key")}); key.key != "" && r.Match != "WINDOW" && r.Match != "BOTH" {
 			same("W1 I8 window accepted twice", r.TaskID, l.windows[key].After(ev.at), false)
@@ -118,6 +124,9 @@ func (l *ledger) enqueued(ev event) {
 		}
 		if r.Disposition == "CREATED" {
 			l.entries[r.TaskID] = &entry{id: r.TaskID, key: l.keyRecord(scoped{name, arg[string](item, "active_key")})}
+			if key := arg[string](item, "sequence_key"); key != "" {
+				l.sequences[key] = append(l.sequences[key], l.entries[r.TaskID])
+			}
 		}
 		e := l.entries[r.TaskID]
 		same("A10 receipt names a committed task", r.TaskID, e != nil, true)
@@ -125,6 +134,7 @@ func (l *ledger) enqueued(ev event) {
 			l.requests++
 			e.payload, e.request, e.notBefore = arg[payload](item, "payload"), l.requests, stored[i].RunAfter
 			e.key.latest = e.key.latest || item.has("on_duplicate")
+			e.continues = e.continues || item.has("continue_sequence")
 			e.open = e.open || ev.function == "open_group"
 			for _, earlier := range arg[[]int](item, "after") {
 				join(e, l.entries[receipts[earlier-1].TaskID], dependency{sealed: true, needsSuccess: argOr(item, "needs_success", true)})

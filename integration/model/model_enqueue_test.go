@@ -22,6 +22,9 @@ func (m *model) resolve(item args) args {
 		keys := append([]string{declaredKey}, arg[[]string](r, "resource_keys")...)
 		r["resource_keys"], r["priority"] = slices.Compact(keys), argOr(r, "priority", 1)
 		r["active_key"], r["on_duplicate"] = arg[payload](r, "payload").K, "LATEST"
+		if m.sequences.declared {
+			r["sequence_key"] = argOr(r, "sequence_key", declaredSequence+arg[payload](r, "payload").K)
+		}
 	case name == adoptedType && m.adopting:
 		r["active_key"] = arg[payload](r, "payload").K
 	case r.has("unique") && !r.has("window_key"):
@@ -34,6 +37,7 @@ func (m *model) resolve(item args) args {
 func fingerprint(r args) string {
 	return text([]any{
 		r["payload"], r["queue"], r["priority"], r["run_after"], r["delay"], r["active_key"], r["resource_keys"], r["metadata"], r["fairness_key"],
+		r["sequence_key"],
 	})
 }
 
@@ -41,17 +45,25 @@ func reportsErrors(c *call) bool {
 	return strings.HasPrefix(c.function, "try_") || arg[bool](c.args, "continue_on_conflict")
 }
 
+// trial returns a model with a copy of the keys.
+func (m *model) trial() *model {
+	trial := newModel(counts{}, nil)
+	trial.now, trial.windows, trial.sequences.places = m.now, maps.Clone(m.windows), m.sequences.places
+	for key, holder := range m.holders {
+		trial.holders[key] = new(*holder)
+	}
+	return trial
+}
+
 // enqueueRejections tries the items on a copy of the keys, because a rejected batch writes nothing (B2).
 func (m *model) enqueueRejections(c *call) (codes []string) {
 	if g := m.byID[arg[string](c.args, "group_id")]; g != nil && !g.joinable() && !strings.HasPrefix(c.function, "try_") {
 		codes = append(codes, "PQ009")
 	}
-	trial := newModel(counts{}, nil)
-	trial.now, trial.windows = m.now, maps.Clone(m.windows)
-	for key, holder := range m.holders {
-		trial.holders[key] = new(*holder)
+	if m.joinsFromBehind(c) && !strings.HasPrefix(c.function, "try_") {
+		codes = append(codes, "22023")
 	}
-	rejected := map[int]bool{}
+	trial, rejected := m.trial(), map[int]bool{}
 	for i, item := range c.items {
 		t, want := trial.admit(m.resolve(item), text(i))
 		if t != nil && t.successor().id == c.args["task_id"] { // a child that is its parent
@@ -73,6 +85,10 @@ func (m *model) enqueue(c *call, receipts []receipt) []member {
 	joins := m.byID[arg[string](c.args, "group_id")]
 	if joins != nil && !joins.joinable() {
 		same("G3 join after the seal", joins.id, receipts[0].ErrorCode, "PQ009")
+		return nil
+	}
+	if m.joinsFromBehind(c) {
+		same("Z8 join from behind the group's task", joins.id, receipts[0].ErrorCode, "22023")
 		return nil
 	}
 	members := make([]member, len(c.items))
@@ -141,6 +157,8 @@ func (m *model) create(r args, id string) *task {
 		created: m.now, due: argOr(r, "run_after", m.now.Add(arg[time.Duration](r, "delay"))),
 	}
 	t.take(r)
+	t.sequenceKey = arg[string](r, "sequence_key")
+	m.enterSequence(t)
 	m.tasks, m.byID[id] = append(m.tasks, t), t
 	if t.key != "" {
 		m.holders[t.activeKey()] = t
@@ -154,6 +172,7 @@ func (t *task) take(r args) {
 	t.maxAttempts, t.timeout = t.attempt+arg[int](r, "max_attempts"), arg[time.Duration](r, "timeout")
 	t.queue, t.priority = argOr(r, "queue", t.queue), argOr(r, "priority", t.priority)
 	t.fairnessKey = argOr(r, "fairness_key", t.fairnessKey)
+	t.continues = r.has("continue_sequence")
 }
 
 // replace implements F2 and F4.

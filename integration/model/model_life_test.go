@@ -8,6 +8,7 @@ import (
 func (m *model) end(t *task, status string) {
 	wasPending := t.pending()
 	t.status, t.finished, t.blames, m.ended[t] = status, m.now, nil, true
+	m.endInSequence(t)
 	if wasPending {
 		m.enqueueFailureTask(t)
 	}
@@ -33,6 +34,7 @@ func (m *model) revive(t *task) {
 	t.status, t.cancelled, t.blames, t.supersededBy, t.revival = ready, false, nil, nil, nil
 	t.maxAttempts, t.backoff = max(t.maxAttempts, t.attempt+1), time.Time{}
 	m.withdrawFailureTask(t)
+	m.enterSequence(t)
 	if !t.follows.pending() {
 		t.follows = nil
 	}
@@ -92,6 +94,7 @@ func (m *model) fail(t *task, item args) {
 	}
 	switch {
 	case t.status != lost && (t.cancelled || arg[bool](item, "discard")):
+		t.halts = !t.cancelled
 		m.end(t, discarded)
 	case t.attempt >= t.maxAttempts:
 		m.end(t, failed)
@@ -168,13 +171,15 @@ func (m *model) operate(c *call, a answer) {
 		}
 	case c.function == deleteByHand:
 		t.deleted, t.status, m.unannounced[t] = true, "", true
+		m.endInSequence(t)
 		m.reached.when(t.joined, "member deleted by hand")
 	case t.status == running:
 		t.cancelled = true
 	case t.status == ready:
 		m.end(t, discarded)
 	default:
-		t.status = discarded
+		t.status, t.halts, t.blames, t.revival = discarded, false, nil, nil
+		m.endInSequence(t)
 	}
 }
 

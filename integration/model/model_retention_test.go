@@ -23,7 +23,7 @@ func (m *model) expired(c *call) []*task {
 		return nil
 	}
 	return m.where(func(t *task) bool {
-		return !t.deleted && !t.pending() && m.now.Sub(t.finished) >= m.retentionOf(t, c.args) &&
+		return !t.deleted && !t.pending() && !t.halts && m.now.Sub(t.finished) >= m.retentionOf(t, c.args) &&
 			!slices.ContainsFunc(m.tasks, func(g *task) bool { return g.pending() && (g.hasMember(t) || g.hasChild(t)) })
 	})
 }

@@ -28,6 +28,7 @@ type task struct {
 	group
 	checkpoint
 	failures
+	sequenced
 }
 
 func (t *task) pending() bool { return t != nil && !t.deleted && isPending(t.status) }
@@ -35,7 +36,7 @@ func (t *task) pending() bool { return t != nil && !t.deleted && isPending(t.sta
 func (t *task) is(statuses ...string) bool { return !t.deleted && slices.Contains(statuses, t.status) }
 
 // blocked reports whether the task waits for another task or for a seal.
-func (t *task) blocked() bool { return t.follows != nil || t.unreleased }
+func (t *task) blocked() bool { return t.follows != nil || t.unreleased || t.waitsTurn }
 
 // scoped is an active or window key, which belongs to a task name (A9, W7).
 type scoped struct{ name, key string }
@@ -61,6 +62,7 @@ type model struct {
 	retention map[scoped]args // by task name and queue
 	limits    limits
 	turns     turns
+	sequences sequences
 	adopting  bool // adoptedType has its selector
 	// unannounced holds the tasks that ended above READ COMMITTED or were deleted by hand since the last maintenance (G2).
 	unannounced map[*task]bool
@@ -89,7 +91,7 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 		byID: map[string]*task{}, holders: map[scoped]*task{}, windows: map[scoped]window{}, leases: map[string]*lease{},
 		paused: map[string]bool{}, retention: map[scoped]args{}, limits: newLimits(), reached: reached, askHolder: askHolder,
 		unannounced: map[*task]bool{}, turns: newTurns(),
-		onFailure: map[string]args{},
+		onFailure: map[string]args{}, sequences: sequences{gaps: map[string]int{}},
 	}
 }
 
@@ -106,6 +108,7 @@ func (m *model) apply(c *call, level string, now time.Time, a answer, seen view)
 		m.perform(c, a)
 		m.propagate()
 		m.wakeParents(c)
+		m.passTurns()
 		m.prune(c, expired)
 		if m.maintained {
 			clear(m.unannounced)
@@ -123,7 +126,7 @@ func (m *model) rejections(c *call) []string {
 		if t.deleted {
 			return []string{"PQ008"}
 		}
-		valid = t.is(operatorStatuses[c.function]...)
+		valid = t.is(operatorStatuses[c.function]...) || t.halts && c.function == "discard"
 		valid = valid && (c.function != "retry" || !t.heldByFailureTask(arg[bool](c.args, "ignore_failure_task")))
 	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
 		return m.stepRejections(c)
@@ -181,6 +184,7 @@ func (m *model) perform(c *call, a answer) {
 	case "declare_task":
 		m.adopting = m.adopting || c.args["task_name"] == adoptedType
 		m.declareOnFailure(c.args)
+		m.sequences.declared = m.sequences.declared || c.args.has("sequence_key")
 	case "adopt_pending":
 		m.adopt()
 	case "declare_scope", "close_scope":
@@ -239,6 +243,7 @@ func (m *model) compareWaits(t *task, r *row) {
 		same("G7 member named", t.id, r.reason("member"), idOf(t.blames))
 	}
 	if t.status == ready {
+		same("Z1 wait for the sequence", t.id, r.reason("sequence"), t.sequenceReason())
 		same("F3 task followed", t.id, r.reason("task"), idOf(t.follows))
 		if t.blames == nil {
 			same("G3 F7 wait for the group", t.id, r.reason("group"), t.groupReason())

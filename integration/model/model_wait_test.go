@@ -164,6 +164,7 @@ func (m *model) advanceGroup(t *task) bool {
 		m.reached.add("group released")
 		return true
 	}
+	t.halts = true
 	m.end(t, discarded)
 	t.blames = culprit
 	if culprit.succeededLate {
@@ -245,6 +246,9 @@ func (m *model) hasCycle() bool {
 	edges := map[string][]string{}
 	for _, t := range m.where(func(t *task) bool { return t.is(ready) }) {
 		edges[t.id] = []string{idOf(t.follows)}
+		for _, ahead := range m.where(t.behind) {
+			edges[t.id] = append(edges[t.id], ahead.id)
+		}
 		if t.unreleased {
 			for _, e := range t.members {
 				edges[t.id] = append(edges[t.id], e.id)

@@ -115,6 +115,7 @@ func (s *sequential) audit() {
 		s.checkSteps(t)
 		s.checkChildren(t)
 		s.checkFailure(t)
+		s.checkPlace(t)
 	}
 }
 

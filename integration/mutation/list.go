@@ -70,7 +70,7 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_enqueue", "v_now := pgqueue._now();", "v_now := coalesce(v_begun, pgqueue._now());"},
+			{"_enqueue", "after it.\n\tv_now := pgqueue._now();", "after it.\n\tv_now := coalesce(v_begun, pgqueue._now());"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},

@@ -59,7 +59,7 @@ begin
 	-- Running tasks of both workers, each with a follower, a task that needs its resource key, and a group.
 	parent := (pgqueue.open_group('{"task_name": "t", "queue": "shared", "active_key": "parent"}', ns)).task_id;
 	running := scenario.start(ns, lease, jsonb_build_object('active_key', 'mine', 'resource_keys', '["mine"]'::jsonb, 'group_id', parent));
-	running2 := scenario.start(ns, lease, '{}');
+	running2 := scenario.start(ns, lease, '{"sequence_key": "mine"}');
 	perform scenario.start(ns, healthy, jsonb_build_object('active_key', 'theirs', 'resource_keys', '["theirs"]'::jsonb, 'group_id', parent));
 	perform pgqueue.seal_group(parent, namespace => ns);
 	spawner := scenario.start(ns, healthy, '{}');
@@ -72,6 +72,10 @@ begin
 	perform scenario.add(ns, '{"resource_keys": ["rated"], "queue": "blocked"}') from generate_series(1, 2);
 	perform pgqueue.claim(healthy, '{blocked}', 10, namespace => ns);
 
+	-- Sequences with a task behind a running one, with only a running one, and with none left.
+	perform scenario.add(ns, '{"sequence_key": "mine"}'), scenario.start(ns, healthy, '{"sequence_key": "theirs"}');
+	perform pgqueue.complete(scenario.start(ns, healthy, '{"sequence_key": "empty"}'), 1, namespace => ns);
+
 	-- An open group whose members existed before they joined.
 	open_group := (pgqueue.open_group('{"task_name": "t", "queue": "shared"}', ns)).task_id;
 	perform scenario.start(ns, healthy, '{"active_key": "reused"}'), scenario.add(ns, '{"active_key": "held"}');
@@ -81,7 +85,7 @@ begin
 	perform pgqueue.await_children(spawner, 1, 'first', 'children', '1 day', 'FIRST', ns), pgqueue.snooze(spawner, 1, '1 day', ns);
 	perform pgqueue.spawn_children(running, 1, 'children', '[{"task_name": "t", "queue": "shared"}]', namespace => ns);
 
-	failed := scenario.start(ns, healthy, '{"max_attempts": 1, "active_key": "failed"}');
+	failed := scenario.start(ns, healthy, '{"max_attempts": 1, "active_key": "failed", "sequence_key": "halted"}');
 	perform pgqueue.fail(failed, 1, 'boom', namespace => ns);
 	asleep := scenario.start(ns, healthy, '{}');
 	perform pgqueue.await_signal(asleep, 1, 'go', '11 minutes', ns), pgqueue.snooze(asleep, 1, '1 minute', ns);

@@ -28,6 +28,7 @@ var arguments = map[string][]string{
 		`'t', queue => 'shared', active_key => 'theirs', on_duplicate => 'LATEST'`,
 		`'t', queue => 'shared', active_key => 'reused', on_duplicate => 'LATEST'`,
 		`'t', active_key => 'reused', group_id => '{group}'`,
+		`'t', sequence_key => 'theirs'`,
 	},
 	"enqueue_unique": {`'t', active_key => 'held'`, `'t', active_key => 'failed'`},
 	"try_enqueue": {
@@ -41,7 +42,7 @@ var arguments = map[string][]string{
 		`'[{"task_name": "t", "window_key": "new", "window_length": "1 hour"},
 			{"task_name": "t", "window_key": "expired", "window_length": "1 hour", "active_key": "held"}]'`,
 	},
-	"enqueue_arrays": {`'{t,t}', active_keys => '{held,new}'`},
+	"enqueue_arrays": {`'{t,t}', active_keys => '{held,new}'`, `'{t,t}', sequence_keys => '{theirs,new}'`},
 	"open_group":     {`'{"task_name": "t"}'`},
 	"seal_group":     {`'{group}'`},
 
@@ -139,6 +140,9 @@ var arguments = map[string][]string{
 	"get_failure":        {`'{failure_task}'`},
 	"list_failure_links": {`array['{failure_task}', '{compensated}']::uuid[]`},
 	"list_failure_types": {``},
+
+	"explain_sequence":      {`'{running2}'`},
+	"list_halted_sequences": {``},
 
 	"pending_holder": {`'t', 'held'`},
 	"explain_key":    {`'t', 'held', 'open'`, `'t', 'failed', 'unknown'`},

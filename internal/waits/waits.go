@@ -25,12 +25,13 @@ const (
 	Sleep                    // sleep NAME
 	Signal                   // signal NAME
 	Children                 // children NAME
+	Sequence                 // sequence K
 )
 
 // Reason is one thing that a task waits for.
 type Reason struct {
 	Kind Kind
-	// Key is the resource key, for Kind Key.
+	// Key is the resource key or the sequence key, for those kinds.
 	Key string
 	// ID is the task, member or group, for the kinds that name one.
 	ID uuid.UUID
@@ -52,6 +53,8 @@ func Parse(waitsFor *string) Reason {
 	switch word {
 	case "key":
 		return Reason{Kind: Key, Key: rest}
+	case "sequence":
+		return Reason{Kind: Sequence, Key: rest, text: "its turn in sequence " + rest}
 	case "sleep":
 		return Reason{Kind: Sleep, text: "the end of sleep " + rest}
 	case "signal":

@@ -194,6 +194,15 @@ type confirmData struct {
 	Beside *pgqueue.TaskID
 }
 
+// fits reports whether an action accepts a task. Discard also accepts a DISCARDED task that halts its sequence.
+func (s *Handler) fits(ctx context.Context, a action, t pgqueue.TaskSummary) (bool, error) {
+	if a.Name != "discard" || t.Status != pgqueue.Discarded {
+		return slices.Contains(a.From, t.Status), nil
+	}
+	place, err := s.client.ExplainSequence(ctx, t.ID)
+	return place != nil && place.Halts, err
+}
+
 func (s *Handler) confirm(r *http.Request) (view, error) {
 	o, err := s.order(r.URL.Query())
 	if err != nil {
@@ -209,7 +218,11 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	}
 	d := confirmData{action: o.action, Warnings: p.warnings}
 	for _, t := range tasks {
-		if slices.Contains(o.From, t.Status) {
+		fits, err := s.fits(r.Context(), o.action, t)
+		if err != nil {
+			return view{}, err
+		}
+		if fits {
 			d.Fit = append(d.Fit, t)
 		} else {
 			d.Unfit = append(d.Unfit, t)

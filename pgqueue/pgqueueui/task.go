@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -29,6 +30,7 @@ type taskData struct {
 	SupersededBy *pgqueue.TaskID
 	FairnessKey  string
 	Failure      pgqueue.FailureLink
+	Sequence     *sequence
 	// KeptBack is the resource key that the task waits for.
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
@@ -40,6 +42,14 @@ type taskData struct {
 	Done      string
 	// Beside is a newer task that holds the key of one that was retried.
 	Beside *pgqueue.TaskID
+}
+
+// sequence is a task's place in its sequence. If Ahead is set, a link to the first task completes the text.
+type sequence struct {
+	*pgqueue.SequenceExplanation
+
+	Text  string
+	Ahead bool
 }
 
 // document is JSON that belongs to a task.
@@ -103,6 +113,9 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).HasTimeout() {
 		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
 	}
+	if err := s.addSequence(r.Context(), &data); err != nil {
+		return view{}, err
+	}
 	connected, err := s.client.Dependencies(r.Context(), id)
 	if err != nil {
 		return view{}, err
@@ -133,6 +146,20 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		data.Beside = &beside
 	}
 	return view{template: "task", title: info.Name, data: data}, nil
+}
+
+// addSequence adds the task's place in its sequence. A DISCARDED task that halts it can be discarded again, to let it continue.
+func (s *Handler) addSequence(ctx context.Context, data *taskData) error {
+	explained, err := s.client.ExplainSequence(ctx, data.ID)
+	if explained == nil {
+		return err
+	}
+	text, ahead := waits.Place(explained)
+	data.Sequence = &sequence{explained, text, ahead}
+	if explained.Halts {
+		data.Actions = actionsFor(pgqueue.Failed)
+	}
+	return nil
 }
 
 type namedText struct {

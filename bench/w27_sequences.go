@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+const (
+	activeSequences = 1000
+	inSequences     = mine + ", 1,000 sequences"
+	besideSequence  = mine + ", beside a long sequence"
+	shortSequence   = mine + ", short sequence"
+	oneSequence     = "one sequence"
+)
+
+// W27: what sequences cost their own tasks and the others.
+func workload27() workload {
+	return workload{"W27", "sequences", func(e *env) []group {
+		// Enough tasks that both cells include archiving, which starts after a second.
+		many := group{Name: fmt.Sprintf("W5 with %d tasks in 1,000 sequences", e.snapshot), rounds: e.rounds}
+		for _, s := range []system{pgqueueSystem(), pgqueueSequencesSystem()} {
+			many.Variants = append(many.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.snapshot, mark: 1000}))
+		}
+		others := group{Name: fmt.Sprintf("W5 beside a sequence of %d waiting tasks", e.pending), rounds: e.rounds}
+		for _, v := range []struct {
+			name    string
+			waiting int
+		}{{mine, 0}, {besideSequence, e.pending}} {
+			h := history{pgqueueSystem(), " W27 " + v.name, v.waiting, fillHeldSequence}
+			others.Variants = append(others.Variants, variant{Name: v.name, run: func(ctx context.Context, _ int) (sample, error) {
+				if err := e.fill(ctx, h); err != nil {
+					return sample{}, err
+				}
+				return e.workUnarchived(ctx, workCell{system: h.system, label: h.label, tasks: e.tasks, mark: 1000, keep: true, vacuum: true})
+			}})
+		}
+		one := group{Name: fmt.Sprintf("%s: %d tasks with %d behind them, or none", oneSequence, e.passes, e.pending), rounds: e.rounds}
+		one.Variants = []variant{
+			{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, e.pending) }},
+			{Name: shortSequence, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, 0) }},
+		}
+		return []group{many, others, one}
+	}}
+}
+
+func sequenceBars(g group, t *targets) {
+	switch {
+	case strings.HasPrefix(g.Name, oneSequence):
+		t.ratioAtMost(1.1, shortSequence, server, "server CPU")
+	case strings.HasPrefix(g.Name, "W5 beside"):
+		t.atLeast(0.9, "rate, beside it / alone", ratio(g.samples(besideSequence), g.samples(mine), rate))
+	default:
+		t.atLeast(0.5, "rate, in sequences / plain", ratio(g.samples(inSequences), g.samples(mine), rate))
+	}
+}
+
+// pgqueueSequencesSystem spreads the tasks that it loads over 1,000 sequences.
+func pgqueueSequencesSystem() system {
+	s := pgqueueSystem()
+	s.name = inSequences
+	s.open = func(ctx context.Context, pool *pgxpool.Pool) (queue, error) {
+		q, err := openPgqueue(ctx, pool)
+		if err != nil {
+			return nil, err
+		}
+		q.sequenceKey = func(n int) string { return "customer:" + strconv.Itoa(n%activeSequences) }
+		return q, nil
+	}
+	return s
+}
+
+// fillSequence appends tasks to one sequence.
+func fillSequence(ctx context.Context, i *instance, tasks int) error {
+	pool, q, err := i.connect(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	q.(*pgqueueQueue).sequenceKey = func(int) string { return oneKey }
+	return q.load(ctx, tasks, false)
+}
+
+// fillHeldSequence makes tasks wait behind one that runs for longer than any measurement.
+func fillHeldSequence(ctx context.Context, i *instance, tasks int) error {
+	if tasks == 0 {
+		return nil
+	}
+	if err := fillSequence(ctx, i, tasks+1); err != nil {
+		return err
+	}
+	pool, _, err := i.connect(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return holdOneKey(ctx, pool)
+}
+
+// workSequence appends tasks to a sequence of the given length, and runs as many from its front.
+func (e *env) workSequence(ctx context.Context, length int) (s sample, err error) {
+	h := history{pgqueueSystem(), fmt.Sprint(" W27 length ", length), length, fillSequence}
+	if err := e.fill(ctx, h); err != nil {
+		return s, err
+	}
+	i, err := e.instance(ctx, h.system, h.label)
+	if err != nil {
+		return s, err
+	}
+	if err := fillSequence(ctx, i, e.passes); err != nil {
+		return s, err
+	}
+	if err := i.vacuum(ctx); err != nil {
+		return s, err
+	}
+	start, err := e.read(ctx)
+	if err != nil {
+		return s, err
+	}
+	if err := i.workUntil(ctx, e.passes, cellTimeout, func() {}); err != nil {
+		return s, err
+	}
+	if took := time.Since(start.at); took < cellTimeout {
+		return e.since(ctx, start, e.passes, took)
+	}
+	return s, fmt.Errorf("%d tasks of a sequence did not run within %s", e.passes, cellTimeout)
+}

@@ -1,0 +1,34 @@
+-- For _take_batch_keys: locks the sequences of the wanted requests. p_with_window, p_with_key: the IDs that got those keys.
+-- in_order: for each request, false if it must not create its task yet. Either its sequence is not locked, or an earlier request of that
+-- sequence is left to _batch_rest, where it may create a task too. busy: the sequences that p_skip_busy made it leave out.
+create or replace function pgqueue._take_batch_sequences(
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[], p_with_window uuid[], p_with_key uuid[],
+	p_skip_busy boolean, out in_order boolean[], out busy uuid[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_keys uuid[] := array(
+		select case when i.wanted then pgqueue._sequence_id((i.r).sequence_key) end
+		from (select unnest(p_requests), unnest(p_wanted)) i (r, wanted));
+	v_taken uuid[];
+begin
+	if p_skip_busy then
+		select k.taken, k.busy into v_taken, busy from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, v_keys, p_wanted, 'sequence') k;
+	else
+		perform pgqueue._lock_sequences(p_namespace, v_keys);
+	end if;
+	in_order := array(
+		select i.key is null or bool_and(i.has_keys) over earlier and bool_or(i.locked) over earlier
+		from (
+			select u.id, u.key, not p_skip_busy or u.id in (select unnest(v_taken)) as locked,
+				((u.r).window_hash is null or u.id in (select unnest(p_with_window)))
+					and ((u.r).lock_key is null or u.id in (select unnest(p_with_key))) as has_keys
+			from (select unnest(p_ids), unnest(v_keys), unnest(p_requests)) u (id, key, r)
+			offset 0
+		) i
+		window earlier as (partition by i.key order by i.id)
+		order by i.id);
+end
+$$;

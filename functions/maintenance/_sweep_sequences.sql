@@ -1,0 +1,57 @@
+-- One bounded step of maintenance for sequences: the checks that outcomes left, newest first, and, if p_search, a search of 100 sequences
+-- for a first task that was deleted by hand. Without p_search it reads only recent checks, because an old snapshot keeps the entries of all
+-- earlier ones. woken: the queues to notify; null if no task got its turn. unfinished: more work is ready.
+create or replace function pgqueue._sweep_sequences(
+	p_namespace text, p_now timestamptz, p_search boolean, out woken text[], out unfinished boolean)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_since constant timestamptz := case when p_search then '-infinity' else p_now - interval '10 seconds' end;
+	v_start constant uuid := gen_random_uuid();
+	v_skipped bigint;
+	v_checks tid[];
+	v_deleted tid[];
+	v_batch record;
+begin
+	unfinished := false;
+	perform from pgqueue.sequence_lock l where l.namespace = p_namespace order by l.key limit 1;
+	if not found then
+		return;
+	end if;
+	v_skipped := pgqueue._skipped(p_namespace, 'sequence checks');
+	v_checks := array(
+		select e.ctid
+		from pgqueue.sequence_entry e
+		where e.namespace = p_namespace and e.check_at between v_since and p_now
+		order by e.check_at desc
+		offset v_skipped
+		limit 1000);
+	if p_search then
+		-- Keys are hashes, so a random start covers all of them in time.
+		select array_agg(e.place) into v_deleted
+		from (
+			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key limit 100)
+			union all
+			(select l.key, 2 from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key < v_start order by l.key limit 100)
+			order by part, key
+			limit 100
+		) k
+		cross join lateral (
+			select o.ctid as place, o.task_id from pgqueue.sequence_entry o
+			where o.namespace = p_namespace and o.key = k.key
+			order by o.number
+			limit 1
+		) e
+		where e.task_id is not null
+			and (select true from pgqueue.task t where t.namespace = p_namespace and t.id = e.task_id limit 1) is null;
+	end if;
+	v_batch := pgqueue._run_batch(p_namespace, 'check sequences', (v_checks || v_deleted)::text[], p_now);
+	woken := v_batch.woken;
+	-- A check stays for as long as a producer or the next task is locked, so such checks are passed over like failed ones.
+	unfinished := pgqueue._continue_pass(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
+		greatest(cardinality(v_checks) - v_batch.changed, 0));
+	unfinished := unfinished or v_batch.more;
+end
+$$;

@@ -1,0 +1,30 @@
+-- For _resolve: adds the sequence key that a type declares, validates the key, and stores continue_sequence in the policy.
+create or replace function pgqueue._resolve_sequence(p_request pgqueue._request, p_type pgqueue.task_type)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	y alias for p_type;
+	v_keys text[];
+begin
+	if r.sequence_key is null and y.sequence_key is not null then
+		v_keys := pgqueue._template_keys(y.sequence_key, r.payload);
+		if (cardinality(v_keys) = 1 and v_keys[1] <> '') is not true then
+			r.refusal := coalesce(r.refusal, pgqueue._template_failure('sequence_key', y.sequence_key, r.task_name));
+			return r;
+		end if;
+		r.sequence_key := v_keys[1];
+	end if;
+	if r.sequence_key is not null then
+		r.refusal := coalesce(r.refusal, pgqueue._key_error('sequence_key', r.sequence_key));
+		if coalesce(r.continue_sequence, y.continue_sequence) then
+			r.policy := coalesce(r.policy, '{}') || '{"continue_sequence": true}';
+		end if;
+	elsif r.continue_sequence then
+		r.refusal := coalesce(r.refusal, pgqueue._refusal('22023', 'continue_sequence is true, which needs a sequence_key'));
+	end if;
+	return r;
+end
+$$;

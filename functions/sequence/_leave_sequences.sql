@@ -1,0 +1,63 @@
+-- For _ended: tasks that have ended give up their places, or keep them and so halt their sequences. Returns the queues to notify.
+--
+-- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a member. Any other discard was asked
+-- for, and so is the discard of a task that halts its sequence already.
+-- An entry that cannot pass its turn on stays, as a check for maintenance. No producer is waited for: its entry is invisible here.
+create or replace function pgqueue._leave_sequences(p_namespace text, p_tasks pgqueue._ended_task[])
+returns text[]
+language plpgsql
+volatile
+as $$
+declare
+	v_now constant timestamptz := pgqueue._now();
+	v_halting tid[];
+	v_vacated tid[];
+	v_keys uuid[];
+	v_numbers bigint[];
+	v_places tid[];
+	v_passed uuid[];
+	v_woken text[];
+begin
+	select array_agg(e.place) filter (where h.halts and not e.halts), array_agg(e.place) filter (where h.halts is null and not e.has_turn),
+		array_agg(e.key) filter (where h.halts is null and e.has_turn), array_agg(e.number) filter (where h.halts is null and e.has_turn),
+		array_agg(e.place) filter (where h.halts is null and e.has_turn)
+	into v_halting, v_vacated, v_keys, v_numbers, v_places
+	from unnest(p_tasks) i
+	cross join lateral {{ template "entry of" "i.task_id" }} e
+	left join lateral (
+		select true as halts
+		from pgqueue.task_live t
+		where i.sequence_status <> 'SUCCESSFUL' and t.namespace = p_namespace and t.id = i.task_id
+			and t.policy -> 'continue_sequence' is null
+			and (t.status <> 'DISCARDED' or not e.halts and t.cancel_requested_at is null
+				and (pgqueue._is_wait(t.waits_for, 'member') or 'DISCARDED' = (
+					select a.outcome from pgqueue.attempt a
+					where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)))
+		limit 1
+	) h on true
+	where i.sequence_status is not null;
+	if v_halting is not null then
+		update pgqueue.sequence_entry e set halts = true where e.namespace = p_namespace and e.ctid = any (v_halting);
+	end if;
+	if v_vacated is not null then
+		update pgqueue.sequence_entry e set task_id = null, halts = false where e.namespace = p_namespace and e.ctid = any (v_vacated);
+	end if;
+	if v_keys is null then
+		return null;
+	elsif current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+		begin
+			select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_places, v_now) p;
+		exception when serialization_failure then
+			v_passed := null; -- a next task has changed since the snapshot, which is no reason for the outcome to fail
+		end;
+	else
+		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_places, v_now) p;
+	end if;
+	if cardinality(v_passed) is distinct from cardinality(v_keys) then -- the entries that passed their turn are deleted
+		update pgqueue.sequence_entry e
+		set task_id = null, halts = false, check_at = v_now
+		where e.namespace = p_namespace and e.ctid = any (v_places);
+	end if;
+	return v_woken;
+end
+$$;

@@ -1,0 +1,28 @@
+-- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. As in _take_keys, one statement inserts or
+-- locks all rows in byte order.
+-- A new sequence starts with a vacant entry. Its number is the time, which puts it after the dead entries of an earlier use of the key.
+create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_new uuid[];
+	v_now timestamptz;
+	v_number bigint;
+begin
+	with created as (
+		insert into pgqueue.sequence_lock as l (namespace, key)
+		select p_namespace, k.key from unnest(p_keys) k (key) where k.key is not null group by k.key order by k.key
+		on conflict (namespace, key) do update set key = l.key where l.key <> excluded.key -- only locks an existing row
+		returning l.key
+	)
+	select array_agg(c.key) into v_new from created c;
+	if v_new is not null then
+		v_now := pgqueue._now();
+		v_number := (extract(epoch from v_now) * 1000000)::bigint;
+		insert into pgqueue.sequence_entry (namespace, key, number, has_turn, check_at)
+		select p_namespace, k.key, v_number, true, v_now from unnest(v_new) k (key);
+	end if;
+end
+$$;

@@ -1,0 +1,68 @@
+-- Passes the turn from entries whose tasks have left to the next task of each sequence, and deletes the entries before that task.
+-- It leaves out a sequence whose next task is not committed, is locked, or follows more than 100 vacant entries, and never waits.
+-- passed: the keys of the other sequences. woken: the queues to notify.
+create or replace function pgqueue._pass_turns(
+	p_namespace text, p_keys uuid[], p_numbers bigint[], p_places tid[], p_now timestamptz, out passed uuid[], out woken text[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_entries tid[];
+	v_tasks tid[];
+begin
+	select array_agg(h.number), array_agg(h.place), array_agg(n.place), array_agg(r.place) into p_numbers, p_places, v_entries, v_tasks
+	from unnest(p_keys, p_numbers, p_places) h (key, number, place)
+	cross join lateral (
+		select o.ctid as place, o.task_id, o.halts
+		from pgqueue.sequence_entry o
+		where o.namespace = p_namespace and o.key = h.key and o.number between h.number + 1 and h.number + 101
+			and (o.task_id is not null) is true
+		order by o.number
+		limit 1
+	) n
+	left join lateral (
+		select t.ctid as place
+		from pgqueue.task_live t
+		where not n.halts and t.namespace = p_namespace and t.id = n.task_id and t.status = 'READY'
+			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+		limit 1
+		for no key update skip locked
+	) r on true
+	left join lateral (
+		select t.id
+		from pgqueue.task t
+		where n.halts and t.namespace = p_namespace and t.id = n.task_id and t.status = 'DISCARDED'
+			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+		limit 1
+		for no key update skip locked
+	) d on true
+	where r.place is not null or d.id is not null;
+	if v_entries is null then
+		return;
+	end if;
+	-- An entry that changed before its task was locked has left its place, and is not found.
+	with turned as (
+		update pgqueue.sequence_entry e
+		set has_turn = true
+		from unnest(p_numbers, p_places, v_entries, v_tasks) i (first_number, first_place, place, task)
+		where e.namespace = p_namespace and e.ctid = i.place
+		returning e.key, i.first_number, i.first_place, e.number, i.task
+	), removed as (
+		delete from pgqueue.sequence_entry e
+		where e.namespace = p_namespace and e.ctid = any (array(
+			select u.first_place from turned u
+			union all
+			select p.place
+			from turned u
+			cross join lateral (
+				select o.ctid as place from pgqueue.sequence_entry o
+				where o.namespace = p_namespace and o.key = u.key and o.number between u.first_number + 1 and u.number - 1
+				order by o.number
+			) p
+			where u.number > u.first_number + 1))
+	)
+	select array_agg(u.key), array_agg(u.task) filter (where u.task is not null) into passed, v_tasks from turned u;
+	woken := pgqueue._end_sequence_waits(p_namespace, v_tasks, p_now);
+end
+$$;

@@ -1,0 +1,20 @@
+-- For _revive: returns the reasons of a task that becomes READY again. It keeps its place if it still has one, and otherwise goes to the
+-- end of its sequence. The caller has locked the sequence and the task.
+create or replace function pgqueue._rejoin_sequence(p_namespace text, p_task_id uuid, p_sequence_key text, p_waits text[])
+returns text[]
+language plpgsql
+volatile
+as $$
+declare
+	v_reason text := pgqueue._sequence_wait(p_sequence_key);
+	v_entry record;
+begin
+	p_waits := array_remove(p_waits, v_reason);
+	select e.place, e.has_turn into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
+	if not found then
+		return p_waits || array_remove(pgqueue._append_to_sequences(p_namespace, array[p_sequence_key], array[p_task_id]), null);
+	end if;
+	update pgqueue.sequence_entry e set halts = false where e.namespace = p_namespace and e.ctid = v_entry.place;
+	return case when v_entry.has_turn then p_waits else p_waits || v_reason end;
+end
+$$;

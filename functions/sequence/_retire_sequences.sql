@@ -1,0 +1,52 @@
+-- Marks sequences as idle whose only entry is vacant, and deletes those that have been idle for an hour. The delay keeps a key in regular
+-- use from leaving a dead row in sequence_lock each time. The caller has locked the entries. Returns the keys of both kinds.
+-- A locked sequence is left out, because a producer may have added an entry that is not visible yet.
+create or replace function pgqueue._retire_sequences(p_namespace text, p_keys uuid[], p_numbers bigint[], p_now timestamptz)
+returns uuid[]
+language plpgsql
+volatile
+as $$
+declare
+	v_expires_at constant timestamptz := p_now + interval '1 hour';
+	v_locks tid[];
+	v_emptied tid[];
+	v_expired tid[];
+begin
+	with last as materialized (
+		select h.key, h.number
+		from unnest(p_keys, p_numbers) h (key, number)
+		where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null
+	)
+	select array_agg(h.key), array_agg(h.number), array_agg(l.place) into p_keys, p_numbers, v_locks
+	from last h
+	cross join lateral (
+		select o.ctid as place
+		from pgqueue.sequence_lock o
+		where o.namespace = p_namespace and o.key between h.key and h.key
+		order by o.key desc
+		limit 1
+		for update skip locked
+	) l;
+	if p_keys is null then
+		return null;
+	end if;
+	-- In a statement of its own, so that it sees the entries of every producer that had these locks before.
+	select array_agg(h.key), array_agg(e.place) filter (where not e.idle), array_agg(e.place) filter (where e.idle),
+		array_agg(h.lock_place) filter (where e.idle)
+	into p_keys, v_emptied, v_expired, v_locks
+	from unnest(p_keys, p_numbers, v_locks) h (key, number, lock_place)
+	cross join lateral (
+		select o.ctid as place, o.idle from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
+	) e
+	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
+	-- The new number fails a producer whose snapshot still shows a task in the entry. No check would release a task that it put behind.
+	update pgqueue.sequence_entry e
+	set number = e.number + 1, idle = true, check_at = v_expires_at
+	where e.namespace = p_namespace and e.ctid = any (v_emptied);
+	if v_expired is not null then
+		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_expired);
+		delete from pgqueue.sequence_lock l where l.namespace = p_namespace and l.ctid = any (v_locks);
+	end if;
+	return p_keys;
+end
+$$;

@@ -1,0 +1,49 @@
+-- Moves the turn from entries without a task, which the caller has locked, past at most p_reach further ones. An entry whose task was
+-- deleted by hand counts as vacant. Returns the numbers of the entries that have the turn now, in input order.
+create or replace function pgqueue._skip_vacant_entries(
+	p_namespace text, p_keys uuid[], p_numbers bigint[], p_reach integer, p_now timestamptz)
+returns bigint[]
+language plpgsql
+volatile
+as $$
+declare
+	v_numbers bigint[];
+begin
+	with run as materialized (
+		select h.ordinal, h.key, h.number as first_number, l.number as last_number, l.place, l.number > h.number or l.occupied as changes
+		from unnest(p_keys, p_numbers) with ordinality h (key, number, ordinal)
+		left join lateral (
+			select o.number
+			from pgqueue.sequence_entry o
+			where o.namespace = p_namespace and o.key = h.key and o.number between h.number + 1 and h.number + p_reach
+				and (select true from pgqueue.task t where t.namespace = p_namespace and t.id = o.task_id limit 1)
+			order by o.number
+			limit 1
+		) n on true
+		cross join lateral (
+			select o.ctid as place, o.number, o.task_id is not null as occupied
+			from pgqueue.sequence_entry o
+			where o.namespace = p_namespace and o.key = h.key and o.number between h.number and coalesce(n.number - 1, h.number + p_reach)
+			order by o.number desc
+			limit 1
+		) l
+	), moved as (
+		update pgqueue.sequence_entry e
+		set task_id = null, halts = false, has_turn = true, check_at = p_now
+		where e.namespace = p_namespace and e.ctid = any (array(select r.place from run r where r.changes))
+	), removed as (
+		delete from pgqueue.sequence_entry e
+		where e.namespace = p_namespace and e.ctid = any (array(
+			select p.place
+			from run r
+			cross join lateral (
+				select o.ctid as place from pgqueue.sequence_entry o
+				where o.namespace = p_namespace and o.key = r.key and o.number between r.first_number and r.last_number - 1
+				order by o.number
+			) p
+			where r.changes))
+	)
+	select array_agg(r.last_number order by r.ordinal) into v_numbers from run r;
+	return v_numbers;
+end
+$$;

@@ -1,0 +1,20 @@
+-- Raises an error unless p_template is null or a valid template of a single key, such as tenant:{$.tenant_id}.
+create or replace function pgqueue._check_template(p_what text, p_template text)
+returns void
+language plpgsql
+stable
+as $$
+declare
+	v_refusal pgqueue.receipt := pgqueue._key_error(p_what, substring(p_template from '^[^{]+'));
+begin
+	-- A path without its braces would put all tenants under one key.
+	if p_template !~ '^[^{}]+$|^[^{}]*\{.+\}$' or p_template ~ '^[^{]*[$][.]' then
+		raise exception using errcode = '22023', message = format(
+			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what, to_jsonb(p_template));
+	end if;
+	perform pgqueue._selector(p_what, substring(p_template from '\{(.+)\}$'));
+	if v_refusal.error_code is not null then
+		perform pgqueue._raise(v_refusal);
+	end if;
+end
+$$;

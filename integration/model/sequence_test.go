@@ -1,0 +1,178 @@
+package model_test
+
+import (
+	"cmp"
+	"slices"
+)
+
+// declaredSequence is the prefix of declaredType's sequence keys, in histories that use sequences.
+const declaredSequence = "s:"
+
+func (g *generator) usesSequences() bool { return g.uses["sequences"] && *schemaFile == "" }
+
+func (g *generator) addSequenceKey(r args) {
+	if g.chance(55) && g.usesSequences() {
+		r["sequence_key"] = declaredSequence + oneOf(g, "x", "x", "y", "z")
+		if g.chance(30) {
+			r["continue_sequence"] = true
+		}
+	}
+}
+
+// discardAgain discards a DISCARDED task, which is accepted if it halts its sequence.
+func (g *generator) discardAgain() *call {
+	return g.onTask("discard", "task_id", inStatus(discarded, failed, lost), args{})
+}
+
+// sequenced is a task's part in its sequence.
+type sequenced struct {
+	sequenceKey                 string
+	place                       int // 0 if it has none
+	continues, halts, waitsTurn bool
+}
+
+type sequences struct {
+	declared bool // declaredType has its template
+	places   int
+	// gaps has the last place of each sequence that a task left from the middle or by a deletion by hand. Until the turn has passed
+	// it, that may be left to maintenance (Z6).
+	gaps map[string]int
+}
+
+// inSequence returns the tasks that have a place, in order.
+func (m *model) inSequence(key string) []*task {
+	tasks := m.where(func(t *task) bool { return t.sequenceKey == key && t.place != 0 })
+	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.place, b.place) })
+	return tasks
+}
+
+// enterSequence puts a new or revived task at the end, unless it has kept its place (Z1, Z4).
+func (m *model) enterSequence(t *task) {
+	if t.sequenceKey == "" {
+		return
+	}
+	m.reached.when(t.halts, "halting task revived")
+	if t.place == 0 {
+		m.sequences.places++
+		t.place = m.sequences.places
+	}
+	t.halts, t.waitsTurn = false, true
+}
+
+// endInSequence implements Z2 for a task that has ended or was deleted. The caller sets halts for a discard that halts.
+func (m *model) endInSequence(t *task) {
+	if t.halts = t.place != 0 && !t.continues && (t.is(failed, lost) || t.is(discarded) && t.halts); t.halts {
+		m.reached.add("sequence halted by a " + t.status + " task")
+	} else if t.place != 0 {
+		if t.deleted || t.waitsTurn {
+			m.sequences.gaps[t.sequenceKey] = max(m.sequences.gaps[t.sequenceKey], t.place)
+			m.reached.add("task leaves the middle of a sequence")
+		}
+		t.place = 0
+	}
+}
+
+// passTurns gives the turn to the first task of each sequence.
+func (m *model) passTurns() {
+	for _, t := range m.where(func(t *task) bool { return t.place != 0 && t.waitsTurn }) {
+		shown := t.is(ready) && m.seen[t.id].reason("sequence") == ""
+		if m.inSequence(t.sequenceKey)[0] == t && (m.maintained || shown || m.sequences.gaps[t.sequenceKey] == 0) {
+			t.waitsTurn = false
+		}
+		m.reached.when(t.waitsTurn && t.unreleased, "task waits for its sequence and its group")
+		m.reached.when(t.waitsTurn && t.follows != nil, "follower waits for its sequence")
+	}
+	for key, gap := range m.sequences.gaps {
+		if tasks := m.inSequence(key); m.maintained && (len(tasks) == 0 || tasks[0].place > gap) {
+			delete(m.sequences.gaps, key)
+		}
+	}
+}
+
+func (t *task) sequenceReason() string {
+	if t.waitsTurn {
+		return t.sequenceKey
+	}
+	return ""
+}
+
+// behind reports whether the task comes after another one in their sequence.
+func (t *task) behind(other *task) bool {
+	return t != nil && other != nil && other.place != 0 && t.sequenceKey == other.sequenceKey && t.place > other.place
+}
+
+// joinsFromBehind reports whether an enqueue would give a task a member or child that is behind it (Z8).
+func (m *model) joinsFromBehind(c *call) bool {
+	g, trial := m.byID[argOr(c.args, "group_id", arg[string](c.args, "task_id"))], m.trial()
+	return slices.ContainsFunc(c.items, func(item args) bool {
+		t, _ := trial.admit(m.resolve(item), "")
+		return t.behind(g)
+	})
+}
+
+type sequenceExplanation struct {
+	Ahead *int `json:"tasks_ahead"`
+	Halts bool
+}
+
+func (d *database) explainSequence(id string) sequenceExplanation {
+	return decode[sequenceExplanation](d.query(newCall("explain_sequence", args{"task_id": id}).sql()))[0]
+}
+
+func (s *sequential) checkPlace(t *task) {
+	if t.sequenceKey == "" || t.deleted {
+		return
+	}
+	got := s.db.explainSequence(t.id)
+	if got.Ahead != nil && s.model.sequences.gaps[t.sequenceKey] == 0 { // a task that was deleted by hand counts until its turn
+		same("Z1 tasks ahead", t.id, *got.Ahead, slices.Index(s.model.inSequence(t.sequenceKey), t))
+	}
+	same("Z1 has a place", t.id, got.Ahead != nil, t.place != 0)
+	same("Z2 halts its sequence", t.id, got.Halts, t.halts)
+}
+
+// mayHaveMoved reports whether the task may have left its sequence and joined it again (Z4).
+func (e *entry) mayHaveMoved() bool {
+	return (e.continues || e.mayDiscard || e.key.latest) && (e.key.revived || len(e.members) > 0)
+}
+
+// checkSequences checks a committed state: one task of a sequence runs, and none that committed before it is pending or halts (Z1, Z2).
+func (l *ledger) checkSequences() {
+	for key, entries := range l.sequences {
+		started := 0
+		for i, e := range entries {
+			if l.view.status(e.id) != running {
+				continue
+			}
+			started++
+			same("Z1 running tasks of a sequence", key, started, 1)
+			l.reached.when(i > 0, "start after an earlier task of the sequence")
+			for _, earlier := range entries[:i] {
+				status := l.view.status(earlier.id)
+				if (isPending(status) || !earlier.continues && (status == failed || status == lost)) && !earlier.mayHaveMoved() {
+					differ("Z1 Z2 start out of order", "%s runs while %s is %s", e.id, earlier.id, status)
+				}
+			}
+		}
+	}
+}
+
+// checkTurns checks that after maintenance exactly the first task of a sequence has the turn (Z6), and adds the waits to edges.
+func (l *ledger) checkTurns(edges map[string][]string) {
+	for _, entries := range l.sequences {
+		ahead := map[string]int{}
+		for _, e := range entries {
+			if l.view.status(e.id) == ready {
+				ahead[e.id] = *l.db.explainSequence(e.id).Ahead
+				same("Z6 waits for its turn", e.id, l.view[e.id].reason("sequence") != "", ahead[e.id] > 0)
+			}
+		}
+		for id, place := range ahead {
+			for other, otherPlace := range ahead {
+				if otherPlace < place {
+					edges[id] = append(edges[id], other)
+				}
+			}
+		}
+	}
+}

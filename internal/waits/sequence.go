@@ -1,0 +1,39 @@
+package waits
+
+import (
+	"fmt"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// countLimit is where explain_sequence stops counting.
+const countLimit = 10_000
+
+// Place describes a task's place in its sequence. If ahead is true, the text ends with "task", and the caller appends the first task's ID.
+func Place(s *gen.SequenceExplanation) (text string, ahead bool) {
+	switch {
+	case s.TasksAhead == nil:
+		return "This task has left the sequence.", false
+	case *s.TasksAhead == 0 && s.Halts:
+		return fmt.Sprintf("This task halts the sequence, with %s behind it, until it is retried or discarded.", tasks(*s.TasksBehind)), false
+	case *s.TasksAhead == 0:
+		return fmt.Sprintf("This task is first, with %s behind it.", tasks(*s.TasksBehind)), false
+	case s.Halts:
+		text = "This task will halt the sequence unless it is retried or discarded. "
+	}
+	text += fmt.Sprintf("It has %s ahead of it. ", tasks(*s.TasksAhead))
+	if s.Halted {
+		return text + fmt.Sprintf("The sequence is halted until an operator retries or discards %s task", s.FirstStatus), true
+	}
+	return text + fmt.Sprintf("The first is %s task", s.FirstStatus), true
+}
+
+func tasks(n int64) string {
+	switch n {
+	case 1:
+		return "1 task"
+	case countLimit:
+		return fmt.Sprintf("at least %d tasks", n)
+	}
+	return fmt.Sprintf("%d tasks", n)
+}

@@ -1,0 +1,46 @@
+package pgqueue
+
+import (
+	"context"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+type (
+	// SequenceExplanation is a task's place in its sequence, and the first task, which all others wait for.
+	//
+	// Fields of [gen.SequenceExplanation]: SequenceKey, ContinueSequence, TasksAhead, TasksBehind, FirstTaskID, FirstStatus, Halted, Halts.
+	SequenceExplanation = gen.SequenceExplanation
+	// HaltedSequence is a sequence with the unsuccessful task that halts it.
+	//
+	// Fields of [gen.HaltedSequence]: SequenceKey, TaskID, TaskName, Status, FinishedAt, TasksBehind.
+	HaltedSequence = gen.HaltedSequence
+	// HaltedSequenceFilter selects a page: After is the last TaskID of the previous one, and MaxSequences defaults to 100.
+	HaltedSequenceFilter = gen.ListHaltedSequencesParams
+)
+
+// WithSequenceKey overrides the type's sequence key. See Request.SequenceKey.
+func WithSequenceKey(key string) EnqueueOption { return func(r *Request) { r.SequenceKey = key } }
+
+// WithContinueSequence lets the task's sequence continue if the task ends unsuccessfully.
+func WithContinueSequence() EnqueueOption { return func(r *Request) { r.ContinueSequence = true } }
+
+// ExplainSequence returns a task's place in its sequence, or nil if the task is unknown or has no sequence key.
+func (c *Client) ExplainSequence(ctx context.Context, id TaskID) (found *SequenceExplanation, err error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]SequenceExplanation, error) {
+		return gen.ExplainSequence(ctx, db, gen.ExplainSequenceParams{TaskID: id, Namespace: &c.namespace})
+	})
+	if len(rows) > 0 {
+		found = &rows[0]
+	}
+	return found, err
+}
+
+// ListHaltedSequences returns the sequences that an unsuccessful task has halted, oldest task first. To continue one, pass its task to
+// [Client.Retry] or [Client.Discard].
+func (c *Client) ListHaltedSequences(ctx context.Context, filter HaltedSequenceFilter) (_ []HaltedSequence, err error) {
+	if filter.Namespace, err = c.ownNamespace(filter.Namespace); err != nil {
+		return nil, err
+	}
+	return call(ctx, c, func(db gen.DB) ([]HaltedSequence, error) { return gen.ListHaltedSequences(ctx, db, filter) })
+}

@@ -1,0 +1,91 @@
+-- Tasks with one sequence key run one at a time, in the order in which their enqueues commit.
+
+alter table pgqueue.task add column sequence_key text collate "C";
+comment on column pgqueue.task.sequence_key is 'The sequence that the task belongs to. Its place is in sequence_entry.';
+
+alter table pgqueue.task_type add column sequence_key text, add column continue_sequence boolean;
+comment on column pgqueue.task_type.sequence_key is 'The sequence key of tasks that are enqueued without one, as a template.';
+comment on column pgqueue.task_type.continue_sequence is 'The default of enqueue''s continue_sequence.';
+
+alter type pgqueue._request add attribute sequence_key text, add attribute continue_sequence boolean;
+
+alter type pgqueue._ended_task add attribute sequence_status pgqueue.task_status;
+comment on column pgqueue._ended_task.sequence_status is 'The status of a task that has ended and has a sequence key; otherwise null.';
+
+create table pgqueue.sequence_lock (
+	namespace text collate "C" not null,
+	key uuid not null,
+	primary key (namespace, key)
+) with (vacuum_truncate = off);
+comment on table pgqueue.sequence_lock is
+'One row per sequence, which a producer locks until it commits. It is never updated, and exists as long as the sequence has entries.';
+comment on column pgqueue.sequence_lock.key is 'A hash of the sequence key.';
+
+-- Each entry is updated when it gets the turn, often along with all its neighbors. The free space keeps those updates HOT.
+create table pgqueue.sequence_entry (
+	namespace text collate "C" not null,
+	key uuid not null,
+	number bigint not null,
+	task_id uuid,
+	has_turn boolean not null,
+	halts boolean not null default false,
+	idle boolean not null default false,
+	check_at timestamptz,
+	primary key (namespace, key, number)
+) with (fillfactor = 50, autovacuum_vacuum_scale_factor = 0.05, vacuum_truncate = off);
+create index sequence_entry_task_idx on pgqueue.sequence_entry (namespace, task_id) where task_id is not null;
+create index sequence_entry_halt_idx on pgqueue.sequence_entry (namespace, task_id) where halts;
+create index sequence_entry_check_idx on pgqueue.sequence_entry (namespace, check_at) where check_at is not null;
+comment on table pgqueue.sequence_entry is
+'The places in each sequence, numbered without gaps. Entries are added at the end and deleted from the front.';
+comment on column pgqueue.sequence_entry.task_id is 'Null once the task has given up its place.';
+comment on column pgqueue.sequence_entry.has_turn is 'True for the first entry of a sequence.';
+comment on column pgqueue.sequence_entry.halts is 'The task has ended unsuccessfully, and keeps its place until it is retried or discarded.';
+comment on column pgqueue.sequence_entry.idle is 'Maintenance has found the sequence empty, and deletes it at check_at.';
+comment on column pgqueue.sequence_entry.check_at is 'For an entry with the turn but no task: when maintenance looks for the next task.';
+
+-- Rows are deleted and inserted again, and read newest first, like those of unique_lock.
+alter table pgqueue.sequence_lock alter column namespace set statistics 0;
+alter table pgqueue.sequence_entry alter column namespace set statistics 0;
+
+create type pgqueue.sequence_explanation as (
+	sequence_key text,
+	continue_sequence boolean,
+	tasks_ahead bigint,
+	tasks_behind bigint,
+	first_task_id uuid,
+	first_status pgqueue.task_status,
+	halted boolean,
+	halts boolean
+);
+comment on type pgqueue.sequence_explanation is 'A task''s place in its sequence; see explain_sequence.
+Never null: sequence_key, continue_sequence, halted, halts.';
+comment on column pgqueue.sequence_explanation.sequence_key is 'The task''s sequence key.';
+comment on column pgqueue.sequence_explanation.continue_sequence is 'Whether the sequence continues if this task ends unsuccessfully.';
+comment on column pgqueue.sequence_explanation.tasks_ahead is
+'How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.';
+comment on column pgqueue.sequence_explanation.tasks_behind is 'The same for the tasks after it.';
+comment on column pgqueue.sequence_explanation.first_task_id is
+'The first task of the sequence, which may be this one. Null if the sequence is empty.';
+comment on column pgqueue.sequence_explanation.first_status is 'The status of the first task.';
+comment on column pgqueue.sequence_explanation.halted is 'Whether the first task halts the sequence.';
+comment on column pgqueue.sequence_explanation.halts is 'Whether this task halts the sequence, or will when its turn comes.';
+
+create type pgqueue.halted_sequence as (
+	sequence_key text,
+	task_id uuid,
+	task_name text,
+	status pgqueue.task_status,
+	finished_at timestamptz,
+	tasks_behind bigint
+);
+comment on type pgqueue.halted_sequence is 'A halted sequence and the task that halts it; see list_halted_sequences.
+Never null: sequence_key, task_id, task_name, status, finished_at, tasks_behind.';
+comment on column pgqueue.halted_sequence.sequence_key is 'The sequence key.';
+comment on column pgqueue.halted_sequence.task_id is 'The task to retry or discard.';
+comment on column pgqueue.halted_sequence.task_name is 'Its type.';
+comment on column pgqueue.halted_sequence.status is 'FAILED, LOST or DISCARDED.';
+comment on column pgqueue.halted_sequence.finished_at is 'When it ended.';
+comment on column pgqueue.halted_sequence.tasks_behind is 'How many tasks wait for it, counted up to 10,000.';
+
+{{ .functions }}
