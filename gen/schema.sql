@@ -284,6 +284,22 @@ create table pgqueue.graph_node ( -- type
 	truncated boolean not null
 );
 
+-- A halted sequence and the task that halts it; see list_halted_sequences.
+create table pgqueue.halted_sequence ( -- type
+	-- The sequence key.
+	sequence_key text not null,
+	-- The task to retry or discard.
+	task_id uuid not null,
+	-- Its type.
+	task_name text not null,
+	-- FAILED, LOST or DISCARDED.
+	status pgqueue.task_status not null,
+	-- When it ended.
+	finished_at timestamptz not null,
+	-- How many tasks wait for it, counted up to 10,000.
+	tasks_behind bigint not null
+);
+
 -- The result of explain_key for one key.
 create table pgqueue.key_explanation ( -- type
 	-- ACTIVE or WINDOW.
@@ -568,6 +584,26 @@ create table pgqueue.scope_state ( -- type
 	opens_at timestamptz,
 	-- The running tasks, as an array of objects with id, name, worker and started_at.
 	holders jsonb not null
+);
+
+-- A task's place in its sequence; see explain_sequence.
+create table pgqueue.sequence_explanation ( -- type
+	-- The task's sequence key.
+	sequence_key text not null,
+	-- Whether the sequence continues if this task ends unsuccessfully.
+	continue_sequence boolean not null,
+	-- How many tasks come before it, counted up to 10,000. Null if the task has left the sequence.
+	tasks_ahead bigint,
+	-- The same for the tasks after it.
+	tasks_behind bigint,
+	-- The first task of the sequence, which may be this one. Null if the sequence is empty.
+	first_task_id uuid,
+	-- The status of the first task.
+	first_status pgqueue.task_status,
+	-- Whether the first task halts the sequence.
+	halted boolean not null,
+	-- Whether this task halts the sequence, or will when its turn comes.
+	halts boolean not null
 );
 
 -- The outcome of a finished task; see list_settled.
@@ -1126,7 +1162,9 @@ create function pgqueue.declare_task(
 	keep_limits boolean default null,
 	fairness_key text default null,
 	on_failure text default null,
-	on_failure_discarded boolean default null
+	on_failure_discarded boolean default null,
+	sequence_key text default null,
+	continue_sequence boolean default null
 ) returns void;
 
 -- Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules,
@@ -1153,8 +1191,8 @@ create function pgqueue.diagnose(
 	check_database boolean default null
 ) returns setof pgqueue.finding;
 
--- Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Errors: PQ008 unknown task, PQ009 the task is in another state
--- (use pgqueue.cancel for a RUNNING task).
+-- Marks a READY, FAILED or LOST task DISCARDED and releases its active key. Its sequence continues without it. A DISCARDED task is accepted
+-- too if it halts its sequence. Errors: PQ008 unknown task, PQ009 the task is in another state (use pgqueue.cancel for a RUNNING task).
 create function pgqueue.discard(task_id uuid, namespace text default null) returns void;
 
 -- Distributes the tables across a Citus cluster by namespace, keeping existing rows. Call it on the coordinator after installation and
@@ -1194,7 +1232,9 @@ create function pgqueue.enqueue(
 	group_id uuid default null,
 	wait boolean default null,
 	namespace text default null,
-	fairness_key text default null
+	fairness_key text default null,
+	sequence_key text default null,
+	continue_sequence boolean default null
 ) returns pgqueue.receipt;
 
 -- Like enqueue_many, but takes one array per field instead of one object per item. This is the fastest way to enqueue many tasks. Omit
@@ -1224,7 +1264,9 @@ create function pgqueue.enqueue_arrays(
 	wait boolean default null,
 	group_id uuid default null,
 	namespace text default null,
-	fairness_keys text[] default null
+	fairness_keys text[] default null,
+	sequence_keys text[] default null,
+	continue_sequences boolean[] default null
 ) returns setof pgqueue.receipt;
 
 -- Enqueues a batch of tasks, with the same results as enqueuing them one by one in input order. Returns one receipt per item, in that
@@ -1263,7 +1305,9 @@ create function pgqueue.enqueue_unique(
 	group_id uuid default null,
 	wait boolean default null,
 	namespace text default null,
-	fairness_key text default null
+	fairness_key text default null,
+	sequence_key text default null,
+	continue_sequence boolean default null
 ) returns pgqueue.receipt;
 
 -- Expands an ID suffix to the full task ID. Eight digits are usually enough. Suffixes are used because tasks created together share a
@@ -1281,6 +1325,10 @@ create function pgqueue.explain_key(
 
 -- Explains why tasks with a resource key are blocked: its limits, its running tasks, the number waiting and when it reopens.
 create function pgqueue.explain_scope(key text, namespace text default null) returns pgqueue.scope_state;
+
+-- Returns a task's sequence key, its place in the sequence, and the first task, which all the others wait for. Returns no row for an
+-- unknown task or one without a sequence key. namespace: default 'default'.
+create function pgqueue.explain_sequence(task_id uuid, namespace text default null) returns setof pgqueue.sequence_explanation;
 
 -- Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason
 -- sleep NAME, signal NAME or children NAME, which task_view does not show. Returns no row for an unknown task. namespace: default
@@ -1342,8 +1390,8 @@ create function pgqueue.find_tasks(
 ) returns pgqueue.task_page;
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
--- requested start, active key, window key, resource keys, payload, metadata and, if there is one, the fairness key. Enqueues with the same
--- window key and different fingerprints conflict (PQ001).
+-- requested start, active key, window key, resource keys, payload, metadata and, if they are set, the fairness key and the sequence key.
+-- Enqueues with the same window key and different fingerprints conflict (PQ001).
 create function pgqueue.fingerprint(
 	task_name text,
 	payload jsonb default null,
@@ -1355,7 +1403,8 @@ create function pgqueue.fingerprint(
 	window_key text default null,
 	resource_keys text[] default null,
 	metadata jsonb default null,
-	fairness_key text default null
+	fairness_key text default null,
+	sequence_key text default null
 ) returns bytea;
 
 -- Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed.
@@ -1494,6 +1543,13 @@ create function pgqueue.list_fairness_keys(
 
 -- Lists the weights set by set_fairness_weight, ordered by key. namespace: default 'default'.
 create function pgqueue.list_fairness_weights(namespace text default null) returns setof pgqueue.weight_rule;
+
+-- Lists the sequences that an unsuccessful task has halted, oldest task first. To continue one, pass that task to retry or discard.
+create function pgqueue.list_halted_sequences(
+	after uuid default null,
+	max_sequences integer default null,
+	namespace text default null
+) returns setof pgqueue.halted_sequence;
 
 -- Returns those of a worker's tasks whose outcome would have to wait for another transaction. It does not wait, and keeps no lock. After a
 -- batch of outcomes has failed with 55P03, write the other outcomes and try these later.
@@ -1874,7 +1930,9 @@ create function pgqueue.try_enqueue(
 	group_id uuid default null,
 	wait boolean default null,
 	namespace text default null,
-	fairness_key text default null
+	fairness_key text default null,
+	sequence_key text default null,
+	continue_sequence boolean default null
 ) returns pgqueue.receipt;
 
 -- Like pgqueue.enqueue_unique, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue.
@@ -1902,7 +1960,9 @@ create function pgqueue.try_enqueue_unique(
 	group_id uuid default null,
 	wait boolean default null,
 	namespace text default null,
-	fairness_key text default null
+	fairness_key text default null,
+	sequence_key text default null,
+	continue_sequence boolean default null
 ) returns pgqueue.receipt;
 
 -- Returns the active key that enqueue_unique derives when no key is passed: the SHA-256, as 64 hex digits, of the canonical JSON
@@ -1914,9 +1974,9 @@ create function pgqueue.unique_key(
 	namespace text default null
 ) returns text;
 
--- Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups
--- and LATEST followers that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards.
--- Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+-- Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups,
+-- LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, and continues long
+-- cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 create function pgqueue.wake_step(namespace text default null, max_steps integer default null) returns interval;
 
 -- =========================================================================================================================================
@@ -2273,6 +2333,30 @@ create table pgqueue.scope ( -- table
 	closed_until timestamptz
 );
 
+-- The places in each sequence, numbered without gaps. Entries are added at the end and deleted from the front.
+create table pgqueue.sequence_entry ( -- table
+	namespace text not null,
+	key uuid not null,
+	number bigint not null,
+	-- Null once the task has given up its place.
+	task_id uuid,
+	-- True for the first entry of a sequence.
+	has_turn boolean not null,
+	-- The task has ended unsuccessfully, and keeps its place until it is retried or discarded.
+	halts boolean not null,
+	-- Maintenance has found the sequence empty, and deletes it at check_at.
+	idle boolean not null,
+	-- For an entry with the turn but no task: when maintenance looks for the next task.
+	check_at timestamptz
+);
+
+-- One row per sequence, which a producer locks until it commits. It is never updated, and exists as long as the sequence has entries.
+create table pgqueue.sequence_lock ( -- table
+	namespace text not null,
+	-- A hash of the sequence key.
+	key uuid not null
+);
+
 -- Signals and timeouts. Both insert the same primary key, which decides between them at any isolation level. Rows are never updated.
 create table pgqueue.signal ( -- table
 	namespace text not null,
@@ -2408,7 +2492,9 @@ create table pgqueue.task ( -- table
 	-- The consecutive failed attempts of the tasks that this LATEST follower took over from.
 	earlier_failures integer,
 	-- Set if the last run failed or was lost: when the next one may start. A LATEST follower inherits it, and a replacement respects it.
-	backoff_until timestamptz
+	backoff_until timestamptz,
+	-- The sequence that the task belongs to. Its place is in sequence_entry.
+	sequence_key text
 );
 
 -- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed
@@ -2469,7 +2555,8 @@ create table pgqueue.task_history ( -- table
 	requeued_at timestamptz,
 	failure_task_id uuid,
 	earlier_failures integer,
-	backoff_until timestamptz
+	backoff_until timestamptz,
+	sequence_key text
 );
 
 -- Pending tasks, and finished tasks that maintenance has not archived yet.
@@ -2537,7 +2624,8 @@ create table pgqueue.task_live ( -- table
 	requeued_at timestamptz,
 	failure_task_id uuid,
 	earlier_failures integer,
-	backoff_until timestamptz
+	backoff_until timestamptz,
+	sequence_key text
 );
 
 -- Declared task types, with their defaults and key rules. Change them with declare_task.
@@ -2586,7 +2674,11 @@ create table pgqueue.task_type ( -- table
 	-- The type of the task to enqueue when a task of this type becomes FAILED or LOST.
 	on_failure text,
 	-- Whether on_failure also applies to DISCARDED tasks.
-	on_failure_discarded boolean
+	on_failure_discarded boolean,
+	-- The sequence key of tasks that are enqueued without one, as a template.
+	sequence_key text,
+	-- The default of enqueue's continue_sequence.
+	continue_sequence boolean
 );
 
 -- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next
