@@ -23,6 +23,7 @@ var workloadBars = map[string]func(group, *targets){
 	"W19": stepBars, "W20": citusBars, "W23": liveBars, "W24": liveSnapshotBars, "W25": keySnapshotBars,
 	"W26": batchHandlerBars,
 	"W27": sequenceBars,
+	"W28": expiryBars,
 }
 
 // bars compares what this run measured with the targets.

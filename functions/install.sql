@@ -26,6 +26,7 @@
 {{ template "common/_later.sql" . }}
 {{ template "common/_lane.sql" . }}
 {{ template "common/_nominal.sql" . }}
+{{ template "common/_past_expiry.sql" . }}
 {{ template "common/_new_id.sql" . }}
 {{ template "common/_first_id.sql" . }}
 {{ template "common/_limit_waits.sql" . }}
@@ -87,6 +88,7 @@
 {{ template "wait/_is_wait.sql" . }}
 {{ template "wait/_dependent_tasks.sql" . }}
 {{ template "wait/_discard_reason.sql" . }}
+{{ template "wait/_just_expired.sql" . }}
 {{ template "wait/_find_wait.sql" . }}
 {{ template "wait/_group_wait.sql" . }}
 {{ template "wait/_key_wait.sql" . }}
@@ -133,9 +135,11 @@
 {{ template "key/_fingerprint.sql" . }}
 {{ template "key/_hashed_resource_keys.sql" . }}
 {{ template "key/_same_request.sql" . }}
+{{ template "key/_differing_fields.sql" . }}
 {{ template "key/_holder.sql" . }}
 {{ template "key/_key_states.sql" . }}
 {{ template "key/_take_over.sql" . }}
+{{ template "key/_take_expired_key.sql" . }}
 {{ template "key/_restamp.sql" . }}
 {{ template "key/_reclaim_key.sql" . }}
 {{ template "key/unique_key.sql" . }}
@@ -171,6 +175,9 @@
 {{ template "request/_policy.sql" . }}
 {{ template "request/_policy_hash.sql" . }}
 {{ template "request/_fits.sql" . }}
+{{ template "request/_expiry_error.sql" . }}
+{{ template "request/_expiry_policy.sql" . }}
+{{ template "request/_resolve_expiry.sql" . }}
 {{ template "request/_argument_error.sql" . }}
 {{ template "request/_mismatch.sql" . }}
 {{ template "request/_template_keys.sql" . }}
@@ -234,7 +241,7 @@
 {{ template "outcome/set_progress.sql" . }}
 {{ template "outcome/_deleted.sql" . }}
 {{ template "outcome/_delete_steps.sql" . }}
-{{ template "outcome/_superseded_failure.sql" . }}
+{{ template "outcome/_unretried_failure.sql" . }}
 {{ template "outcome/_end_tasks.sql" . }}
 {{ template "outcome/_step_results.sql" . }}
 {{ template "outcome/_may_have_run.sql" . }}
@@ -313,6 +320,7 @@
 {{ template "claim/_timeline.sql" . }}
 {{ template "claim/_next_lease_number.sql" . }}
 {{ template "claim/_suspect_floor.sql" . }}
+{{ template "claim/_expires_soon.sql" . }}
 {{ template "claim/_running_suspects.sql" . }}
 {{ template "claim/_put_back.sql" . }}
 {{ template "claim/_isolate_suspects.sql" . }}
@@ -376,6 +384,7 @@
 {{ template "task/reschedule.sql" . }}
 {{ template "task/run_now.sql" . }}
 {{ template "task/explain_task.sql" . }}
+{{ template "task/get_expiry.sql" . }}
 
 -- schedule
 {{ template "schedule/_cron_zone.sql" . }}
@@ -413,12 +422,15 @@
 {{ template "statistics/_round_up.sql" . }}
 {{ template "statistics/_uncounted.sql" . }}
 {{ template "statistics/_count_later.sql" . }}
+{{ template "statistics/_log_expired.sql" . }}
+{{ template "statistics/_count_expired.sql" . }}
 {{ template "statistics/_count.sql" . }}
 {{ template "statistics/_miscounted.sql" . }}
 {{ template "statistics/recount_tasks.sql" . }}
 {{ template "statistics/_activity.sql" . }}
 {{ template "statistics/queue_activity.sql" . }}
 {{ template "statistics/queue_stats.sql" . }}
+{{ template "statistics/count_expired.sql" . }}
 
 -- history
 {{ template "history/_no_lease.sql" . }}
@@ -439,6 +451,7 @@
 {{ template "maintenance/_count_logged.sql" . }}
 {{ template "maintenance/_mark_finished.sql" . }}
 {{ template "maintenance/_end_superseded.sql" . }}
+{{ template "maintenance/_discard_expired.sql" . }}
 {{ template "maintenance/_sweep_groups.sql" . }}
 {{ template "maintenance/_sweep_sequences.sql" . }}
 {{ template "maintenance/_sweep_steps.sql" . }}

@@ -35,6 +35,7 @@ func TestCommandLine(t *testing.T) {
 		"enqueue":        cliEnqueue,
 		"environment":    cliEnvironment,
 		"errors":         cliErrors,
+		"expiry":         cliExpiry,
 		"exit codes":     cliExitCodes,
 		"failure tasks":  cliFailureTasks,
 		"file forms":     cliFileForms,

@@ -214,6 +214,10 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"a decided wait agrees with its signal": {
 			"insert into pgqueue.step values ($1::text, $2::uuid, 'paid', 1, 'SIGNAL', 'TIMED_OUT', 1, 0, now())",
 		},
+		"no attempt starts after the expiry": {
+			fmt.Sprintf(update, "status = 'SUCCESSFUL', claimable = false, started_at = now(), finished_at = now(), expires_at = now()")},
+		"an expired task is DISCARDED and has an expiry": {fmt.Sprintf(update, "expired = true, expires_at = now()"),
+			fmt.Sprintf(update, "expired = true, status = 'DISCARDED', claimable = false, finished_at = now()")},
 		"an archived task is finished and stored once": {fmt.Sprintf(update, "claimable = null")},
 		"counts equal a recount":                       {fmt.Sprintf(update, "claimable = null, status = 'DISCARDED', finished_at = now()")},
 		"a window ends after it begins":                {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},

@@ -289,11 +289,13 @@ func checkInvariantsIn(t testing.TB, db gen.DB, namespace *string) {
 		select format('two pending tasks of one key: %s, %s', namespace, array_agg(id)) as broken
 		from pgqueue.task t where lock_key is not null and status in ('READY', 'RUNNING') and not exists (
 			select from pgqueue.unique_lock l where l.namespace = t.namespace and l.key = t.lock_key and t.id = any (l.beside))
+			and (status = 'READY' and expires_at <= run_after) is not true -- X3
 		group by namespace, lock_key having count(*) > 1
 		union all
 		select format('pending task %s, %s neither holds its key, which points to %s, nor stands beside it', t.namespace, t.id, coalesce(l.task_id::text, 'nothing'))
 		from pgqueue.task t left join pgqueue.unique_lock l on l.namespace = t.namespace and l.key = t.lock_key
 		where t.lock_key is not null and t.status in ('READY', 'RUNNING') and (t.id = any (l.task_id || l.beside)) is not true
+			and (t.status = 'READY' and t.expires_at <= t.run_after) is not true
 		union all
 		select format('the lock row %s points to pending task %s, %s of another key', l.key, t.namespace, t.id)
 		from pgqueue.unique_lock l join pgqueue.task t on t.namespace = l.namespace and t.id = l.task_id

@@ -23,7 +23,7 @@ type requestPath struct {
 
 func requestPaths(ctx context.Context, e *env) map[string]requestPath {
 	daily := pgqueue.ScheduleOptions{Name: "s", Cron: "@daily"}
-	unschedulable := []string{"GroupID", "RunAfter", "ScheduledAt"}
+	unschedulable := []string{"GroupID", "RunAfter", "ScheduledAt", "ExpiresAt"}
 	return map[string]requestPath{
 		"Enqueue":   {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.Enqueue(ctx, r)) }},
 		"EnqueueTx": {send: func(c *pgqueue.Client, r pgqueue.Request) error { return errorOf(c.EnqueueTx(ctx, e.pool, r)) }},
@@ -74,6 +74,9 @@ var requestSamples = map[string]pgqueue.Request{
 	"FairnessKey":      {FairnessKey: "tenant:1"},
 	"SequenceKey":      {SequenceKey: "s"},
 	"ContinueSequence": {SequenceKey: "s", ContinueSequence: true},
+	"ExpiresAt":        {ExpiresAt: noon.Add(time.Hour + 999)},
+	"ExpiresAfter":     {ExpiresAfter: time.Hour, Delay: time.Minute},
+	"WindowKeyOnly":    {WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}, // stores nothing; see TestW10_
 	"Metadata":         {Metadata: json.RawMessage(`{"m": 1}`)},
 	"NoWait":           {NoWait: true}, // stores nothing; see TestA16_NoWaitOnEveryPath
 }
@@ -104,7 +107,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		}
 		members, err := client.GroupResults(t.Context(), r.GroupID)
 		return show(len(members)) + value[string](t, e.pool, `
-			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key, 'sequence', k.sequence_key) order by t.id)::text
+			select jsonb_agg(to_jsonb(t) - '{id,namespace,requeued_at,waits_for}'::text[] - $2::text || jsonb_build_object(k.lane, k.fairness_key, 'sequence', k.sequence_key, 'expiry', k.expires_at) order by t.id)::text
 			from pgqueue.task_view t join pgqueue.task k using (namespace, id) where t.namespace = $1::text and t.name <> 'other'`,
 			e.ns, map[bool]string{true: "active_key"}[r.Unique]), err // a derived key depends on the namespace
 	}
@@ -117,7 +120,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 		noError(t, err)
 		without := sample
 		reflect.ValueOf(&without).Elem().FieldByIndex(field.Index).SetZero()
-		if got, err := effect("Enqueue", without); err == nil && got == want && field.Name != "NoWait" {
+		if got, err := effect("Enqueue", without); err == nil && got == want && field.Name != "NoWait" && field.Name != "WindowKeyOnly" {
 			t.Errorf("Request.%s has no effect, or no entry in requestSamples", field.Name)
 		}
 		for name, path := range paths {

@@ -22,7 +22,7 @@ func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	if conflict := options.conflict(); conflict != "" {
 		panic(fmt.Sprintf("pgqueue: Define(%q): %s", name, conflict))
 	}
-	for _, d := range []*time.Duration{&options.Backoff, &options.MaxBackoff, &options.Timeout, &options.Lease, &options.Window} {
+	for _, d := range []*time.Duration{&options.Backoff, &options.MaxBackoff, &options.Timeout, &options.Lease, &options.Window, &options.ExpiresAfter} {
 		*d = wholeMilliseconds(*d)
 	}
 	return &TaskType[T]{name: name, options: options}
@@ -83,6 +83,7 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 		TaskName: t.name, Queue: optional(o.Queue), Priority: optional(o.Priority), MaxAttempts: optional(o.MaxAttempts),
 		Backoff: optional(o.Backoff), MaxBackoff: optional(o.MaxBackoff), Timeout: optional(o.Timeout), Lease: optional(o.Lease),
 		WindowLength: optional(o.Window), KeepLimits: new(true),
+		ExpiresAfter: optional(o.ExpiresAfter), WindowKeyOnly: optional(o.WindowKeyOnly),
 	}
 	yes, whole := true, "$"
 	if o.UniqueWhileActive != nil {

@@ -30,7 +30,7 @@
 // An active key (UniqueWhileActive, UniquePayload) deduplicates against waiting and running tasks, and is
 // released when its task finishes. A window key (UniqueRequest, Window) is an idempotency key that lasts for a
 // fixed time, whatever happens to the task. Using it for a different request fails with [ErrConflict]. A type
-// can have both.
+// can have both. A task with an expiry (ExpiresAfter) never starts after it, and then releases its active key.
 //
 // Delivery is at least once, so handlers must be idempotent. Keys do not prevent overlapping runs: when a worker
 // misses its heartbeats, its tasks are reclaimed even though their handlers may still be running.

@@ -14,7 +14,7 @@ import (
 
 // Sentinel errors for errors.Is. For details, use errors.As with [*Error].
 var (
-	// ErrConflict (PQ001): the window key was used for a different request, whose task is Error.TaskID.
+	// ErrConflict (PQ001): the window key was used for a different request, whose task is Error.TaskID. See also Error.DifferingFields.
 	ErrConflict = errors.New("uniqueness conflict")
 	// ErrCompositionConflict (PQ002): the window key points to Error.TaskID, while Error.HolderID holds the active key.
 	ErrCompositionConflict = errors.New("uniqueness composition conflict")
@@ -81,6 +81,10 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("pgqueue: %s (%s)", e.Message, e.Code) }
 
+// DifferingFields returns, for ErrConflict, the SQL names of the fields in which the request differs from the first one, such as
+// "payload". It returns nil if they are not known, as after the first request's task was pruned.
+func (e *Error) DifferingFields() []string { return detailOf(e.Detail).Fields }
+
 // Unwrap returns the sentinel error and the server's error.
 func (e *Error) Unwrap() []error {
 	if e.server == nil {
@@ -93,6 +97,7 @@ type errorDetail struct {
 	TaskID   *uuid.UUID `json:"task_id"`
 	HolderID *uuid.UUID `json:"holder_id"`
 	Cause    string     `json:"cause"`
+	Fields   []string   `json:"fields"`
 	// FreshReadKey is the active key with which a fresh look may find the holder still pending.
 	FreshReadKey *string `json:"fresh_read_key"`
 }

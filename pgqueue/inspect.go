@@ -130,6 +130,8 @@ type TaskFilter struct {
 	ResourceKey string
 	// FairnessKey is the task's fairness key, or a class such as "tenant:*".
 	FairnessKey string
+	// DiscardReason selects the tasks that the queue itself discarded for this reason.
+	DiscardReason DiscardReason
 }
 
 // FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
@@ -141,7 +143,8 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		CreatedFrom: optional(filter.CreatedFrom), CreatedBefore: optional(filter.CreatedBefore),
 		ErrorContains: optional(filter.ErrorContains), Cause: optional(filter.Cause), ResourceKey: optional(filter.ResourceKey),
 		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
-		MaxTasks: &most, Before: before, Namespace: &c.namespace,
+		DiscardReason: optional(string(filter.DiscardReason)),
+		MaxTasks:      &most, Before: before, Namespace: &c.namespace,
 	}
 	for _, state := range filter.WaitStates {
 		p.Statuses = append(p.Statuses, string(state))

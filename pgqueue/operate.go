@@ -21,6 +21,8 @@ type RetryOptions struct {
 	// IgnoreFailureTask retries a task although its failure task has started, and may have undone its work. Otherwise that is ErrInvalidState.
 	// A READY failure task is discarded, and a RUNNING one must end first.
 	IgnoreFailureTask bool
+	// IgnoreExpiry removes the task's expiry. Without it, retrying a task that is past its expiry fails with ErrInvalidState.
+	IgnoreExpiry bool
 }
 
 // RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
@@ -29,6 +31,7 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 		return gen.Retry(ctx, db, gen.RetryParams{
 			TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), StartOver: optional(options.StartOver), Namespace: &c.namespace,
 			IgnoreFailureTask: optional(options.IgnoreFailureTask),
+			IgnoreExpiry:      optional(options.IgnoreExpiry),
 		})
 	})
 }

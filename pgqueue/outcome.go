@@ -150,7 +150,7 @@ func (o *outcomes) report(r *run, f gen.Failure) {
 		level, what = slog.LevelError, "task failed permanently"
 		o.w.failed.Add(1)
 	case f.Status == gen.TaskStatusDiscarded && !errors.As(r.err, new(discard)) && !errors.Is(r.err, ErrCancelled):
-		level, what = slog.LevelWarn, "task failed, and is not retried because it was superseded or cancelled"
+		level, what = slog.LevelWarn, "task failed, and is not retried because it was superseded or cancelled, or has expired"
 		if r.trace != "" {
 			level = slog.LevelError
 		}

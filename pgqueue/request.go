@@ -24,6 +24,9 @@ type Request struct {
 	// WindowKey is an idempotency key that identifies this request for Window after it is first accepted.
 	WindowKey string
 	Window    time.Duration
+	// WindowKeyOnly makes any request with the key of an open window return its task, instead of ErrConflict or
+	// ErrCompositionConflict. Use it if repetitions can differ, as redelivered webhooks do.
+	WindowKeyOnly bool
 	// Latest is for work that must see the newest state, such as indexing. It replaces the payload of the active
 	// key's waiting task, or adds one follower behind its running task. With Delay it debounces: the task starts
 	// after that long without a request, but no later than DelayAtMost after the first.
@@ -49,6 +52,10 @@ type Request struct {
 	Delay    time.Duration
 	// ScheduledAt is the task's logical time, passed to its handler. Defaults to the requested start.
 	ScheduledAt time.Time
+	// ExpiresAt is the time from which no attempt starts. The task is then discarded, and its active key is free. A running
+	// attempt is not interrupted. ExpiresAfter sets it relative to when the task is first due. Set at most one.
+	ExpiresAt    time.Time
+	ExpiresAfter time.Duration
 
 	// MaxAttempts defaults to 10, Backoff to 5 s (doubled with each attempt), MaxBackoff to 1 h, Timeout of an attempt to none.
 	MaxAttempts                  int
@@ -91,6 +98,9 @@ func (a *arguments) bind() {
 	bindValue(a, "sequence_key", &one.SequenceKey, &many.SequenceKeys, func(r *Request) *string { return optional(r.SequenceKey) })
 	bindValue(a, "continue_sequence", &one.ContinueSequence, &many.ContinueSequences,
 		func(r *Request) *bool { return optional(r.ContinueSequence) })
+	bindValue(a, "expires_at", &one.ExpiresAt, &many.ExpiresAts, func(r *Request) *time.Time { return start(r.ExpiresAt) })
+	bindValue(a, "expires_after", &one.ExpiresAfter, &many.ExpiresAfters, func(r *Request) *time.Duration { return optional(r.ExpiresAfter) })
+	bindValue(a, "window_key_only", &one.WindowKeyOnly, &many.WindowKeysOnly, func(r *Request) *bool { return optional(r.WindowKeyOnly) })
 	bindValue(a, "unique", new(*bool), &many.Uniques, func(r *Request) *bool { return optional(r.Unique) })
 	bindJSON(a, "payload", &one.Payload, &many.Payloads, func(r *Request) json.RawMessage { return r.Payload })
 	bindJSON(a, "metadata", &one.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
@@ -150,7 +160,7 @@ func (r Request) checkNumbers() error {
 	for _, d := range []struct {
 		what   string
 		length time.Duration
-	}{{"backoff", r.Backoff}, {"max_backoff", r.MaxBackoff}, {"timeout", r.Timeout}, {"lease", r.Lease}} {
+	}{{"backoff", r.Backoff}, {"max_backoff", r.MaxBackoff}, {"timeout", r.Timeout}, {"lease", r.Lease}, {"expires_after", r.ExpiresAfter}} {
 		if d.length%time.Microsecond != 0 {
 			return invalidArgument("%s is %s, it must be in whole milliseconds", d.what, d.length)
 		}
@@ -161,6 +171,7 @@ func (r Request) checkNumbers() error {
 	}{
 		{"run_after", r.RunAfter},
 		{"scheduled_at", r.ScheduledAt},
+		{"expires_at", r.ExpiresAt},
 	} {
 		if year := t.time.UTC().Year(); year < 1 || year > 9999 {
 			return invalidArgument("%s is in the year %d, it must be from 1 to 9999", t.what, year)
@@ -191,6 +202,9 @@ type TaskOptions[T any] struct {
 	Timeout time.Duration
 	// Lease is the minimum time a worker keeps a task without a heartbeat. Defaults to the worker's lease.
 	Lease time.Duration
+	// ExpiresAfter discards a task that has not started, or would have to start again, this long after it was first due.
+	// Its active key is then free. A running attempt is not interrupted. Defaults to never.
+	ExpiresAfter time.Duration
 
 	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
 	// that task.
@@ -202,6 +216,8 @@ type TaskOptions[T any] struct {
 	// repeating it returns the same task, and a different request with that key fails with ErrConflict.
 	UniqueRequest func(args T) string
 	Window        time.Duration
+	// WindowKeyOnly compares only the key of UniqueRequest, so a different request also returns the first one's task.
+	WindowKeyOnly bool
 	// Latest is for work that must see the newest state. An enqueue replaces the payload of a waiting task, or adds
 	// one follower behind a running task. It requires an active key.
 	Latest bool
@@ -236,6 +252,10 @@ func (o *TaskOptions[T]) conflict() string {
 		return "UniquePayload and UniqueWhileActive are mutually exclusive"
 	case (o.UniqueRequest != nil) != (o.Window > 0):
 		return "UniqueRequest and a positive Window must be set together"
+	case o.WindowKeyOnly && o.UniqueRequest == nil:
+		return "WindowKeyOnly needs UniqueRequest"
+	case o.ExpiresAfter < 0:
+		return "ExpiresAfter must not be negative"
 	case o.Latest && !o.UniquePayload && o.UniqueWhileActive == nil:
 		return "Latest needs UniqueWhileActive"
 	case o.ContinueSequence && o.SequenceKey == nil:
@@ -258,6 +278,7 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
 		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost, ContinueSequence: o.ContinueSequence,
+		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly,
 	}
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
@@ -314,6 +335,16 @@ func WithDelayAtMost(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.DelayAtMost = d }
 }
 
+// WithExpiresAt overrides the type's expiry: no attempt starts at or after t.
+func WithExpiresAt(t time.Time) EnqueueOption {
+	return func(r *Request) { r.ExpiresAt, r.ExpiresAfter = t, 0 }
+}
+
+// WithExpiresAfter overrides the type's expiry; see TaskOptions.ExpiresAfter. It is rounded to milliseconds.
+func WithExpiresAfter(d time.Duration) EnqueueOption {
+	return func(r *Request) { r.ExpiresAt, r.ExpiresAfter = time.Time{}, wholeMilliseconds(d) }
+}
+
 // WithGroup adds the task to an open group; see [Client.OpenGroup].
 func WithGroup(id TaskID) EnqueueOption { return func(r *Request) { r.GroupID = id } }
 
@@ -325,6 +356,9 @@ func WithActiveKey(key string) EnqueueOption { return func(r *Request) { r.Activ
 func WithWindowKey(key string, window time.Duration) EnqueueOption {
 	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
 }
+
+// WithWindowKeyOnly compares only the window key; see Request.WindowKeyOnly.
+func WithWindowKeyOnly() EnqueueOption { return func(r *Request) { r.WindowKeyOnly = true } }
 
 // WithResourceKeys adds resource keys to those of the type.
 func WithResourceKeys(keys ...string) EnqueueOption {

@@ -49,6 +49,10 @@ type runSteps struct {
 }
 
 func init() {
+	checkpoint.IsSuspension = func(err error) bool {
+		s, ok := snoozeIn(err)
+		return ok && s.suspension
+	}
 	checkpoint.Encode = encodeValue
 	checkpoint.Run = func(ctx context.Context, task any, store checkpoint.Store, handler func() error) error {
 		r := task.(interface{ left() *run }).left()

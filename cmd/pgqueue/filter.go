@@ -25,6 +25,7 @@ type filterFlags struct {
 
 	errorContains, cause              filled
 	resourceKey, fairnessKey          filled
+	discardReason                     filled
 	payloadContains, metadataContains jsonFilter
 }
 
@@ -37,6 +38,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
 	flags.Var(&f.resourceKey, "resource-key", "only tasks with this resource key, or with one of a class such as 'tenant:*'")
 	flags.Var(&f.fairnessKey, "fairness-key", "only tasks with this fairness key, or with one of a class such as 'tenant:*'")
+	flags.Var(&f.discardReason, "discard-reason", "only tasks that the queue discarded for this `reason`: expired, superseded or member")
 	flags.Var(&f.cause, "cause", "only tasks whose last error has this cause `ID` from pgqueue errors")
 	flags.Var(&f.errorContains, "error-contains", "only tasks whose last error contains this text, in any letter case")
 	flags.Var(&f.lastError, "error", "only tasks with this whole last error, as printed by pgqueue errors --causes=false")
@@ -47,6 +49,9 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags.Var(&f.before, "before", "only tasks created before this age or time")
 	flags.IntVar(&f.limit, "limit", f.limit, "maximum `number` of tasks, newest first; 0 for all")
 	complete(cmd, "status", func(*cobra.Command) []string { return texts(states.All) })
+	complete(cmd, "discard-reason", func(*cobra.Command) []string {
+		return texts([]pgqueue.DiscardReason{pgqueue.ReasonExpired, pgqueue.ReasonSuperseded, pgqueue.ReasonMember})
+	})
 	complete(cmd, "queue", a.queueNames)
 }
 
@@ -61,7 +66,7 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 // given tells whether the flags leave out any task for what it is.
 func (f *filterFlags) given() bool {
 	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
-		f.errorContains+f.cause+f.resourceKey+f.fairnessKey != "" || f.payloadContains != nil || f.metadataContains != nil
+		f.errorContains+f.cause+f.resourceKey+f.fairnessKey+f.discardReason != "" || f.payloadContains != nil || f.metadataContains != nil
 }
 
 var errNegativeLimit = usagef("--limit must not be negative")
@@ -81,7 +86,7 @@ func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilte
 		Error: string(f.lastError), Payload: string(f.payload),
 		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey), FairnessKey: string(f.fairnessKey),
 		PayloadContains: json.RawMessage(f.payloadContains), MetadataContains: json.RawMessage(f.metadataContains),
-		CreatedFrom: f.since.From(now), CreatedBefore: f.before.From(now),
+		CreatedFrom: f.since.From(now), CreatedBefore: f.before.From(now), DiscardReason: pgqueue.DiscardReason(f.discardReason),
 	}, nil
 }
 

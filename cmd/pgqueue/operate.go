@@ -44,12 +44,15 @@ keeps its dependencies and its start time. Tasks that were discarded because of
 a retried task wait for it again.
 
 A retry discards the task's failure task if that has not started. If it has, it
-may have undone the task's work, and the retry needs --ignore-failure-task.`,
+may have undone the task's work, and the retry needs --ignore-failure-task.
+
+A task that is past its expiry is retried only with --ignore-expiry.`,
 		operation{
 			name: "retry", takes: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded},
 			unasked: []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost}, retry: &options,
 		})
 	cmd.Flags().BoolVar(&options.IgnoreMembers, "ignore-members", false, "do not wait for the members of a sealed group")
+	cmd.Flags().BoolVar(&options.IgnoreExpiry, "ignore-expiry", false, "remove the expiry, so that a task past it can run")
 	cmd.Flags().BoolVar(&options.StartOver, "start-over", false, "delete saved steps, signals and progress, so that all steps run again")
 	cmd.Flags().BoolVar(&options.IgnoreFailureTask, "ignore-failure-task", false, "retry even if the task's failure task has started")
 	return cmd

@@ -43,6 +43,7 @@ var members = []member{
 	{"active_key", kindKey, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "deduplicate against pending tasks with this key"},
 	{"window_key", kindKey, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "idempotency key: deduplicate requests for the duration of --window"},
 	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
+	{"window_key_only", kindBool, func(r *pgqueue.Request) any { return &r.WindowKeyOnly }, "", "treat any request with the same --window-key as a duplicate, even if it differs"},
 	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
 	{"priority", kindInt, func(r *pgqueue.Request) any { return &r.Priority }, "", "-100 to 100, higher first (default 0)"},
@@ -53,6 +54,8 @@ var members = []member{
 	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
 	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},
 	{"scheduled_at", kindTime, func(r *pgqueue.Request) any { return &r.ScheduledAt }, "", "logical time of the task (default: its start time)"},
+	{"expires_after", kindSpan, func(r *pgqueue.Request) any { return &r.ExpiresAfter }, "it must be positive", "start no attempt later than this after the task is first due (default never)"},
+	{"expires_at", kindTime, func(r *pgqueue.Request) any { return &r.ExpiresAt }, "it must be after the year 1", "start no attempt at or after this time"},
 	{"max_attempts", kindInt, func(r *pgqueue.Request) any { return &r.MaxAttempts }, "it is 0, it must be from 1 to 10000", "1 to 10000 (default 10)"},
 	{"backoff", kindSpan, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before the first retry, doubled for each later one (default 5s)"},
 	{"max_backoff", kindSpan, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h)"},
@@ -147,9 +150,11 @@ func syntaxError(text []byte) error {
 // over lays the members of a line over the defaults.
 func (r request) over(defaults request) request {
 	merged := maps.Clone(defaults)
-	if r["delay"] != nil || r["run_after"] != nil { // they exclude each other, so a line replaces both
-		delete(merged, "delay")
-		delete(merged, "run_after")
+	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
+		if r[pair[0]] != nil || r[pair[1]] != nil { // they exclude each other, so a line replaces both
+			delete(merged, pair[0])
+			delete(merged, pair[1])
+		}
 	}
 	maps.Copy(merged, r)
 	return merged

@@ -23,7 +23,8 @@ OLDEST is how long the oldest claimable task has been due.
 READY tasks are due. SCHEDULED tasks are not yet due for their first attempt.
 RETRYING tasks wait for another attempt, and BLOCKED ones for a resource key or
 other tasks; both also count as READY while due. In JSON these three are under
-waiting, and the top-level scheduled counts every task that is not due.`,
+waiting, and the top-level scheduled counts every task that is not due.
+Tasks that expired in the last hour are counted below the table.`,
 		Example: `  pgqueue stats
   pgqueue stats --watch 2s
   pgqueue stats --json | jq 'select(.failed > 0)'`,
@@ -43,6 +44,7 @@ type queueCounts struct {
 	pgqueue.QueueStat
 
 	waiting pgqueue.WaitingCount
+	expired int64 // in the last hour
 }
 
 func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
@@ -51,9 +53,17 @@ func readStats(ctx context.Context, c *pgqueue.Client) ([]queueCounts, error) {
 		return nil, err
 	}
 	waiting, err := c.CountWaiting(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byType, err := c.CountExpired(ctx, time.Time{})
+	expired := map[string]int64{}
+	for _, e := range byType {
+		expired[e.Queue] += e.Tasks
+	}
 	counts := make([]queueCounts, len(stats))
 	for i, s := range stats {
-		counts[i] = queueCounts{s, waiting[s.Queue]}
+		counts[i] = queueCounts{s, waiting[s.Queue], expired[s.Queue]}
 	}
 	return counts, err
 }
@@ -97,18 +107,19 @@ func (a *app) printFrame(stats []queueCounts, namespace string, watch time.Durat
 }
 
 type queueStat struct {
-	At            time.Time  `json:"at"`
-	Queue         string     `json:"queue"`
-	Ready         int64      `json:"ready"`
-	Scheduled     int64      `json:"scheduled"`
-	Running       int64      `json:"running"`
-	Successful    int64      `json:"successful"`
-	Failed        int64      `json:"failed"`
-	Lost          int64      `json:"lost"`
-	Discarded     int64      `json:"discarded"`
-	OldestReadyAt *time.Time `json:"oldest_ready_at"`
-	Paused        bool       `json:"paused"`
-	Waiting       waitingOut `json:"waiting"`
+	At              time.Time  `json:"at"`
+	Queue           string     `json:"queue"`
+	Ready           int64      `json:"ready"`
+	Scheduled       int64      `json:"scheduled"`
+	Running         int64      `json:"running"`
+	Successful      int64      `json:"successful"`
+	Failed          int64      `json:"failed"`
+	Lost            int64      `json:"lost"`
+	Discarded       int64      `json:"discarded"`
+	OldestReadyAt   *time.Time `json:"oldest_ready_at"`
+	Paused          bool       `json:"paused"`
+	Waiting         waitingOut `json:"waiting"`
+	ExpiredLastHour int64      `json:"expired_last_hour"`
 }
 
 type waitingOut struct {
@@ -123,6 +134,7 @@ func (a *app) printStats(stats []queueCounts, namespace string) error {
 		for _, s := range stats {
 			err := a.printJSON(queueStat{
 				now, s.Queue, s.Ready, s.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded, s.OldestReadyAt, s.Paused, waitingOut(s.waiting),
+				s.expired,
 			})
 			if err != nil {
 				return err
@@ -150,5 +162,10 @@ func (a *app) printStats(stats []queueCounts, namespace string) error {
 		rows[i] = append(rows[i], oldest, strconv.FormatInt(s.waiting.Retrying, 10), strconv.FormatInt(s.waiting.Blocked, 10))
 	}
 	table(a.out, []string{"QUEUE", "READY", "SCHEDULED", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED", "OLDEST", "RETRYING", "BLOCKED"}, rows)
+	for _, s := range stats {
+		if s.expired > 0 {
+			a.printf("%s in queue %s expired in the last hour; see pgqueue tasks --discard-reason expired\n", plural(s.expired, "task"), printable(s.Queue))
+		}
+	}
 	return nil
 }

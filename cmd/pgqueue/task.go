@@ -119,7 +119,10 @@ type taskOut struct {
 	FailedTaskID      *pgqueue.TaskID     `json:"failed_task_id"`
 	FailedTaskRetried bool                `json:"failed_task_retried"`
 	// Sequence is null for a task without a sequence key.
-	Sequence *sequenceOut `json:"sequence"`
+	Sequence  *sequenceOut `json:"sequence"`
+	ExpiresAt *time.Time   `json:"expires_at"`
+	// Expired means that the task was discarded because it could not start before ExpiresAt.
+	Expired bool `json:"expired"`
 
 	childrenByStep []children.Step
 }
@@ -212,6 +215,11 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		return err
 	}
 	out.Sequence = (*sequenceOut)(sequence)
+	expiry, err := c.Expiry(ctx, id)
+	if err != nil {
+		return err
+	}
+	out.ExpiresAt, out.Expired = expiry.At, expiry.Expired
 	if a.json {
 		return a.printJSON(out)
 	}

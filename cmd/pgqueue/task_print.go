@@ -67,6 +67,9 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
 		status += ", due " + when(t.RunAfter)
 	}
+	if t.Expired {
+		status = string(t.Status) + ", expired: it could not start before its expiry"
+	}
 	a.sentences("status", status)
 	for _, reason := range reasons {
 		a.sentences("waits for", reason)
@@ -90,6 +93,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 		line("window key", "%s, for this task until %s", w.WindowKey, when(w.ExpiresAt))
 	}
 	moment("created", &t.CreatedAt)
+	moment("expiry", t.ExpiresAt)
 	moment("started", t.StartedAt)
 	moment("finished", t.FinishedAt)
 	if t.Status == pgqueue.Discarded {

@@ -12,6 +12,7 @@ declare
 	v_found boolean[] := array_fill(false, array[cardinality(p_requests)]);
 	v_lock_keys uuid[] := p_lock_keys;
 	v_windows uuid[] := p_windows;
+	v_now constant timestamptz := pgqueue._now();
 	v_latest boolean := false;
 	v_receipt pgqueue.receipt;
 	k pgqueue._key_state;
@@ -23,7 +24,7 @@ begin
 			from (select unnest(p_receipts), unnest(p_lock_keys), unnest(p_windows)) u (receipt, lock_key, window_hash)
 		) i (lock_key, window_hash);
 	end if;
-	for k in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows) s where s.pending or s.expires_at is not null loop
+	for k in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows, v_now) s where s.pending or s.expires_at is not null loop
 		v_receipt := case when k.expires_at is not null then
 			pgqueue._numbered(pgqueue._window_receipt(p_namespace, p_requests[k.ordinal], k, false), k.ordinal) end;
 		if v_receipt.ordinal is null then

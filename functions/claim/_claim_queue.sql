@@ -60,7 +60,7 @@ begin
 					from pgqueue.task_live t
 					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority and t.lane = 'u'
 						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
-						and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+						and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 					order by t.run_after, t.id
 					limit v_left
 					for no key update skip locked);

@@ -29,6 +29,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = 't'
 				and t.run_after between v_timer and p_now and (t.name = any (p_task_names)) is not false
+				and not pgqueue._past_expiry(t.expires_at, p_now)
 			order by t.run_after
 			limit 1
 		), exists (select from pgqueue.fairness_weight w where w.namespace = p_namespace)

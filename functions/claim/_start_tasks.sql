@@ -17,7 +17,8 @@ begin
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 				(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null
 			)::pgqueue.claimed_task as task,
-			t.resource_keys is not null as limited, t.crash_limit is not null as suspect, t.attempt >= t.max_attempts as last_attempt,
+			t.resource_keys is not null as limited, t.crash_limit is not null as suspect,
+			t.attempt >= t.max_attempts or pgqueue._expires_soon(t.expires_at, t.started_at) as last_attempt,
 			p.ordinal, pgqueue._mark_claim(t.xmin)
 	)
 	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean

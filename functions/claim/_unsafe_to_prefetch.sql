@@ -1,7 +1,7 @@
 -- ids: those of the tasks after the first p_starting that must not wait inside a worker; null if there are none. A crash would spend a last
 -- attempt, a resource key would count a start that has not happened, and a suspect would be blamed for a crash in which it did not run.
--- They also include all from the first that exceeds a budget of p_bytes. The tasks of a batch (p_batch) all start immediately,
--- so only that budget applies to them.
+-- They also include tasks that expire soon, and all from the first that exceeds a budget of p_bytes. The tasks of a batch (p_batch)
+-- all start immediately, so only that budget applies to them.
 create or replace function pgqueue._unsafe_to_prefetch(
 	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[], out bytes_left bigint)
 returns record
@@ -16,7 +16,9 @@ begin
 		select array_agg(p.id) into ids
 		from unnest(c.tasks[p_starting + 1:]) p
 		where p.attempt >= p.max_attempts or p.resource_keys <> '{}'
-			or c.suspects and (select t.crash_limit from pgqueue.task_live t where t.namespace = p_namespace and t.id = p.id) is not null;
+			or (c.suspects or c.last_attempts) and (
+				select t.crash_limit is not null or pgqueue._expires_soon(t.expires_at, t.started_at)
+				from pgqueue.task_live t where t.namespace = p_namespace and t.id = p.id);
 	end if;
 	bytes_left := p_bytes - pg_column_size(c.tasks);
 	if bytes_left >= 0 then

@@ -7,7 +7,7 @@ stable
 as $$
 with recent as not materialized (
 	select t.id, t.name, t.status, t.attempt, t.run_after, t.suspended_in = t.lease_number as suspended, t.started_at, t.finished_at,
-		pgqueue._superseded_failure(t.superseded_by, t.backoff_until, t.attempt) as superseded
+		pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id >= pgqueue._first_id(p_now - interval '1 day')
 ), failure as materialized (
@@ -19,27 +19,27 @@ with recent as not materialized (
 	union
 	(select * from recent r where r.id > (select f.id from failure f) order by r.id limit 1000)
 ), tried as materialized (
-	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as for_good, l.superseded,
+	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as for_good, l.unretried,
 		greatest(l.started_at, l.finished_at) as at
 	from looked_at l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
 		-- After a failure a READY task waits for its next attempt.
-		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.superseded
+		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.unretried
 			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried + d.deleted, n.name, n.for_good, e.error),
 	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
-		case when n.for_good > 0 then '{FAILED,LOST}' when n.superseded then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
+		case when n.for_good > 0 then '{FAILED,LOST}' when n.unretried then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
 	|| case n.for_good
-		when 0 then case when n.superseded then 'the waiting and superseded tasks and their last errors. Fix the cause; the newest requests are retried automatically.'
+		when 0 then case when n.unretried then 'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
 			else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
 		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
 			pgqueue._each_found('retry', '{FAILED,LOST}', n.name, p_namespace))
 	end
 from (
 	select t.name, count(*) as tried, count(*) filter (where t.failed) as failed, count(*) filter (where t.for_good) as for_good,
-		bool_or(t.superseded) as superseded, date_bin('1 minute', min(t.at), 'epoch') as since
+		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since
 	from tried t
 	group by t.name
 ) n

@@ -26,6 +26,16 @@ begin
 		) l on true
 		where t.namespace = v_namespace and t.status in ('READY', 'RUNNING') and t.lock_key is not null
 			and (t.id = any (l.task_id || l.beside)) is not true
+			and not (t.status = 'READY' and pgqueue._past_expiry(t.expires_at, greatest(v_now, t.run_after))) -- see _take_expired_key
+		union all
+		select v_namespace, 'no attempt starts after the expiry', t.id, format('it started at %s and expired at %s', t.started_at, t.expires_at)
+		from pgqueue.task t
+		where t.namespace = v_namespace and t.status in ('RUNNING', 'SUCCESSFUL') and t.started_at >= t.expires_at
+		union all
+		select v_namespace, 'an expired task is DISCARDED and has an expiry', t.id,
+			format('status %s, expires_at %s', t.status, coalesce(t.expires_at::text, 'null'))
+		from pgqueue.task t
+		where t.namespace = v_namespace and t.expired and (t.status <> 'DISCARDED' or t.expires_at is null)
 		union all
 		select v_namespace, 'a key points to a task that was enqueued under it', t.id,
 			format('the key %s points to it, its own is %s', l.key, coalesce(t.lock_key::text, 'none'))

@@ -14,6 +14,7 @@ declare
 	r alias for p_request;
 	v_type pgqueue.task_type;
 	v_holder record;
+	v_expired record;
 	v_receipt pgqueue.receipt;
 	v_follows uuid;
 	v_begun timestamptz;
@@ -50,7 +51,8 @@ begin
 		order by l.key desc limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
-			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null then
+			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
+					and v_holder.expires_at is null then
 				return v_holder.receipt;
 			end if;
 		end if;
@@ -63,6 +65,10 @@ begin
 			exit when found;
 		elsif not v_holder.pending then
 			exit when pgqueue._take_over(p_namespace, r.lock_key, v_holder.task_id, v_id);
+		elsif v_holder.expires_at <= pgqueue._now() then
+			v_expired := pgqueue._take_expired_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
+			v_follows := v_expired.running;
+			exit when v_expired.taken;
 		else
 			v_receipt := pgqueue._duplicate(p_namespace, r, v_holder.receipt, v_id, p_snapshot);
 			if v_receipt.disposition = 'CREATED' then
@@ -82,7 +88,7 @@ begin
 			perform pgqueue._restamp(p_namespace, r, v_id, v_now);
 		end if;
 	end if;
-	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, v_follows, r.sequence_key) > 0 then
+	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
 		if r.sequence_key is not null then
 			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
 			if pgqueue._now() - v_now >= interval '1 millisecond' then -- it may have waited for another producer
@@ -96,6 +102,9 @@ begin
 		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
 		r.run_after := coalesce(r.run_after, r.batch_time);
+		if r.expires_after is not null then
+			r.expires_at := pgqueue._later(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
+		end if;
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if r.awaits is not null or v_follows is not null then
 			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);
@@ -105,13 +114,13 @@ begin
 	end if;
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
 		run_after, scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane,
-		sequence_key, requeued_at)
+		sequence_key, requeued_at, expires_at)
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
 		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key,
 		-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
-		case when r.task_id is not null then v_now end);
+		case when r.task_id is not null then v_now end, r.expires_at);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
 		0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

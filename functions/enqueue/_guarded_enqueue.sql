@@ -48,7 +48,7 @@ begin
 				return pgqueue._race(
 					case
 						when v_context like '%._take_window(%' then 'window_changed'
-						when v_context like '%._take_over(%' then 'holder_changed'
+						when v_context like '%._take_over(%' or v_context like '%._take_expired_key(%' then 'holder_changed'
 						when v_context similar to '%._(lock|append_to)_sequences\(%' then 'sequence_changed'
 						else 'key_taken'
 					end, p_request.task_name, p_request.active_key, sqlerrm);

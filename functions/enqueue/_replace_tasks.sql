@@ -1,5 +1,7 @@
+{{- $start := `case when i.start is null then i.kept_start
+				else greatest(least(i.start, pgqueue._later(t.created_at, i.at_most)), i.earliest) end` -}}
 -- Gives LATEST requests to the READY tasks that hold their active keys, and returns the receipts of those that were replaced. A holder
--- that has started or is locked is left out. The keys are distinct, and the caller has locked their rows.
+-- that has started, has expired or is locked is left out. The keys are distinct, and the caller has locked their rows.
 -- p_generations: a new ID for each request, which marks the payload as a different one.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
 returns pgqueue.receipt[]
@@ -28,7 +30,8 @@ begin
 				select o.ctid as place, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
 					case when o.backoff_until < o.run_after then o.backoff_until when o.backoff_until is not null then o.run_after end as earliest
 				from pgqueue.task_live o
-				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and not pgqueue._past_expiry(o.expires_at, v_now)
+					and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 				limit 1
 				for no key update skip locked
 			) h
@@ -37,14 +40,14 @@ begin
 		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys, policy = i.policy,
 			max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
 			suspended_in = nullif(t.suspended_in, t.lease_number),
-			run_after = case when i.start is null then i.kept_start
-				else greatest(least(i.start, pgqueue._later(t.created_at, i.at_most)), i.earliest) end,
+			run_after = {{ $start }},
+			expires_at = coalesce(i.expires_at, pgqueue._later(greatest(v_now, {{ $start }}), i.expires_after)),
 			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
-			-- A task that keeps its place in the index gets a HOT update.
-			requeued_at = case when i.start is null and t.run_after = i.kept_start
+			-- A task that keeps its place in the index gets a HOT update. Claims may pass one whose old expiry comes before the commit.
+			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
 				then t.requeued_at else v_now end

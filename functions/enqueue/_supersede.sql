@@ -10,6 +10,7 @@ volatile
 as $$
 declare
 	v_dependent boolean;
+	v_expires_at timestamptz;
 	v_receipt pgqueue.receipt;
 begin
 	perform from pgqueue.unique_lock l
@@ -22,10 +23,10 @@ begin
 	if v_receipt.ordinal is not null then
 		return v_receipt;
 	end if;
-	select not pgqueue._is_wait(t.waits_for, 'key') into v_dependent
+	select not pgqueue._is_wait(t.waits_for, 'key'), t.expires_at into v_dependent, v_expires_at
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
-	if not found then
+	if not found or v_expires_at <= pgqueue._now() then
 		return null;
 	elsif v_dependent then
 		begin

@@ -20,7 +20,7 @@ begin
 				pgqueue._later(v_now, r.window_length))
 			on conflict do nothing;
 		else
-			select k.* into v_state from pgqueue._key_states(p_namespace, array[r.lock_key], array[r.window_hash]) k;
+			select k.* into v_state from pgqueue._key_states(p_namespace, array[r.lock_key], array[r.window_hash], v_now) k;
 			if r.grouped and v_now < v_state.expires_at and (v_state.window_task).status is not null then
 				continue when not pgqueue._pin_tasks(p_namespace, array[(v_state.window_task).task_id]);
 			end if;

@@ -10,28 +10,35 @@ declare
 	r alias for p_request;
 	v_task pgqueue.receipt := p_state.window_task;
 	v_holder uuid := case when p_state.pending then p_state.holder_id end;
+	v_now constant timestamptz := pgqueue._now();
+	v_fields text[];
 begin
 	if p_snapshot and p_state.expires_at is not null and pgqueue._changed(p_namespace, null, r.window_hash) then
 		return pgqueue._race('window_changed', r.task_name, r.active_key);
-	elsif (pgqueue._now() < p_state.expires_at) is not true then
+	elsif (v_now < p_state.expires_at) is not true then
 		return null;
-	elsif p_state.fingerprint <> r.fingerprint and not pgqueue._same_request(p_namespace, r, p_state.fingerprint, v_task.task_id) then
+	elsif p_state.fingerprint <> r.fingerprint and r.window_key_only is not true
+			and not pgqueue._same_request(p_namespace, r, p_state.fingerprint, v_task.task_id) then
+		v_fields := pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id);
 		return pgqueue._refusal('PQ001',
-			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s',
-				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id),
-			jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at), v_task.task_id);
+			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s%s',
+				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id, '; this one differs in ' || array_to_string(v_fields, ', ')),
+			jsonb_strip_nulls(jsonb_build_object(
+				'task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at, 'fields', v_fields)), v_task.task_id);
 	elsif v_holder is null and p_state.beside is not null then
-		-- The holder has ended, and an older task that was retried beside it inherits the key (see _take_over).
+		-- The holder has ended or expired, and an older task that was retried beside it inherits the key (see _take_over).
 		select t.id into v_holder
 		from unnest(p_state.beside) with ordinality b (id, ordinal)
-		cross join lateral (select o.id, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1) t
-		where t.status in ('READY', 'RUNNING')
+		cross join lateral (
+			select o.id, o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
+		) t
+		where t.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(t.expires_at, v_now)
 		order by b.ordinal
 		limit 1;
 	end if;
 	if p_snapshot and v_holder is not null and pgqueue._changed(p_namespace, v_holder) then
 		return pgqueue._race('holder_changed', r.task_name, r.active_key, null, v_holder);
-	elsif v_holder <> v_task.task_id and r.on_duplicate is distinct from 'LATEST' then
+	elsif v_holder <> v_task.task_id and r.on_duplicate is distinct from 'LATEST' and r.window_key_only is not true then
 		return pgqueue._refusal('PQ002',
 			format('uniqueness_composition_conflict: window key %s of task %s points to task %s, while its active key is held by task %s',
 				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id, v_holder),

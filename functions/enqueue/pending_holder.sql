@@ -12,11 +12,12 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('pending_holder', pending_holder.namespace);
+	v_now timestamptz := pgqueue._now();
 begin
 	return query
 	select (h.receipt).*
 	from pgqueue._holder(v_namespace, pgqueue._lock_key(pending_holder.task_name, pending_holder.active_key)) h
-	where h.pending;
+	where h.pending and not pgqueue._past_expiry(h.expires_at, v_now);
 end
 $$;
 comment on function pgqueue.pending_holder is

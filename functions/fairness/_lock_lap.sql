@@ -7,7 +7,7 @@ coalesce(
 {{- end -}}
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
-					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
+					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
 -- Locks up to p_limit tasks in one lap: p_turns turns, less p_served tasks, of each lane, starting with the one after p_lane.
 -- The lanes come from p_heads, or else from a skip scan. The query is lazy, so it visits and locks no more than it needs.
 --

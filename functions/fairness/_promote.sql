@@ -6,7 +6,7 @@
 {{- $timers := `
 				select t.ctid as place from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't'
-					and t.run_after <= p_now
+					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
 -- Moves due tasks from the timer lane to the lanes of their keys, and returns their ids.
 --
@@ -27,7 +27,7 @@ begin
 		select t.ctid as place, t.fairness_key, t.run_after, t.id
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after between p_since and p_now
-			and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
+			and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false and not pgqueue._past_expiry(t.expires_at, p_now)
 	), oldest as materialized (
 		select d.place, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane, row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
 		from (select * from due d order by d.run_after, d.id limit v_ranked) d

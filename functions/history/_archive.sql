@@ -4,6 +4,7 @@
 				payload, metadata, resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
 				failure_task_id, earlier_failures, backoff_until,
 				sequence_key,
+				expires_at, expired,
 				lease_id, worker)
 			select t.namespace, t.id, t.name, t.queue, t.priority, t.max_attempts, t.run_after, t.scheduled_at, t.created_at, t.status,
 				t.attempt, t.lease_number, t.started_at, t.finished_at, t.cancel_requested_at, t.result, t.progress, t.waits_for,
@@ -11,6 +12,7 @@
 				t.superseded_by, t.large_group, t.crash_limit, t.fairness_key,
 				t.failure_task_id, t.earlier_failures, t.backoff_until,
 				t.sequence_key,
+				t.expires_at, t.expired,
 				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
 {{- $tally := `pgqueue._uncounted(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
 -- Moves finished tasks, which the caller has locked, to task_history. The caller counts the entries that it returns.

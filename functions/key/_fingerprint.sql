@@ -1,5 +1,5 @@
 -- Two requests with one window key are the same request when this hash is the same. The start counts as it was asked for: an instant as an instant,
--- a delay as a delay. Policy (attempts, backoff, timeout, lease) is not in it: a difference there is reported as policy_drift and is no conflict.
+-- a delay as a delay. Policy (attempts, backoff, timeout, lease, expiry) is not in it: a difference there is reported as policy_drift and is no conflict.
 -- Nor are the members of metadata that carry a trace context, which differ each time a request is repeated.
 create or replace function pgqueue._fingerprint(p_request pgqueue._request)
 returns bytea

@@ -1,11 +1,13 @@
 -- Reads pairs of an active key and a window key under one snapshot: one row per pair, in order. Either key may be null.
+-- A holder that is past its expiry at p_now does not count as pending.
 -- LIMIT 1 makes each lookup an index probe, whatever the planner knows about the tables.
-create or replace function pgqueue._key_states(p_namespace text, p_lock_keys uuid[], p_windows uuid[])
+create or replace function pgqueue._key_states(p_namespace text, p_lock_keys uuid[], p_windows uuid[], p_now timestamptz)
 returns setof pgqueue._key_state
 language sql
 stable
 as $$
-select k.ordinal::integer, l.task_id, (h.status in ('READY', 'RUNNING')) is true, l.beside,
+select k.ordinal::integer, l.task_id, (h.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(h.expires_at, p_now)) is true,
+	l.beside,
 	row(k.ordinal, l.task_id, 'REUSED', 'ACTIVE', false, h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at,
 		null, null, null, null, null)::pgqueue.receipt,
 	w.expires_at, w.fingerprint, w.policy_hash,
@@ -19,7 +21,7 @@ left join (
 		from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between k.lock_key and k.lock_key order by u.key desc limit 1
 	) l
 	left join lateral (
-		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at
+		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at, o.expires_at
 		from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.task_id limit 1
 	) h on true
 ) on true

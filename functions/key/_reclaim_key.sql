@@ -9,6 +9,7 @@ volatile
 as $$
 declare
 	v_holder uuid;
+	v_expires_at timestamptz;
 begin
 	loop
 		-- A no-op update instead of a plain lock: the new row version makes a release_stale at REPEATABLE READ that cannot see the retry skip the
@@ -24,14 +25,17 @@ begin
 			end if;
 			continue;
 		end if;
-		perform from pgqueue.task_live t
+		select t.expires_at into v_expires_at
+		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_holder and t.status in ('READY', 'RUNNING');
-		if found then
+		if not found then
+			exit when pgqueue._take_over(p_namespace, p_key, v_holder, p_task_id);
+		elsif pgqueue._past_expiry(v_expires_at, pgqueue._now()) then
+			exit when (pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id)).taken;
+		else
 			return v_holder;
 		end if;
-		if pgqueue._take_over(p_namespace, p_key, v_holder, p_task_id) then
-			return null;
-		end if;
 	end loop;
+	return null;
 end
 $$;

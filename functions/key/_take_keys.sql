@@ -34,7 +34,7 @@ begin
 	if cardinality(v_taken) is distinct from cardinality(v_ids) then
 		for v_stale in
 			select v_keys[k.ordinal] as key, v_ids[k.ordinal] as id, k.holder_id
-			from pgqueue._key_states(p_namespace, v_keys, null) k
+			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k -- _enqueue handles expired holders
 			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop
 			if pgqueue._take_over(p_namespace, v_stale.key, v_stale.holder_id, v_stale.id) then

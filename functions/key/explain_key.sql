@@ -24,7 +24,9 @@ declare
 	v_answer pgqueue.key_explanation;
 begin
 	if explain_key.active_key is not null then
-		select l.task_id, t.status, t.created_at, t.run_after, t.finished_at, t.attempt, t.max_attempts, s.worker, s.expires_at into v
+		select l.task_id, t.status, t.created_at, t.run_after, t.finished_at, t.attempt, t.max_attempts, s.worker, s.expires_at,
+			t.expires_at as task_expires_at
+		into v
 		from (
 			-- A free key usually has no row. Its last task is then looked for among the newest tasks only, because no index leads to it.
 			select coalesce(
@@ -41,13 +43,15 @@ begin
 		v_answer.kind := 'ACTIVE';
 		v_answer.task_id := v.task_id;
 		v_answer.status := v.status;
-		v_answer.held := coalesce(v.status in ('READY', 'RUNNING'), false);
+		v_answer.held := coalesce(v.status in ('READY', 'RUNNING'), false) and not pgqueue._past_expiry(v.task_expires_at, v_now);
 		v_answer.since := case when v_answer.held then v.created_at end;
 		v_answer.worker := case when v.status = 'RUNNING' then v.worker end;
 		v_answer.explanation := case
 			when v.task_id is null then
 				'The key is free: none of the newest tasks had it.' || pgqueue._unknown_type(v_namespace, explain_key.task_name)
 			when v.status is null then format('The key is free: its last task %s was pruned.', v.task_id)
+			when not v_answer.held and v.finished_at is null then
+				format('The key is free: its last task %s expired at %s.', v.task_id, date_trunc('second', v.task_expires_at))
 			when not v_answer.held then format('The key is free: its last task %s is %s since %s%s.',
 				v.task_id, v.status, date_trunc('second', v.finished_at), ', last run by worker ' || v.worker)
 			when v.status = 'READY' then format(
@@ -57,7 +61,8 @@ begin
 			else format(
 				'Task %s holds the key and is running on worker %s, attempt %s of %s. The key is released when the task finishes. If the worker is dead, the task is reclaimed after its lease expires at %s.',
 				v.task_id, coalesce(v.worker, 'unknown'), v.attempt, v.max_attempts, coalesce(date_trunc('second', v.expires_at)::text, 'an unknown time'))
-		end;
+		end || coalesce(case when v_answer.held then
+			' The task expires at ' || date_trunc('second', v.task_expires_at) || ', which also releases it.' end, '');
 		return next v_answer;
 	end if;
 	if explain_key.window_key is not null then

@@ -50,6 +50,6 @@ begin
 end
 $$;
 comment on function pgqueue.hand_back is
-'Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of tasks left unchanged because their lease was lost.
+'Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it cannot start soon. A task becomes DISCARDED instead if it was cancelled, has expired or has a LATEST follower. Returns the IDs of tasks left unchanged because their lease was lost.
 task_ids, lease_numbers: from claim. namespace: default ''default''. wait: as in complete_many.
 Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.';

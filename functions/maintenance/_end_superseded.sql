@@ -13,7 +13,7 @@ begin
 		array_agg(r.id) filter (where r.id is not null)
 	into v_settled, v_ready
 	from (
-		select t.id, t.lock_key, pgqueue._waited_task(t.waits_for) as predecessor
+		select t.id, t.lock_key, t.expires_at, pgqueue._waited_task(t.waits_for) as predecessor
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and pgqueue._is_wait(t.waits_for, 'task') and t.status = 'READY'
 		order by t.waits_for
@@ -23,6 +23,7 @@ begin
 		select t.id
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
+			and not pgqueue._past_expiry(f.expires_at, p_now)
 			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = f.lock_key)
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		limit 1

@@ -17,6 +17,7 @@ declare
 	v_free text[];
 	v_places integer[];
 	v_tallies pgqueue._tally[];
+	v_expired pgqueue._expiry_tally[];
 begin
 	if p_job = 'archive' and p_substitute then -- items: ctids of locked tasks
 		perform pgqueue._count_later(p_namespace, pgqueue._archive(p_namespace, p_items::tid[]));
@@ -25,15 +26,17 @@ begin
 	elsif p_job = 'count' then -- items: ctids in count_log
 		v_rows := p_items::tid[];
 		with taken as (
-			delete from pgqueue.count_log l where l.namespace = p_namespace and l.ctid = any (v_rows) returning l.tallies
+			delete from pgqueue.count_log l where l.namespace = p_namespace and l.ctid = any (v_rows) returning l.tallies, l.expired
 		)
-		select array_agg(e.tally) into v_tallies from (select unnest(t.tallies) as tally from taken t) e;
-		perform pgqueue._count(p_namespace, v_tallies, p_now);
+		select (select array_agg(e.tally) from (select unnest(t.tallies) as tally from taken t) e),
+			(select array_agg(e.tally) from (select unnest(t.expired) as tally from taken t) e)
+		into v_tallies, v_expired;
+		perform pgqueue._count(p_namespace, v_tallies, p_now), pgqueue._count_expired(p_namespace, v_expired, p_now);
 	elsif p_job = 'prune' then
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
 	elsif p_job = 'release followers' then -- items: IDs of their settled predecessors
 		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
-	elsif p_job = 'supersede' then -- items: IDs of locked tasks
+	elsif p_job in ('supersede', 'expire') then -- items: IDs of locked tasks, which _end_tasks discards
 		v_end := pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),
 			p_now);
 		woken := array(select q from pgqueue._ended(p_namespace, v_end.ended) q);

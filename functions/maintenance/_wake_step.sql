@@ -1,5 +1,5 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: groups, signals or sequences have more work. more_keys: it stopped before the last resource key.
+-- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals or sequences have more work. more_keys: it stopped before the last resource key.
 --
 -- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
 -- time (the chore 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
@@ -15,6 +15,7 @@ declare
 	v_substitute boolean := v_chore.name <> 'wake';
 	v_search pgqueue.chore;
 	v_searching boolean := true;
+	v_expired record;
 	v_followers_freed boolean;
 	v_groups record;
 	v_steps record;
@@ -29,13 +30,15 @@ begin
 		v_search := pgqueue._take_chore(p_namespace, 'search', v_now);
 		v_searching := v_search.name is not null;
 	end if;
+	v_expired := pgqueue._discard_expired(p_namespace, v_now,
+		case when v_chore.expiry_id is not null or not v_searching then v_chore.expiry_time end, v_chore.expiry_id);
 	if v_searching then
 		select f.freed, f.woken into v_followers_freed, woken from pgqueue._end_superseded(p_namespace, v_now) f;
 	end if;
 	v_groups := pgqueue._sweep_groups(p_namespace, v_chore.group_position, v_substitute, v_searching);
 	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
-	woken := woken || v_groups.woken || v_steps.woken;
-	unfinished := v_groups.unfinished or v_steps.unfinished;
+	woken := woken || v_expired.woken || v_groups.woken || v_steps.woken;
+	unfinished := v_expired.last_id is not null or v_groups.unfinished or v_steps.unfinished;
 	-- After the others, because they can end tasks.
 	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
 	woken := woken || v_sequences.woken;
@@ -61,7 +64,8 @@ begin
 		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c
-	set position = v_chore.position, group_position = v_groups.last_member, due_at = v_chore.due_at
+	set position = v_chore.position, group_position = v_groups.last_member, due_at = v_chore.due_at,
+		expiry_time = v_expired.last_time, expiry_id = v_expired.last_id
 	where c.namespace = p_namespace and c.name = v_chore.name;
 end
 $$;

@@ -39,7 +39,10 @@ begin
 	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
 		and (select true from pgqueue.sequence_entry e where e.namespace = v_namespace and e.check_at <= v_now order by e.check_at limit 1) is null
-		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED')) then
+		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED'))
+		and (
+			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
+			order by t.lease_id, t.expires_at limit 1) is null then
 		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
@@ -63,6 +66,6 @@ begin
 end
 $$;
 comment on function pgqueue.wake_step is
-'Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+'Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -1,5 +1,6 @@
 -- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _ended.
--- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key.
+-- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key, or could not start
+-- before its expiry. A suspended task may be resumed early, so only the time decides whether it has expired.
 -- It enqueues failure tasks, which copy the error: the caller has already recorded the attempt.
 --
 -- p_run_afters: when READY tasks are due, or for a FAILED one its follower; null keeps the time. p_refund: the attempt does not count.
@@ -22,31 +23,38 @@ declare
 	v_failure_types text[];
 	v_lease_numbers integer[];
 	v_tallies pgqueue._tally[];
+	v_expired uuid[];
 begin
 	with item as materialized (
-		select i.ordinal, t.place, i.crash_limit, s.status, f.id as follower, w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
+		select i.ordinal, t.place, i.crash_limit, s.status, f.id as follower, x.expired,
+			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
 			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
 			-- It is counted now, because archiving would count it by its status.
-			case when pgqueue._superseded_failure(f.id, s.backoff_until, t.attempt) then
+			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
 				pgqueue._uncounted(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
 			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
-				o.name, o.queue, o.status, o.attempt, o.lease_number, o.backoff_until, o.counted, o.created_at, o.run_after, o.started_at
+				o.name, o.queue, o.status, o.attempt, o.lease_number, o.backoff_until, o.counted, o.created_at, o.run_after, o.started_at,
+				o.expires_at, o.suspended_in = o.lease_number as suspended
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id and i.status is not null
 			limit 1
 		) t on true
 		left join lateral (
-			select o.id, o.status, o.waits_for
+			select o.id, o.status, o.waits_for, o.expires_at
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and i.status = 'READY' and not t.cancelled and t.lock_key is not null
 				and o.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = t.lock_key)
 			limit 1
-		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id)
+		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id) and not pgqueue._past_expiry(least(t.expires_at, f.expires_at), p_now)
 		cross join lateral (
-			select case when t.cancelled or f.id is not null then 'DISCARDED' else i.status end as status,
+			select i.status = 'READY' and not t.cancelled and f.id is null and pgqueue._past_expiry(t.expires_at,
+				case when p_refund and t.suspended then p_now else greatest(i.run_after, p_now) end) as expired
+		) x
+		cross join lateral (
+			select case when t.cancelled or f.id is not null or x.expired then 'DISCARDED' else i.status end as status,
 				case when t.status <> 'RUNNING' then t.backoff_until when not p_refund then coalesce(i.run_after, p_now) end as backoff_until
 		) s
 		left join lateral (
@@ -63,7 +71,7 @@ begin
 		) w
 	), written as (
 		update pgqueue.task_live t
-		set status = i.status, superseded_by = i.follower,
+		set status = i.status, superseded_by = i.follower, expired = nullif(i.expired, false),
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer, backoff_until = i.backoff_until,
 			counted = case when (i.tally).status is null then t.counted else true end,
@@ -79,20 +87,25 @@ begin
 		where t.namespace = p_namespace and t.ctid = i.place
 		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
 		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
-			t.sequence_key) as ended
+			t.sequence_key) as ended,
+			t.id, t.expired
 	)
 	select array(select i.status from item i order by i.ordinal), array_agg(w.ended) filter (where w.ended is not null),
 		(select array_agg(i.tally order by i.ordinal) from item i where (i.tally).status is not null),
 		(select array_agg(i.id order by i.ordinal) from item i where i.on_failure is not null),
 		(select array_agg(i.on_failure order by i.ordinal) from item i where i.on_failure is not null),
-		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.on_failure is not null)
-	into statuses, ended, v_tallies, v_failed, v_failure_types, v_lease_numbers
+		(select array_agg(i.ending_attempt order by i.ordinal) from item i where i.on_failure is not null),
+		array_agg(w.id) filter (where w.expired)
+	into statuses, ended, v_tallies, v_failed, v_failure_types, v_lease_numbers, v_expired
 	from written w;
 	if v_tallies is not null then
 		perform pgqueue._count_later(p_namespace, v_tallies);
 	end if;
 	if v_failed is not null then
 		perform pgqueue._enqueue_failure_tasks(p_namespace, v_failed, v_failure_types, v_lease_numbers);
+	end if;
+	if v_expired is not null then
+		perform pgqueue._log_expired(p_namespace, v_expired, p_now);
 	end if;
 end
 $$;

@@ -31,7 +31,7 @@ begin
 		insert into pgqueue.failure_record (namespace, task_id, failed_task_id, generation, failed_at, status, attempt, outdated, task_name, queue,
 			error, error_type, error_trace, progress, steps)
 		select t.namespace, v_id, t.id, coalesce(t.generation, t.id), t.finished_at, t.status, t.attempt, false, t.name, t.queue,
-			coalesce(pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by), a.error, case
+			coalesce(pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by, t.expired), a.error, case
 				when t.cancel_requested_at is not null then 'cancelled' when t.status = 'DISCARDED' then 'discarded' end),
 			a.error_type, a.error_trace, t.progress, v_new.steps
 		from pgqueue.task_live t

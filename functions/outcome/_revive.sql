@@ -3,8 +3,9 @@
 --
 -- p_cause: RETRIED by an operator, or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is involved in the
 -- last case, so the task must not run next to a newer holder of its key. Only an operator can revive a task whose failure task has started.
-create or replace function pgqueue._revive(p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
-	p_ignore_failure_task boolean default false)
+create or replace function pgqueue._revive(
+	p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
+	p_ignore_failure_task boolean default false, p_ignore_expiry boolean default false)
 returns pgqueue.retried
 language plpgsql
 volatile
@@ -13,17 +14,25 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_lock uuid;
 	v_sequence_key text;
+	v_expires_at timestamptz;
 	v_waits text[];
 	v_member text;
 	v_predecessor uuid;
 	v_due timestamptz;
 	v_retried pgqueue.retried;
 begin
-	select t.lock_key, t.sequence_key into v_lock, v_sequence_key
+	select t.lock_key, t.sequence_key, t.expires_at into v_lock, v_sequence_key, v_expires_at
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
 		return null; -- even if the task fails a moment later: it would run again without its key
+	elsif v_expires_at <= v_now and p_cause <> 'RETRIED' then
+		return null;
+	elsif v_expires_at <= v_now and p_ignore_expiry is not true then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot retry task %s, it expired at %s', p_task_id, date_trunc('second', v_expires_at)),
+			detail = jsonb_build_object('task_id', p_task_id, 'expires_at', v_expires_at)::text,
+			hint = 'Enqueue a new task, or retry this one with ignore_expiry to run it anyway.';
 	elsif v_lock is not null then
 		v_retried.key_holder_id := pgqueue._reclaim_key(p_namespace, v_lock, p_task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
@@ -70,6 +79,8 @@ begin
 	update pgqueue.task_live t
 	set status = 'READY', run_after = coalesce(v_due, t.run_after), finished_at = null, cancel_requested_at = null, superseded_by = null,
 		lane = pgqueue._lane(t.fairness_key, false), failure_task_id = null, backoff_until = null,
+		expired = null, expires_at = case when p_ignore_expiry is not true then t.expires_at end,
+		policy = case when p_ignore_expiry then nullif(t.policy - '{expires_at,expires_after}'::text[], '{}') else t.policy end,
 		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false, lease_number = t.lease_number + 1
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);

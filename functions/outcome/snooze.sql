@@ -19,4 +19,4 @@ begin
 end
 $$;
 comment on function pgqueue.snooze is
-'Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. If a sleep or wait returned WAITING, its end cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.';
+'Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active key. It becomes DISCARDED instead if it was cancelled, has a LATEST follower or would not be due before its expiry. If a sleep or wait returned WAITING, its end cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.';

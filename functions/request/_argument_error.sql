@@ -33,6 +33,7 @@ declare
 			when cardinality(p_request.resource_keys) > 16 then
 				format('resource_keys has %s keys, at most 16 are allowed', cardinality(p_request.resource_keys))
 		end,
+		pgqueue._expiry_error(p_request.expires_at, p_request.expires_after, p_request.run_after),
 		pgqueue._size_error('payload', p_request.payload, p_max_bytes) || ' for task ' || to_jsonb(p_request.task_name),
 		pgqueue._size_error('metadata', p_request.metadata, 65536));
 	v_key text;

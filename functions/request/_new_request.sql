@@ -24,14 +24,18 @@
 	namespace text default null,
 	fairness_key text default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_at timestamptz default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 {{- end }}
 
 {{- /* ... as the arguments that those pass to _new_request, ... */ -}}
 {{- define "request arguments" -}}
 task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff,
 		max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most, group_id, fairness_key,
-		sequence_key, continue_sequence
+		sequence_key, continue_sequence,
+		expires_at, expires_after, window_key_only
 {{- end }}
 
 {{- /* ... and as the members of a JSON item, with their types. */ -}}
@@ -40,7 +44,8 @@ task_name, payload, queue, priority, run_after, delay, active_key, window_key, w
 		"run_after": "string", "delay": "string", "active_key": "string", "window_key": "string", "window_length": "string",
 		"max_attempts": "number", "backoff": "string", "max_backoff": "string", "timeout": "string", "lease": "string",
 		"resource_keys": "array of strings", "metadata": "value", "scheduled_at": "string", "on_duplicate": "string",
-		"delay_at_most": "string", "fairness_key": "string", "sequence_key": "string", "continue_sequence": "boolean"
+		"delay_at_most": "string", "fairness_key": "string", "sequence_key": "string", "continue_sequence": "boolean",
+		"expires_at": "string", "expires_after": "string", "window_key_only": "boolean"
 {{- end -}}
 
 -- Builds an unresolved request. The planner inlines it, so it costs no more than a row constructor.
@@ -52,6 +57,7 @@ create or replace function pgqueue._new_request(
 	p_resource_keys text[] default null, p_metadata jsonb default null, p_scheduled_at timestamptz default null,
 	p_on_duplicate text default null, p_delay_at_most interval default null, p_group_id uuid default null,
 	p_fairness_key text default null, p_sequence_key text default null, p_continue_sequence boolean default null,
+	p_expires_at timestamptz default null, p_expires_after interval default null, p_window_key_only boolean default null,
 	p_unique boolean default false, p_grouped boolean default null, p_ordinal integer default 1, p_refusal pgqueue.receipt default null)
 returns pgqueue._request
 language sql
@@ -61,5 +67,6 @@ as $$
 select row(p_task_name, p_payload, p_queue, p_priority, p_run_after, p_delay, p_active_key, p_window_key, p_window_length, p_max_attempts,
 	p_backoff, p_max_backoff, p_timeout, p_lease, p_resource_keys, p_metadata, p_scheduled_at, p_on_duplicate, p_delay_at_most, p_group_id,
 	p_grouped, null, p_unique, p_ordinal, null, p_refusal, p_fairness_key, null, null, null, null, null, null, null,
-	p_sequence_key, p_continue_sequence)::pgqueue._request
+	p_sequence_key, p_continue_sequence,
+	p_expires_at, p_expires_after, p_window_key_only, null)::pgqueue._request
 $$;

@@ -42,7 +42,8 @@ begin
 	end if;
 	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.window_key,
 			r.window_length, r.sequence_key, r.continue_sequence, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length,
-			y.active_selector, y.sequence_key) > 0 then
+			y.active_selector, y.sequence_key,
+			r.expires_at, r.expires_after, y.expires_after, r.window_key_only) > 0 then
 		if (r.refusal).error_code is not null then
 			return r;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
@@ -69,6 +70,13 @@ begin
 		end if;
 		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
 			r := pgqueue._resolve_sequence(r, y);
+		end if;
+		if num_nonnulls(r.expires_at, r.expires_after, y.expires_after, r.window_key_only) > 0 then
+			if r.window_key_only and r.window_key is null and y.window_required is not true then
+				r.refusal := coalesce(r.refusal, pgqueue._refusal('PQ007', 'invalid_window: window_key_only is given without window_key'));
+			elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
+				r := pgqueue._resolve_expiry(r, y.expires_after);
+			end if;
 		end if;
 		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
 			or v_asked is not null and (r.active_key is null or v_asked = 'BY_PAYLOAD');

@@ -29,6 +29,7 @@ begin
 			r.refusal := coalesce(r.refusal, pgqueue._mismatch(r.task_name, 'window_length', r.window_length::text, y.window_length::text));
 		end if;
 		r.window_length := y.window_length;
+		r.window_key_only := coalesce(r.window_key_only, y.window_key_only);
 	end if;
 	-- A window key replaces the derived key, unless on_duplicate asks for an active key.
 	if v_derive or r.active_key is null and (p_asked = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_asked = 'LATEST')) then

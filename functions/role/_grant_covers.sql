@@ -17,6 +17,7 @@ select case p_kind
 		list_fairness_keys,list_fairness_weights,
 		get_failure,list_failure_types,list_failure_links,
 		explain_sequence,list_halted_sequences,
+		get_expiry,count_expired,
 		count_waiting,list_causes,get_scope,group_graph,list_children,list_namespaces,
 		list_retention,list_steps,list_stuck_handlers,explain_scope,list_scopes,list_schedules,preview_prune,check_invariants,diagnose,pending_holder,unique_key,fingerprint,next_tick,cron_warning,schedule_warning,namespace_node,schema_version}'::text[])
 	when 'ADMIN' then p_function !~ '^(_|grant_|(renew|revoke)_grants$|distribute$)'

@@ -21,7 +21,8 @@ begin
 		end if;
 		if s.next_at <= p_now then
 			v_next := pgqueue._next_at(s, s.next_at);
-			v_receipt := pgqueue._enqueue(s.namespace, pgqueue._item(s.task || jsonb_build_object('scheduled_at', s.next_at), 1), false);
+			v_receipt := pgqueue._enqueue(s.namespace,
+				pgqueue._item(s.task || jsonb_build_object('scheduled_at', s.next_at, 'tick', s.next_at), 1), false);
 			s.error := v_receipt.error_message;
 			if s.error is null then
 				s.last_at := s.next_at;

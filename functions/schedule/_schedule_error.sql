@@ -21,6 +21,7 @@ begin
 			when jsonb_typeof(s.task) is distinct from 'object'
 				then format('task must be a JSON object, it is %s', coalesce(jsonb_typeof(s.task), 'NULL'))
 			when s.task ?| '{run_after,scheduled_at}' then 'task has run_after or scheduled_at, which are set by the schedule'
+			when s.task -> 'expires_at' <> 'null' then 'task has expires_at, which would be the same for every run: use expires_after'
 			when s.task -> 'after' not in ('null', '[]') then 'task has after, but a scheduled task has no earlier items to wait for'
 		end,
 		pgqueue._cron_length_error(s.cron),

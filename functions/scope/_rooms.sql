@@ -47,8 +47,10 @@ cross join lateral (
 ) h (holders)
 -- The task that is to start next, see _put_first. It loses its precedence if it has since been delayed, or given other keys or dependencies.
 left join lateral (
-	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1
+	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
+	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1
 ) f on (f.status = 'READY' or f.id = any (a.tasks)) and k.first_until > p_now
+	and not pgqueue._past_expiry(f.expires_at, p_now)
 	and f.run_after <= p_now and a.key = any (f.resource_keys) and pgqueue._is_wait(f.waits_for, 'key') is not false
 left join lateral (
 	(select t.waits_for

@@ -38,7 +38,7 @@ begin
 			coalesce(sum(e.tasks) filter (where e.status in ('FAILED', 'LOST')), 0),
 			coalesce(sum(e.tasks) filter (where e.status = 'DISCARDED'), 0),
 			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.waited) filter (where e.waited is not null and p.seconds > 1)),
-			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)))::pgqueue.statistic
+			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)), 0)::pgqueue.statistic
 		from event e
 		join pgqueue._periods(p_now) p on e.at >= p.kept_from and (p.seconds > 1 or e.status is not null)
 		cross join lateral (select date_bin(p.seconds * interval '1 second', e.at, 'epoch') as at) b

@@ -1,5 +1,5 @@
 -- The pending task that receives the signals for an active key: its holder or, while the key is stale, the task that inherits it. Null if there is none.
-create or replace function pgqueue._signalled_holder(p_namespace text, p_key uuid)
+create or replace function pgqueue._signalled_holder(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql
 stable
@@ -9,8 +9,9 @@ begin
 		select h.id
 		from pgqueue.unique_lock l
 		cross join lateral unnest(l.task_id || l.beside) with ordinality h (id, ordinal)
-		cross join lateral (select o.status from pgqueue.task_live o where o.namespace = p_namespace and o.id = h.id limit 1) t
-		where l.namespace = p_namespace and l.key = p_key and t.status in ('READY', 'RUNNING')
+		cross join lateral (select o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = h.id limit 1) t
+		where l.namespace = p_namespace and l.key = p_key
+			and (t.status = 'RUNNING' or t.status = 'READY' and not pgqueue._past_expiry(t.expires_at, p_now))
 		order by h.ordinal
 		limit 1);
 end

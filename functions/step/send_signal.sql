@@ -36,7 +36,7 @@ begin
 	elsif v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	elsif v_id is null then
-		v_id := pgqueue._signalled_holder(v_namespace, pgqueue._lock_key(send_signal.task_name, send_signal.active_key));
+		v_id := pgqueue._signalled_holder(v_namespace, pgqueue._lock_key(send_signal.task_name, send_signal.active_key), v_now);
 		if v_id is null then
 			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 		end if;

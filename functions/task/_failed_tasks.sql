@@ -1,4 +1,4 @@
--- Up to p_limit FAILED and LOST tasks, and as many superseded failures, preferring recent ones.
+-- Up to p_limit FAILED and LOST tasks, and as many failures of superseded or expired tasks, preferring recent ones.
 -- In the history, each queue, type and status gets an equal share of the limit, and small
 -- ones pass on what they do not need, so a flood of one type does not hide the others.
 create or replace function pgqueue._failed_tasks(
@@ -53,12 +53,12 @@ begin
 	from (
 		select t.id, t.name, t.queue, t.status, t.finished_at
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.lease_id is not null and pgqueue._superseded_failure(t.superseded_by, t.backoff_until, t.attempt)
+		where t.namespace = p_namespace and t.lease_id is not null and pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt)
 			and t.finished_at >= v_since and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
 		union all
 		(select t.id, t.name, t.queue, t.status, t.finished_at
 		from pgqueue.task_history t
-		where t.namespace = p_namespace and pgqueue._superseded_failure(t.superseded_by, t.backoff_until, t.attempt)
+		where t.namespace = p_namespace and pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt)
 			and t.finished_at >= v_since and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
 		order by t.finished_at desc
 		limit p_limit + 1)

@@ -74,5 +74,5 @@ begin
 end
 $$;
 comment on function pgqueue.list_causes is
-'Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
+'Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded or expired after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
 since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any. max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many retrying tasks and this many failed ones, preferring recent ones; up to 1000000, default 10000. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -36,5 +36,5 @@ begin
 end
 $$;
 comment on function pgqueue.list_errors is
-'Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
+'Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
 since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace: default ''default''.';

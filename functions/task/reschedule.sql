@@ -3,7 +3,8 @@ create or replace function pgqueue.reschedule(
 	run_after timestamptz default null,
 	delay interval default null,
 	priority integer default null,
-	namespace text default null)
+	namespace text default null,
+	expires_at timestamptz default null)
 returns timestamptz
 language plpgsql
 volatile
@@ -16,22 +17,33 @@ declare
 	v_namespace text := pgqueue._authorized('reschedule', reschedule.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('reschedule',
-		p_priority => reschedule.priority, p_run_after => reschedule.run_after, p_delay => reschedule.delay));
+		p_priority => reschedule.priority, p_run_after => reschedule.run_after, p_delay => reschedule.delay,
+		p_expires_at => reschedule.expires_at));
 	v_due timestamptz;
 	v_waits_for text;
 	v_queue text;
 	v_suspended boolean;
+	v_expires_at timestamptz;
+	v_policy jsonb := case when reschedule.expires_at is not null then pgqueue._expiry_policy(reschedule.expires_at, null) end;
 begin
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	end if;
 	update pgqueue.task_live t
 	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
-		lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now
+		lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now,
+		expires_at = case when t.expires_at <= v_now then t.expires_at else coalesce(reschedule.expires_at, t.expires_at) end,
+		policy = coalesce(coalesce(t.policy, '{}') - 'expires_after' || v_policy, t.policy)
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
-	returning t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number into v_due, v_waits_for, v_queue, v_suspended;
+	returning t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number, t.expires_at
+	into v_due, v_waits_for, v_queue, v_suspended, v_expires_at;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'reschedule', reschedule.task_id, 'READY');
+	elsif v_expires_at <= greatest(v_due, v_now) and num_nonnulls(reschedule.run_after, reschedule.delay) > 0
+			or v_expires_at <> reschedule.expires_at then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot reschedule task %s, it cannot start after its expiry at %s', reschedule.task_id, v_expires_at),
+			detail = jsonb_build_object('task_id', reschedule.task_id, 'expires_at', v_expires_at)::text;
 	elsif pgqueue._is_wait(v_waits_for, 'key') then
 		perform pgqueue._set_waits(v_namespace, reschedule.task_id, null);
 	end if;
@@ -43,5 +55,5 @@ begin
 end
 $$;
 comment on function pgqueue.reschedule is
-'Changes a READY task''s due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or the deadline. Repeating the original request with its window key still returns this task.
-Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.';
+'Changes a READY task''s due time, priority or expiry, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the current value. expires_at can be changed until the task has expired. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or the deadline. Repeating the original request with its window key still returns this task.
+Errors: PQ008 unknown task, PQ009 the task is not READY, has expired or would not be due before its expiry, 22023 bad argument.';

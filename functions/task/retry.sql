@@ -3,7 +3,8 @@ create or replace function pgqueue.retry(
 	namespace text default null,
 	ignore_members boolean default null,
 	start_over boolean default null,
-	ignore_failure_task boolean default null)
+	ignore_failure_task boolean default null,
+	ignore_expiry boolean default null)
 returns pgqueue.retried
 language plpgsql
 volatile
@@ -21,7 +22,7 @@ declare
 	v_own_group uuid[];
 	v_generation uuid;
 begin
-	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task);
+	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task, retry.ignore_expiry);
 	if v_retried.task_id is null then
 		perform pgqueue._invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
 	elsif retry.start_over then
@@ -55,5 +56,5 @@ A task that halts its sequence keeps its place. One that has left its sequence g
 A task whose group was never released keeps its start time and waits for its members again. If a required member has failed, the task waits until that member is retried. A task superseded by LATEST runs with its old payload; see explain_task.
 A task and its failure task never both run: the retry discards a failure task that has not started, and that cannot be retried afterwards.
 ignore_failure_task: if true, retry the task although its failure task has started or ended, and may have undone its work; default false. A READY failure task is then discarded, but a RUNNING one must end first.
-ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if true, delete the task''s steps, signals and progress, and change its idempotency keys; by default it continues after its saved steps. namespace: default ''default''.
-Errors: PQ008 unknown task, PQ009 the task is in another state, its failure task has started, or it is the failure task of a retried task.';
+ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if true, delete the task''s steps, signals and progress, and change its idempotency keys; by default it continues after its saved steps. ignore_expiry: if true, remove the task''s expiry; by default it stays, and a task past it is not retried. namespace: default ''default''.
+Errors: PQ008 unknown task, PQ009 the task is in another state or past its expiry, its failure task has started, or it is the failure task of a retried task.';

@@ -31,6 +31,7 @@ declare
 	v_queue text;
 	v_id uuid;
 	v_due timestamptz;
+	v_expires_at timestamptz;
 	v_suspended boolean;
 	v_signal text;
 	v_result pgqueue.run_now_result;
@@ -40,8 +41,9 @@ begin
 	end if;
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
-		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number
-		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended
+		v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
+		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number, t.expires_at
+		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		for no key update skip locked;
@@ -52,8 +54,7 @@ begin
 			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
 		elsif v_signal is not null then
 			v_result.waits_for := case when v_result.run_after > v_now then v_signal else v_result.waits_for end;
-		elsif v_result.run_after > v_now or v_spread + v_delay > interval '0' then
-			v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
+		elsif (v_result.run_after > v_now or v_spread + v_delay > interval '0') and not pgqueue._past_expiry(v_expires_at, v_due) then
 			update pgqueue.task_live t
 			set run_after = v_due, lane = pgqueue._lane(t.fairness_key, v_due = v_now), requeued_at = v_now
 			where t.namespace = v_namespace and t.id = v_id;
@@ -81,6 +82,6 @@ begin
 end
 $$;
 comment on function pgqueue.run_now is
-'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other states and tasks that another transaction has locked.
+'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other states, tasks that would have expired by the new time, and tasks that another transaction has locked.
 task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
 Errors: 22023 bad argument.';

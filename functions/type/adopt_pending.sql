@@ -11,6 +11,7 @@ set enable_seqscan = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('adopt_pending', adopt_pending.namespace);
+	v_now timestamptz := pgqueue._now();
 	v_type pgqueue.task_type;
 	v_ids uuid[];
 	v_keys text[];
@@ -37,6 +38,7 @@ begin
 			on v_type.active_selector::text <> '$'
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
 			and (select true from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = t.id limit 1) is null
+			and not pgqueue._past_expiry(t.expires_at, v_now)
 		order by t.id
 		offset 0
 	) k

@@ -21,7 +21,9 @@ create or replace function pgqueue.declare_task(
 	on_failure text default null,
 	on_failure_discarded boolean default null,
 	sequence_key text default null,
-	continue_sequence boolean default null)
+	continue_sequence boolean default null,
+	expires_after interval default null,
+	window_key_only boolean default null)
 returns void
 language plpgsql
 volatile
@@ -44,7 +46,7 @@ begin
 	v_refusal := pgqueue._argument_error(v_namespace, pgqueue._new_request(declare_task.task_name, p_queue => declare_task.queue,
 		p_priority => declare_task.priority, p_max_attempts => declare_task.max_attempts, p_backoff => declare_task.backoff,
 		p_max_backoff => declare_task.max_backoff, p_timeout => declare_task.timeout, p_lease => declare_task.lease,
-		p_on_duplicate => declare_task.on_duplicate));
+		p_on_duplicate => declare_task.on_duplicate, p_expires_after => declare_task.expires_after));
 	if v_refusal.error_code is not null then
 		perform pgqueue._raise(v_refusal);
 	end if;
@@ -64,6 +66,9 @@ begin
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
 		perform pgqueue._raise(pgqueue._refusal('PQ007',
 			'invalid_window: ' || coalesce(v_length_error, 'a declared window key and window_length must be used together')));
+	elsif declare_task.window_key_only and not v_window_required then
+		perform pgqueue._raise(pgqueue._refusal('PQ007',
+			format('invalid_window: window_key_only is given, but task %s declares no window key', to_jsonb(declare_task.task_name))));
 	end if;
 	-- Pending tasks keep the keys that the old selector made. The new selector may make the same text from something else, and two different tasks
 	-- would pass for duplicates.
@@ -86,14 +91,16 @@ begin
 	end if;
 	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
 		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy,
-		on_failure, on_failure_discarded, sequence_key, continue_sequence)
+		on_failure, on_failure_discarded, sequence_key, continue_sequence,
+		expires_after, window_key_only)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,
 		coalesce(declare_task.active_key_required, false) or v_active_selector is not null, v_active_selector,
 		v_window_required, v_window_selector, declare_task.window_length, declare_task.resource_keys, declare_task.on_duplicate, v_now,
 		declare_task.fairness_key, v_policy,
 		nullif(declare_task.on_failure, ''), coalesce(declare_task.on_failure_discarded, false),
-		declare_task.sequence_key, declare_task.continue_sequence)
+		declare_task.sequence_key, declare_task.continue_sequence,
+		declare_task.expires_after, declare_task.window_key_only)
 	on conflict on constraint task_type_pkey do update
 	set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts,
 		backoff = excluded.backoff, max_backoff = excluded.max_backoff, timeout = excluded.timeout, lease = excluded.lease,
@@ -108,12 +115,13 @@ begin
 		-- A client that does not know on_failure must not remove it.
 		on_failure = case when declare_task.on_failure is null then y.on_failure else excluded.on_failure end,
 		on_failure_discarded = case when declare_task.on_failure is null then y.on_failure_discarded else excluded.on_failure_discarded end,
+		expires_after = excluded.expires_after, window_key_only = excluded.window_key_only,
 		policy = excluded.policy, declared_at = excluded.declared_at;
 end
 $$;
 comment on function pgqueue.declare_task is
 'Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client and through any function. Existing tasks are not changed.
-queue, priority, max_attempts, backoff, max_backoff, timeout, lease: the type''s defaults; see enqueue.
+queue, priority, max_attempts, backoff, max_backoff, timeout, lease, expires_after, window_key_only: the type''s defaults; see enqueue.
 active_key_required: callers must pass active_key, or get PQ004. active_key_selector: an SQL/JSON path that selects the key from the payload; ''$'' uses the whole payload, as unique_key does. A string is used as is, a number or boolean as its JSON text, and an object or array as the SHA-256 of its canonical JSON. A missing or null value raises PQ004. A path error or multiple values raise PQ005.
 window_key_required, window_key_selector: the same for the window key; they require window_length. max_payload_bytes: the size limit for the payload''s JSON text; default 1 MiB.
 resource_keys: keys added to every task of the type; see declare_scope. ''api:acme'' is a literal key. In ''tenant:{$.tenant_id}'', the braces hold an SQL/JSON path into the payload. Each string, number or boolean it selects produces a key, and anything else raises PQ005. on_duplicate: the type''s default, REUSE or LATEST; see enqueue. namespace: default ''default''.

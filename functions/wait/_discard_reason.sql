@@ -1,10 +1,10 @@
 -- Why the queue itself discarded a task, as an error text; null if it did not.
-create or replace function pgqueue._discard_reason(p_status pgqueue.task_status, p_waits_for text, p_superseded_by uuid)
+create or replace function pgqueue._discard_reason(p_status pgqueue.task_status, p_waits_for text, p_superseded_by uuid, p_expired boolean)
 returns text
 language sql
 immutable
 parallel safe
 as $$
-select case when p_status = 'DISCARDED' then coalesce('superseded by task ' || p_superseded_by::text,
+select case when p_status = 'DISCARDED' then coalesce(case when p_expired then 'expired' end, 'superseded by task ' || p_superseded_by::text,
 	case when pgqueue._is_wait(p_waits_for, 'member') then p_waits_for || ' did not succeed' end) end
 $$;

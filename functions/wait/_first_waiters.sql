@@ -7,6 +7,8 @@ returns record
 language plpgsql
 stable
 as $$
+declare
+	v_now constant timestamptz := pgqueue._now();
 begin
 	select array_agg(r.ordinality::integer), array_agg(w.priority::integer), array_agg(w.run_after), array_agg(w.id)
 	into rooms, priorities, dues, ids
@@ -15,7 +17,7 @@ begin
 		(select t.priority, t.run_after, t.id
 		from pgqueue.task_live t
 		where r.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(r.key) and t.queue = p_queue
-			and t.status = 'READY'
+			and t.status = 'READY' and not pgqueue._just_expired(t.expires_at, v_now)
 		order by t.priority desc, t.run_after, t.id
 		limit r.free)
 		union all
@@ -25,7 +27,7 @@ begin
 			select o.priority, o.run_after, o.id
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(r.key) and o.queue = f.queue and o.priority = f.priority
-				and o.run_after >= f.due and o.status = 'READY'
+				and o.run_after >= f.due and o.status = 'READY' and not pgqueue._just_expired(o.expires_at, v_now)
 			order by o.run_after, o.id
 			limit r.free
 		) t

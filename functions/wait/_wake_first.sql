@@ -32,7 +32,7 @@ begin
 			select t.ctid as place
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = l.reason and t.queue = l.queue and t.status = 'READY'
-				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+				and not pgqueue._just_expired(t.expires_at, v_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.priority desc, t.run_after, t.id
 			limit l.places
 			for no key update skip locked
@@ -53,7 +53,8 @@ begin
 				select t.ctid as place
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(k.key) and t.queue = q.queue and t.priority = l.priority
-					and t.run_after >= l.due and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+					and t.run_after >= l.due and t.status = 'READY' and not pgqueue._just_expired(t.expires_at, v_now)
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				order by t.run_after, t.id
 				limit k.places
 				for no key update of t skip locked

@@ -72,6 +72,7 @@ var actions = []action{
 		return newCall("declare_task", args{"task_name": adoptedType, "active_key_selector": "$.k"})
 	}},
 	{"types", 2, func(*generator) *call { return newCall("adopt_pending", args{"task_name": adoptedType}) }},
+	{"expiry", 5, (*generator).changeExpiry},
 	{"fairness", 2, (*generator).backlog},
 	{"fairness", 2, (*generator).setWeight},
 	{"sequences", 6, (*generator).discardAgain},

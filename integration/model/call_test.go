@@ -102,6 +102,7 @@ func (c *call) sql() string {
 var irregularPlurals = args{
 	"priority": "priorities", "delay_at_most": "delays_at_most", "max_attempts": "max_attempts",
 	"resource_keys": "resource_keys", "metadata": "metadata", "retry_after": "retry_after", "discard": "discard",
+	"window_key_only": "window_keys_only",
 }
 
 // columns transposes items into one array per argument.

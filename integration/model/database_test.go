@@ -58,6 +58,7 @@ type row struct {
 	Payload                                        payload
 	Explained                                      []string
 	Fence                                          int64
+	Expiry                                         expiry
 
 	MaxAttempts  int       `json:"max_attempts"`
 	RunAfter     time.Time `json:"run_after"`
@@ -205,6 +206,9 @@ func newDatabase(t *testing.T, otherSessions int) *database {
 	explained := "null"
 	if d.current {
 		explained = explainColumns
+	}
+	if *schemaFile == "" {
+		explained += expiryColumn
 	}
 	for _, s := range d.sessions() {
 		s.query(fmt.Sprintf(prepareView, explained))

@@ -13,6 +13,7 @@ var features = []string{
 	"leases", "operator", "retry", "retention", "isolation", "failures", "fairness", "steps",
 	"failure tasks", "batch handlers",
 	"sequences",
+	"expiry",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.
@@ -63,6 +64,7 @@ func newGenerator(seed uint64, current bool) *generator {
 	for _, feature := range []string{"failures", "retry", "latest"} { // needed by most of the rare combinations
 		g.uses[feature] = g.chance(50) || g.uses[feature]
 	}
+	g.uses["expiry"] = g.uses["expiry"] && *schemaFile == ""
 	g.uses["active"] = g.uses["active"] || g.uses["latest"]
 	g.uses["resources"] = g.uses["resources"] || g.uses["limits"]
 	return g
@@ -172,6 +174,7 @@ func (g *generator) request() args {
 	}
 	g.addFairnessKey(r)
 	g.addSequenceKey(r)
+	g.addExpiry(r)
 	if g.chance(10) {
 		r["metadata"], r["timeout"] = oneOf(g, 1, 2), oneOf(g, time.Minute, time.Hour)
 	}
@@ -192,7 +195,7 @@ func (g *generator) joining(c *call) *call {
 func (g *generator) enqueue() *call {
 	r := g.request()
 	c := &call{oneOf(g, "enqueue", "try_enqueue"), args{}, []args{r}}
-	if g.chance(5) && !r.has("delay") && !r.has("run_after") && !r.has("window_key") {
+	if g.chance(5) && !r.has("delay") && !r.has("run_after") && !r.has("window_key") && !r.has("expires_at") {
 		c.function = "run_schedule_now"
 		return c
 	}

@@ -77,7 +77,9 @@ func (m *model) room(t *task) (may, must bool) {
 // runnable reports whether nothing but resource keys can keep the task from starting.
 func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] }
 
-func (m *model) isDue(t *task) bool { return t.is(ready) && !t.blocked() && !t.due.After(m.now) }
+func (m *model) isDue(t *task) bool {
+	return t.is(ready) && !t.blocked() && !t.due.After(m.now) && !t.expiredBy(m.now)
+}
 
 func claimOrder(a, b *task) int {
 	return cmp.Or(cmp.Compare(b.priority, a.priority), a.due.Compare(b.due), cmp.Compare(a.id, b.id))

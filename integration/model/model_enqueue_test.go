@@ -49,8 +49,11 @@ func reportsErrors(c *call) bool {
 func (m *model) trial() *model {
 	trial := newModel(counts{}, nil)
 	trial.now, trial.windows, trial.sequences.places = m.now, maps.Clone(m.windows), m.sequences.places
-	for key, holder := range m.holders {
-		trial.holders[key] = new(*holder)
+	for _, t := range m.where((*task).pending) {
+		copied := new(*t)
+		if trial.tasks = append(trial.tasks, copied); m.holders[t.activeKey()] == t {
+			trial.holders[t.activeKey()] = copied
+		}
 	}
 	return trial
 }
@@ -125,9 +128,9 @@ func (m *model) admit(r args, newID string) (*task, receipt) {
 	windowKey := scoped{name, arg[string](r, "window_key")}
 	if w, ok := m.windows[windowKey]; ok && w.ends.After(m.now) {
 		switch {
-		case w.request != fingerprint(r):
+		case w.request != fingerprint(r) && !r.has("window_key_only"):
 			return nil, receipt{ErrorCode: "PQ001"}
-		case holder == nil || holder.id != w.task.id && r.has("on_duplicate"): // F6
+		case holder == nil || holder.id != w.task.id && (r.has("on_duplicate") || r.has("window_key_only")): // F6, W10
 			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "WINDOW"}
 		case holder.id == w.task.id:
 			return w.task, receipt{Disposition: "REUSED", TaskID: w.task.id, Match: "BOTH"}
@@ -140,9 +143,14 @@ func (m *model) admit(r args, newID string) (*task, receipt) {
 		t, want = m.create(r, newID), receipt{Disposition: "CREATED"}
 		t.follows = holder
 		m.reached.when(holder != nil, "follower")
+		if holder == nil {
+			m.followExpired(t)
+		}
+		m.setExpiry(t, r)
 	case latest:
 		want.Disposition = "REPLACED"
 		m.replace(t, r)
+		m.setExpiry(t, r)
 	}
 	if windowKey.key != "" {
 		m.windows[windowKey] = window{t, fingerprint(r), m.now.Add(arg[time.Duration](r, "window_length"))}
@@ -193,10 +201,10 @@ func (m *model) replace(t *task, r args) {
 // passKeys frees the keys of tasks that have ended (A3), or passes them to another pending task of that key (L7).
 func (m *model) passKeys() {
 	for key, holder := range m.holders {
-		if holder.pending() {
+		if m.mayHoldKey(holder) {
 			continue
 		}
-		heirs := m.where(func(t *task) bool { return t.pending() && t.activeKey() == key })
+		heirs := m.where(func(t *task) bool { return m.mayHoldKey(t) && t.activeKey() == key })
 		if len(heirs) == 0 {
 			delete(m.holders, key)
 			continue

@@ -22,8 +22,12 @@ func (m *model) handBack(t *task) {
 	switch holder := m.holders[t.activeKey()]; {
 	case t.cancelled:
 		m.end(t, discarded)
+	case t.expiredBy(m.now):
+		m.expire(t, "during an attempt")
 	case holder.pending() && holder.follows == t:
 		m.supersede(t, holder)
+	case m.dueTooLate(t):
+		m.expire(t, "before the next attempt")
 	default:
 		t.status = ready
 	}
@@ -32,6 +36,7 @@ func (m *model) handBack(t *task) {
 // revive makes a settled task READY with at least one more attempt (L7).
 func (m *model) revive(t *task) {
 	t.status, t.cancelled, t.blames, t.supersededBy, t.revival = ready, false, nil, nil, nil
+	t.expiry.Expired = false
 	t.maxAttempts, t.backoff = max(t.maxAttempts, t.attempt+1), time.Time{}
 	m.withdrawFailureTask(t)
 	m.enterSequence(t)
@@ -155,6 +160,9 @@ func (m *model) operate(c *call, a answer) {
 	t := m.byID[arg[string](c.args, "task_id")]
 	switch {
 	case c.function == "retry":
+		if arg[bool](c.args, "ignore_expiry") {
+			t.expiry.At = time.Time{}
+		}
 		m.retry(t, arg[bool](c.args, "ignore_members"))
 		if c.args.has("start_over") {
 			m.startOver(t)
@@ -164,7 +172,7 @@ func (m *model) operate(c *call, a answer) {
 		}](a)[0]
 		same("L7 retried task holds its key", t.id, holds.Key, m.holders[t.activeKey()] == t)
 	case c.function == "reschedule":
-		t.priority = argOr(c.args, "priority", t.priority)
+		t.priority, t.expiry.At = argOr(c.args, "priority", t.priority), argOr(c.args, "expires_at", t.expiry.At)
 		if c.args.has("delay") {
 			t.due = m.now.Add(arg[time.Duration](c.args, "delay"))
 			m.moveDeadlines(t)

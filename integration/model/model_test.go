@@ -25,6 +25,7 @@ type task struct {
 	succeededLate              bool
 	follows, supersededBy      *task
 	usedSteps                  bool
+	expiry                     expiry
 	group
 	checkpoint
 	failures
@@ -98,6 +99,7 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 // apply advances the model by one call and checks the call's answer and task_view against it.
 func (m *model) apply(c *call, level string, now time.Time, a answer, seen view) {
 	m.step = step{now: now, seen: seen, strict: level != readCommitted, ended: map[*task]bool{}, decides: map[*task]bool{}}
+	m.passKeys() // time has passed
 	if codes := m.rejections(c); len(codes) > 0 || a.code != "" {
 		if !slices.Contains(codes, a.code) {
 			differ("error of "+c.function, "got %q %s, want %q", a.code, a.message, codes)
@@ -126,7 +128,7 @@ func (m *model) rejections(c *call) []string {
 		if t.deleted {
 			return []string{"PQ008"}
 		}
-		valid = t.is(operatorStatuses[c.function]...) || t.halts && c.function == "discard"
+		valid = (t.is(operatorStatuses[c.function]...) || t.halts && c.function == "discard") && m.expiryAllows(c, t)
 		valid = valid && (c.function != "retry" || !t.heldByFailureTask(arg[bool](c.args, "ignore_failure_task")))
 	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
 		return m.stepRejections(c)
@@ -174,8 +176,10 @@ func (m *model) perform(c *call, a answer) {
 		m.reap()
 	case "maintain":
 		m.reap()
+		m.discardExpired()
 		m.maintained = true
 	case "wake_step":
+		m.discardExpired()
 		m.maintained = c.args.has("max_steps")
 	case "pause_queue", "resume_queue":
 		m.paused[arg[string](c.args, "queue")] = c.function == "pause_queue"
@@ -226,12 +230,13 @@ func (m *model) compare() {
 		same("attempts left", t.id, r.MaxAttempts-r.Attempt, t.maxAttempts-t.attempt)
 		same("result", t.id, r.Result, t.result)
 		same("resource keys", t.id, text(slices.Sorted(slices.Values(r.ResourceKeys))), text(t.resources))
-		if t.status == ready && (r.RunAfter.Before(t.due) || r.RunAfter.After(t.due.Add(t.slack))) {
+		if t.status == ready && !t.expiredBy(m.now) && (r.RunAfter.Before(t.due) || r.RunAfter.After(t.due.Add(t.slack))) {
 			differ("start time", "%s: got %s, want %s (+%s)", t.id, text(r.RunAfter), text(t.due), t.slack)
 		}
 		t.due, t.slack, t.attempt, t.maxAttempts = r.RunAfter, 0, r.Attempt, r.MaxAttempts
 		t.finished, t.suspended = r.FinishedAt, t.suspended && t.status == ready
 		m.compareWaits(t, r)
+		m.compareExpiry(t, r)
 	}
 }
 

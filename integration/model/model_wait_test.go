@@ -109,7 +109,7 @@ func (m *model) advanceFollower(t *task) bool {
 	switch ahead := t.follows; {
 	case ahead == nil || !t.pending():
 		return false
-	case ahead.is(ready) && m.holders[t.activeKey()] == t && (m.maintained || m.seen.status(ahead.id) != ready):
+	case ahead.is(ready) && !ahead.expiredBy(m.now) && m.holders[t.activeKey()] == t && (m.maintained || m.seen.status(ahead.id) != ready):
 		m.supersede(ahead, t)
 	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict || m.seen[t.id].reason("task") == ""):
 		t.follows = nil
@@ -192,7 +192,9 @@ func (m *model) awaitsAnnouncement(t *task) bool {
 
 // dependents returns the tasks that were discarded because of a member.
 func (m *model) dependents(of *task) []*task {
-	tasks := m.where(func(t *task) bool { return t.is(discarded) && t.blames == of && !t.heldByFailureTask(false) })
+	tasks := m.where(func(t *task) bool {
+		return t.is(discarded) && t.blames == of && !t.heldByFailureTask(false) && !t.expiredBy(m.now)
+	})
 	slices.SortFunc(tasks, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
 	return tasks
 }
@@ -220,7 +222,7 @@ func (m *model) scheduleRevivals(of *task, deferred bool) {
 
 func (m *model) advanceRevival(t *task) bool {
 	r := t.revival
-	if r == nil || t.deleted {
+	if r == nil || t.deleted || t.expiredBy(m.now) {
 		return false
 	}
 	seen, due := m.seen[t.id], m.maintained || !r.deferred

@@ -37,7 +37,7 @@ func (s *sequential) step() {
 	if s.with("resources", 2) {
 		s.claimAll(s, func() {})
 		s.model.checkIdle()
-	} else if c := s.next(); c != nil && s.supported(c) {
+	} else if c := s.next(); c != nil && s.supported(c) && !s.leavesExpiryOpen(c) {
 		s.doAt(level, c)
 	}
 	if s.with("steps", 25) && *schemaFile == "" {

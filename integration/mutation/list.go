@@ -49,7 +49,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "closed window instead of half open",
-		Edits: []Edit{{"_window_receipt", "pgqueue._now() < p_state.expires_at", "pgqueue._now() <= p_state.expires_at"}},
+		Edits: []Edit{{"_window_receipt", "v_now < p_state.expires_at", "v_now <= p_state.expires_at"}},
 		Tests: "TestW2_HalfOpen",
 	},
 	{
@@ -406,7 +406,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "task put off without end",
-		Edits: []Edit{{"_replace_tasks", "least(i.start, pgqueue._later(t.created_at, i.at_most))", "i.start"}},
+		Edits: []Edit{{"_replace_tasks", "case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end", "null::interval"}},
 		Tests: "TestF4_",
 	},
 	{

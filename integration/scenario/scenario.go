@@ -128,6 +128,8 @@ var arguments = map[string][]string{
 	"get_task":      {`'{running}'`},
 	"get_result":    {`'{failed}'`},
 	"explain_task":  {`'{parent}'`},
+	"get_expiry":    {`'{ready}'`},
+	"count_expired": {``},
 	"expand_id":     {`right('{ready}', 12)`},
 	"list_attempts": {`'{failed}'`},
 	"list_steps":    {`'{asleep}'`},

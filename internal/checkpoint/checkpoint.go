@@ -54,6 +54,9 @@ type Store interface {
 	Children(ctx context.Context, wait string) ([]gen.ChildTask, error)
 }
 
+// IsSuspension reports whether a handler's error comes from a sleep or wait, and not from Snooze. Package pgqueue sets it.
+var IsSuspension func(err error) bool
+
 // Run calls the handler of a *pgqueue.Task that has no worker, with its steps in store. Package pgqueue sets it.
 var Run func(ctx context.Context, task any, store Store, handler func() error) error
 

@@ -3,10 +3,13 @@ package pgqueuetest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/observe"
@@ -17,7 +20,7 @@ import (
 // DrainOptions control DrainWith.
 type DrainOptions struct {
 	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. Each round makes all such tasks of the worker due, in the
-	// order of their start times. The clock does not move, so schedules, windows and rate limits are unaffected.
+	// order of their start times. The clock does not move, so schedules, windows, expiry and rate limits are unaffected.
 	Delayed bool
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int
@@ -113,7 +116,9 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 		} else {
 			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})
 		}
-		if err != nil {
+		if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == "PQ009" {
+			continue // it has expired since the round, and the next one discards it
+		} else if err != nil {
 			return err
 		}
 	}

@@ -26,6 +26,7 @@ type Task[T any] struct {
 	declared gen.DeclareTaskParams
 	last     Outcome
 	failure  *gen.TaskFailure // of a failure task
+	expiry   lifetime
 }
 
 // NewTask takes the same arguments as [Run], but does not run the handler yet.
@@ -51,6 +52,7 @@ func newTask[T any](t testing.TB, taskType *pgqueue.TaskType[T], handler func(co
 	}
 	return &Task[T]{
 		t: t, handler: handler, next: first, timeout: r.Timeout, memory: checkpoint.NewMemory(first.ID), declared: checkpoint.Declaration(taskType),
+		expiry: lifetimeOf(r),
 	}
 }
 
@@ -78,6 +80,9 @@ func (k *Task[T]) Crash(name string) Outcome {
 func (k *Task[T]) run(store checkpoint.Store) Outcome {
 	k.t.Helper()
 	k.next.MaxAttempts = max(k.next.MaxAttempts, k.next.Attempt)
+	if k.expiry.endsWithin(0) {
+		return k.expiredOutcome()
+	}
 	task := new(k.next)
 	if err := json.Unmarshal(task.Payload, &task.Args); err != nil {
 		k.t.Fatalf("pgqueuetest: the arguments cannot be decoded from their JSON: %v", err)
@@ -96,7 +101,7 @@ func (k *Task[T]) run(store checkpoint.Store) Outcome {
 		k.next.Attempt++
 	}
 	k.last = Outcome{
-		Status: task.StatusAfter(err), Err: err, Result: task.Result(), Progress: task.Progress(),
+		Status: k.expiry.status(task.StatusAfter(err), err), Err: err, Result: task.Result(), Progress: task.Progress(),
 		Snoozed: pgqueue.IsSnooze(err), Delay: pgqueue.RequestedDelay(err), TaskID: task.ID, Name: task.Name,
 	}
 	return k.last
@@ -108,11 +113,12 @@ func (k *Task[T]) Signal(name string, value any) pgqueue.SignalDisposition {
 	return k.memory.Signal(name, k.encode(value))
 }
 
-// Advance moves the clock of the task's sleeps and deadlines, which otherwise stands still. It moves CreatedAt back
+// Advance moves the clock of the task's sleeps, deadlines and expiry, which otherwise stands still. It moves CreatedAt back
 // by as much, so that time.Since(task.CreatedAt) grows too.
 func (k *Task[T]) Advance(d time.Duration) {
 	k.memory.Advance(d)
 	k.next.CreatedAt = k.next.CreatedAt.Add(-d)
+	k.expiry.left -= d
 }
 
 // SaveStep stores a step's result, so that the handler skips the step.

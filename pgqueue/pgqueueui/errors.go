@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"time"
 
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -21,6 +22,8 @@ type errorsData struct {
 	Err     string
 	// Pages count from 1.
 	Page, Pages int
+	// Expired counts the tasks that expired in the last hour.
+	Expired []pgqueue.ExpiredCount
 }
 
 // Previous and Next are the neighboring pages, or 0 at the ends.
@@ -34,6 +37,9 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 	}
 	var d errorsData
 	found, err := s.causes.read(r.Context())
+	if err == nil {
+		d.Expired, err = s.client.CountExpired(r.Context(), time.Time{})
+	}
 	if err != nil {
 		d.Err = s.options.Explain(err)
 	}

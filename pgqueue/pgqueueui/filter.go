@@ -26,7 +26,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 		ResourceKey: query.Get("resource"), FairnessKey: query.Get("fairness"),
 		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
 		Payload: query.Get("payload"), PayloadContains: orZero(payload), MetadataContains: orZero(metadata),
-		CreatedFrom: orZero(since), CreatedBefore: orZero(until),
+		CreatedFrom: orZero(since), CreatedBefore: orZero(until), DiscardReason: pgqueue.DiscardReason(query.Get("discard_reason")),
 	}
 	for _, text := range query["status"] {
 		named, err := parse.Statuses(text, states.All)

@@ -130,6 +130,7 @@ func (a action) prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.Ta
 	plan, err := retry.Prepare(ctx, c, ids, pgqueue.RetryOptions{
 		IgnoreMembers: form.Get("ignore_members") == "true", StartOver: form.Get("start_over") == "true",
 		IgnoreFailureTask: form.Get("ignore_failure_task") == "true",
+		IgnoreExpiry:      form.Get("ignore_expiry") == "true",
 	})
 	if err != nil {
 		return prepared{}, err

@@ -32,7 +32,7 @@ type event struct {
 func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
 // story tells the life of a task from what is stored: attempts that did not succeed have rows, the last one is in the task.
-func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo) []event {
+func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
 	events := []event{{At: t.CreatedAt, Title: "Created", Note: "in queue " + t.Queue}}
 	for _, a := range attempts {
 		e := event{At: a.FinishedAt, Status: pgqueue.TaskStatus(a.Outcome), Worker: text(a.Worker), Error: text(a.Error), ErrorType: text(a.ErrorType), Trace: text(a.ErrorTrace)}
@@ -54,6 +54,9 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.Step
 		events = append(events, event{At: *t.CancelRequestedAt, Title: "Cancellation requested", Status: pgqueue.Discarded, Note: "The worker is notified at its next heartbeat."})
 	}
 	last := outcome(t)
+	if expiry.Expired {
+		last.Title, last.Note = "Expired", "It could not start before its expiry, and was discarded."
+	}
 	for _, s := range steps {
 		events = append(events, stepEvent(s))
 	}

@@ -31,6 +31,7 @@ type taskData struct {
 	FairnessKey  string
 	Failure      pgqueue.FailureLink
 	Sequence     *sequence
+	Expiry       pgqueue.Expiry
 	// KeptBack is the resource key that the task waits for.
 	KeptBack *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
@@ -102,6 +103,9 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if len(links) > 0 {
 		data.Failure = links[0]
 	}
+	if data.Expiry, err = s.client.Expiry(r.Context(), id); err != nil {
+		return view{}, err
+	}
 	steps, err := s.client.StepsWithErrors(r.Context(), id)
 	if err != nil {
 		return view{}, err
@@ -109,7 +113,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if info.WaitsFor == nil && len(data.Reasons) > 0 { // task_view omits sleeps and signals
 		info.WaitsFor = &explained.WaitsFor[0]
 	}
-	data.Events, data.KeptBack = story(info, attempts, steps), blocking
+	data.Events, data.KeptBack = story(info, attempts, steps, data.Expiry), blocking
 	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).HasTimeout() {
 		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
 	}

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// arrivalInterval is the time between the tasks that W28 enqueues behind the expired ones.
+const arrivalInterval = 20 * time.Millisecond
+
+// liveTask has the time of its enqueue. The expired tasks are of the same type, and have none.
+var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
+
+// W28: workers come back to a queue whose whole backlog has expired, and new tasks arrive behind it.
+func workload28() workload {
+	return workload{"W28", "expiry", func(e *env) []group {
+		name := fmt.Sprintf("%d tasks that expired together, in front of live ones", e.pending)
+		return []group{{Name: name, rounds: 1, Variants: []variant{{Name: mine, run: e.expireBacklog}}}}
+	}}
+}
+
+// expiryRun is what the workers and the producer of W28 have seen.
+type expiryRun struct {
+	sent, started, stale atomic.Int64
+	mu                   sync.Mutex
+	longestWait          time.Duration
+}
+
+func (r *expiryRun) handle(_ context.Context, task *pgqueue.Task[struct{ Sent time.Time }]) error {
+	if task.Args.Sent.IsZero() {
+		r.stale.Add(1)
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.longestWait = max(r.longestWait, time.Since(task.Args.Sent))
+	r.started.Add(1)
+	return nil
+}
+
+// expireBacklog measures the rate of discards, and the longest wait of a live task until they are done.
+func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
+	i, err := e.instance(ctx, pgqueueSystem(), "")
+	if err != nil {
+		return s, err
+	}
+	err = errors.Join(i.empty(ctx), loadKeys(ctx, i, e.pending, "", 0, `{"expires_at": "2000-01-01Z"}`), i.vacuum(ctx), e.checkpoint(ctx))
+	if err != nil {
+		return s, err
+	}
+	pool, _, err := i.connect(ctx, workerConnections)
+	if err != nil {
+		return s, err
+	}
+	defer pool.Close()
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+	if err != nil {
+		return s, err
+	}
+	start, err := e.read(ctx)
+	if err != nil {
+		return s, err
+	}
+	var run expiryRun
+	var workers sync.WaitGroup
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	errs := make([]error, keyWorkers)
+	for n := range errs {
+		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
+		pgqueue.Handle(w, liveTask, run.handle)
+		workers.Go(func() {
+			defer stop()
+			errs[n] = w.Run(working)
+		})
+	}
+	err = run.produce(working, client, pool, e.pending)
+	elapsed := time.Since(start.at)
+	stop()
+	workers.Wait()
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return s, err
+	}
+	if s, err = e.since(ctx, start, e.pending, elapsed); err != nil {
+		return s, err
+	}
+	s.Extra = map[string]float64{"expired_starts": float64(run.stale.Load()), "longest_wait_ms": run.longestWait.Seconds() * 1000}
+	return s, i.empty(ctx)
+}
+
+// produce enqueues live tasks until the whole backlog is discarded or has started, and then waits for them to start.
+func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *pgxpool.Pool, backlog int) error {
+	ticker := time.NewTicker(arrivalInterval)
+	defer ticker.Stop()
+	for gone := int64(0); gone < int64(backlog) || r.started.Load() < r.sent.Load(); <-ticker.C {
+		if gone >= int64(backlog) {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			continue
+		}
+		if _, err := liveTask.Enqueue(ctx, client, struct{ Sent time.Time }{time.Now()}); err != nil {
+			return err
+		}
+		if r.sent.Add(1)%10 == 0 {
+			if err := pool.QueryRow(ctx, "select coalesce(sum(tasks), 0)::bigint from pgqueue.count_expired()").Scan(&gone); err != nil {
+				return err
+			}
+			gone += r.stale.Load()
+		}
+	}
+	return nil
+}
+
+func expiryBars(g group, t *targets) {
+	t.atMost(0, "expired tasks that started", median(pick(g.samples(mine), extra("expired_starts"))))
+	t.atMost(1000, "longest wait of a live task, ms", median(pick(g.samples(mine), extra("longest_wait_ms"))))
+}

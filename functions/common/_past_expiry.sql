@@ -1,0 +1,7 @@
+-- Whether a task may no longer start at p_time.
+create or replace function pgqueue._past_expiry(p_expires_at timestamptz, p_time timestamptz)
+returns boolean
+language sql
+immutable
+parallel safe
+as $$ select coalesce(p_expires_at, 'infinity') <= p_time $$;

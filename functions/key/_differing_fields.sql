@@ -1,0 +1,39 @@
+-- The fields in which a request differs from the one that opened a window; null if that cannot be known. A window stores only a
+-- fingerprint, so the first request is rebuilt from its task, and counts only if it has that fingerprint. It does not once the task is
+-- pruned, or has another request's payload.
+create or replace function pgqueue._differing_fields(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
+returns text[]
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	v_first pgqueue._request := p_request;
+	v_task record;
+	v_delay interval;
+	v_stored jsonb;
+begin
+	select t.payload, t.metadata, t.queue, t.priority, t.active_key, t.resource_keys, t.fairness_key, t.sequence_key, t.scheduled_at, t.created_at
+	into v_task
+	from pgqueue.task t
+	where t.namespace = p_namespace and t.id = p_task_id;
+	if not found then
+		return null;
+	end if;
+	v_stored := to_jsonb(v_task) - '{scheduled_at,created_at}'::text[];
+	v_first := jsonb_populate_record(v_first, v_stored);
+	v_delay := v_task.scheduled_at - v_task.created_at;
+	-- The task does not say how its start was requested, and '1 day' has another fingerprint than '24 hours'.
+	for v_first.run_after, v_first.delay in
+		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay), (null, pgqueue._nominal(v_delay))
+	loop
+		continue when pgqueue._fingerprint(v_first) <> p_fingerprint;
+		return array(
+			select f.key
+			from jsonb_each(v_stored || jsonb_build_object('run_after', v_first.run_after, 'delay', v_first.delay)) f
+			where pgqueue._fingerprint(jsonb_populate_record(r, jsonb_build_object(f.key, f.value))) <> r.fingerprint
+			order by f.key collate "C");
+	end loop;
+	return null;
+end
+$$;

@@ -1,0 +1,59 @@
+-- Takes an active key from a pending holder that is past its expiry, without waiting for maintenance to discard that task.
+-- taken: p_task_id has the key. Otherwise the key has changed, or has passed to a task beside the holder, and the caller checks it again.
+-- running: an expired task with this key whose attempt may still be running. A new task follows it, so the two do not overlap.
+--
+-- An expired READY task gives up the key permanently. Its start moves to its expiry, so that a claim which read the clock earlier cannot
+-- take it either. As in _supersede, a locked task counts as running.
+create or replace function pgqueue._take_expired_key(
+	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz;
+	v_beside uuid[];
+	v_id uuid;
+	v_task record;
+	v_live uuid[];
+	v_started uuid[];
+begin
+	taken := false;
+	select l.beside into v_beside
+	from pgqueue.unique_lock l
+	where l.namespace = p_namespace and l.key = p_key and l.task_id = p_holder_id
+	for update;
+	if not found then
+		return;
+	end if;
+	v_now := pgqueue._now();
+	foreach v_id in array p_holder_id || array_remove(v_beside, p_holder_id) loop
+		select t.status, t.expires_at into v_task
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id = v_id and t.status in ('READY', 'RUNNING');
+		continue when not found;
+		if not pgqueue._past_expiry(v_task.expires_at, v_now) then -- also a holder that LATEST has just renewed
+			v_live := v_live || v_id;
+			continue;
+		elsif v_task.status = 'RUNNING' then
+			v_started := v_id || v_started;
+			continue;
+		end if;
+		perform from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+		for no key update skip locked;
+		if found then
+			update pgqueue.task_live t
+			set run_after = greatest(t.run_after, t.expires_at), requeued_at = v_now
+			where t.namespace = p_namespace and t.id = v_id;
+		else
+			v_started := v_started || v_id;
+		end if;
+	end loop;
+	taken := v_live is null;
+	running := case when taken then v_started[1] end;
+	v_id := coalesce(v_live[1], p_task_id);
+	v_beside := nullif(v_live[2:] || v_started, '{}');
+	update pgqueue.unique_lock l set task_id = v_id, beside = v_beside where l.namespace = p_namespace and l.key = p_key;
+end
+$$;

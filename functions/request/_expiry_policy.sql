@@ -1,0 +1,10 @@
+-- The member of a task's policy that records its expiry as it was asked for, in milliseconds. expires_at counts from 1970.
+create or replace function pgqueue._expiry_policy(p_expires_at timestamptz, p_expires_after interval)
+returns jsonb
+language sql
+stable
+parallel safe
+as $$
+select case when p_expires_at is null then jsonb_build_object('expires_after', pgqueue._length(p_expires_after))
+	else jsonb_build_object('expires_at', floor(extract(epoch from p_expires_at) * 1000)) end
+$$;

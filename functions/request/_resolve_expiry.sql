@@ -1,0 +1,24 @@
+-- For _resolve: validates the expiry of a request, applies its type's p_default, and adds it to the policy.
+-- Unless expires_at is set afterwards, the statement that writes the task adds expires_after to the time when the task is due.
+create or replace function pgqueue._resolve_expiry(p_request pgqueue._request, p_default interval)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	v_error text := pgqueue._expiry_error(r.expires_at, r.expires_after, r.run_after);
+begin
+	if v_error is not null then
+		r.refusal := coalesce(r.refusal, pgqueue._refusal('22023', v_error));
+		return r;
+	end if;
+	r.expires_after := case when r.expires_at is null then coalesce(r.expires_after, p_default) end;
+	r.policy := coalesce(r.policy, '{}') || pgqueue._expiry_policy(r.expires_at, r.expires_after);
+	if r.tick is not null then
+		r.expires_at := pgqueue._later(coalesce(pgqueue._later(r.tick, r.delay), r.tick), r.expires_after);
+		r.expires_after := null;
+	end if;
+	return r;
+end
+$$;

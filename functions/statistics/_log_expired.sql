@@ -1,0 +1,19 @@
+-- Logs tasks that have just expired, for count_expired and for maintenance to count.
+create or replace function pgqueue._log_expired(p_namespace text, p_task_ids uuid[], p_now timestamptz)
+returns void
+language plpgsql
+as $$
+declare
+	v_id constant uuid := pgqueue._new_id(p_now);
+	v_tallies pgqueue._expiry_tally[];
+begin
+	select array_agg(row(g.queue, g.name, p_now, g.tasks)::pgqueue._expiry_tally order by g.queue, g.name) into v_tallies
+	from (
+		select t.queue, t.name, count(*) as tasks
+		from unnest(p_task_ids) i (id)
+		cross join lateral (select o.queue, o.name from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) t
+		group by t.queue, t.name
+	) g;
+	insert into pgqueue.count_log (namespace, id, tallies, expired) values (p_namespace, v_id, '{}', v_tallies);
+end
+$$;

@@ -1,0 +1,94 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func TestW10_AWindowCanCompareOnlyItsKey(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	for name, path := range requestPaths(t.Context(), e) {
+		e := e.scope()
+		client := e.client(t)
+		for _, payload := range []string{"1", "2"} {
+			r := pgqueue.Request{TaskName: "hook", Payload: json.RawMessage(payload), WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}
+			if err := path.send(client, r); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if got := value[string](t, e.pool, "select string_agg(payload::text, ' ') from pgqueue.task where namespace = $1::text and name = 'hook'",
+			e.ns); got != "1" {
+			t.Errorf("%s stored the payloads %s", name, got)
+		}
+	}
+
+	hook := pgqueue.Define("send", pgqueue.TaskOptions[int]{UniqueRequest: func(int) string { return "w" }, Window: time.Hour, WindowKeyOnly: true})
+	noError(t, e.client(t).Register(t.Context(), hook))
+	first := e.create(t, e.window("w", time.Hour))
+	other := e.window("other", time.Hour)
+	other.ActiveKey = new("k")
+	e.create(t, other)
+	other.WindowKey = new("w") // differs from the first, and its active key is held by another task
+	wantReused(t, e.enqueue(t, other), first, gen.DuplicateMatchWindow)
+	other.WindowKeyOnly = new(false)
+	wantRefusal(t, tryEnqueue(t, e.pool, other), "PQ001")
+
+	for _, call := range []string{"enqueue", "declare_task"} {
+		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call+"('a', window_key_only => true, namespace => $1::text)", e.ns)
+		wantError(t, err, "PQ007")
+	}
+}
+
+func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	base := newEnv(t)
+	type request = pgqueue.Request
+	one, two := json.RawMessage(`"1"`), json.RawMessage(`{"a": 2}`)
+	for _, c := range []struct {
+		first, second request
+		between       string // SQL, with the namespace as $1
+		want          string
+	}{
+		{first: request{Payload: one}, second: request{Payload: two, MaxAttempts: 2}, want: "payload"},
+		{first: request{Payload: one, Metadata: two}, second: request{Payload: one}, want: "metadata"},
+		{first: request{}, second: request{Queue: "q", Priority: new(1), ActiveKey: "k"}, want: "active_key, priority, queue"},
+		{first: request{ResourceKeys: []string{"a"}, Unique: true}, second: request{FairnessKey: "f"}, want: "fairness_key, resource_keys"},
+		{first: request{SequenceKey: "s"}, second: request{SequenceKey: "t"}, want: "sequence_key"},
+		{first: request{Delay: 25 * time.Hour}, second: request{Delay: time.Hour}, want: "delay"},
+		{first: request{RunAfter: noon}, second: request{Delay: time.Hour}, want: "delay, run_after"},
+		{first: request{Delay: time.Hour, ScheduledAt: noon}, second: request{Delay: time.Hour, Payload: one}, want: "payload"},
+		{first: request{Payload: one}, second: request{Payload: two}, between: "delete from pgqueue.task where namespace = $1::text"},
+		{ // The task now has the second request's payload, which must not shift the blame to the metadata.
+			first: request{Payload: one, ActiveKey: "k"}, second: request{Payload: two, ActiveKey: "k"},
+			between: `select pgqueue.enqueue('t', '{"a": 2}', metadata => '1', active_key => 'k', on_duplicate => 'LATEST', namespace => $1::text)`,
+		},
+	} {
+		e := base.scope()
+		client := e.client(t)
+		send := func(r request) error {
+			r.TaskName, r.WindowKey, r.Window = "t", "w", time.Hour
+			return errorOf(client.Enqueue(t.Context(), r))
+		}
+		noError(t, send(c.first))
+		if c.between != "" {
+			exec(t, e.pool, c.between, e.ns)
+		}
+		conflict, ok := errors.AsType[*pgqueue.Error](send(c.second))
+		if !ok || !errors.Is(conflict, pgqueue.ErrConflict) {
+			t.Fatalf("%q: %v, want a conflict", c.want, conflict)
+		}
+		if _, named, _ := strings.Cut(conflict.Message, " differs in "); named != c.want || strings.Join(conflict.DifferingFields(), ", ") != c.want {
+			t.Errorf("%s, fields %q; want %q", conflict.Message, conflict.DifferingFields(), c.want)
+		}
+	}
+}

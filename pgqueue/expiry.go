@@ -1,0 +1,60 @@
+package pgqueue
+
+import (
+	"context"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// DiscardReason says why the queue itself discarded a task.
+type DiscardReason string
+
+// Values of TaskFilter.DiscardReason.
+const (
+	// ReasonExpired means that the task could not start before its expiry.
+	ReasonExpired DiscardReason = "expired"
+	// ReasonSuperseded means that a newer Latest task took its place.
+	ReasonSuperseded DiscardReason = "superseded"
+	// ReasonMember means that a task that it depends on did not succeed.
+	ReasonMember DiscardReason = "member"
+)
+
+// Expiry describes when a task expires.
+type Expiry struct {
+	// At is the time from which no attempt starts, or nil if the task does not expire.
+	At *time.Time
+	// Expired reports whether the task was discarded because it could not start before that time.
+	Expired bool
+}
+
+// Expiry returns a task's expiry, or ErrUnknownTask.
+func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExpiry, error) {
+		return gen.GetExpiry(ctx, db, gen.GetExpiryParams{TaskID: id, Namespace: &c.namespace})
+	})
+	found, err := known(c, id, rows, err)
+	if err != nil {
+		return Expiry{}, err
+	}
+	return Expiry{At: found.ExpiresAt, Expired: found.Expired}, nil
+}
+
+// ExpiredCount is the number of tasks of one queue and type that expired.
+type ExpiredCount struct {
+	Queue, TaskName string
+	Tasks           int64
+}
+
+// CountExpired counts the tasks that expired since a time within the last 30 days, including pruned ones; see
+// pgqueue.count_expired. The zero time selects the last hour.
+func (c *Client) CountExpired(ctx context.Context, since time.Time) ([]ExpiredCount, error) {
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.ExpiredCount, error) {
+		return gen.CountExpired(ctx, db, gen.CountExpiredParams{Since: optional(since), Namespace: &c.namespace})
+	})
+	counts := make([]ExpiredCount, len(rows))
+	for i, r := range rows {
+		counts[i] = ExpiredCount(r)
+	}
+	return counts, err
+}
