@@ -410,6 +410,26 @@ func errorGroupTargets(r *ErrorGroup) []any {
 	}
 }
 
+// ExpiredCount is a row of pgqueue.expired_count.
+//
+// The expired tasks of one queue and type, see count_expired.
+type ExpiredCount struct {
+	// The queue.
+	Queue string
+	// The task type.
+	TaskName string
+	// How many were discarded because they expired.
+	Tasks int64
+}
+
+const expiredCountColumns = "r.queue, r.task_name, r.tasks"
+
+func expiredCountTargets(r *ExpiredCount) []any {
+	return []any{
+		&r.Queue, &r.TaskName, &r.Tasks,
+	}
+}
+
 // Failure is a row of pgqueue.failure.
 //
 // The result of fail or fail_many.
@@ -1195,6 +1215,26 @@ func taskCheckpointTargets(r *TaskCheckpoint) []any {
 	}
 }
 
+// TaskExpiry is a row of pgqueue.task_expiry.
+//
+// When a task expires, see get_expiry.
+type TaskExpiry struct {
+	// The task ID.
+	TaskID uuid.UUID
+	// No attempt starts at or after this time. Null if the task does not expire.
+	ExpiresAt *time.Time
+	// Whether the task is DISCARDED because it could not start before that time.
+	Expired bool
+}
+
+const taskExpiryColumns = "r.task_id, r.expires_at, r.expired"
+
+func taskExpiryTargets(r *TaskExpiry) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.ExpiresAt, &r.Expired,
+	}
+}
+
 // TaskExplanation is a row of pgqueue.task_explanation.
 //
 // Why a task waits or was discarded, see explain_task.
@@ -1808,8 +1848,8 @@ type ClaimParams struct {
 //
 // Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
 // by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of
-// each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Paused queues and task
-// types that the lease does not list are skipped too.
+// each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused
+// queues and task types that the lease does not list are skipped too.
 //
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
@@ -1820,9 +1860,10 @@ type ClaimParams struct {
 // 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker
 // that keeps being notified of tasks that it cannot start. Default false. namespace: default 'default'.
 //
-// prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys and
-// tasks involved in a crash are never prefetched, so claim again if all free slots were filled. prefetch_bytes: the limit for
-// the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
+// prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys,
+// tasks involved in a crash and tasks that expire within 5 seconds are never prefetched, so claim again if all free slots were
+// filled. Start or hand back a prefetched task within that time. prefetch_bytes: the limit for the payloads and metadata of
+// prefetched tasks, as uncompressed jsonb; default none.
 //
 // batch_of: one of the lease's batch_names. The claim returns only tasks of that type, to be run together, and prefetch_bytes
 // limits all but the first. Without it, the claim skips those types. batch_wait: with batch_of, claim nothing until max_tasks
@@ -1859,7 +1900,7 @@ type CloseLeaseParams struct {
 // CloseLease calls pgqueue.close_lease.
 //
 // Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were
-// cancelled or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
+// cancelled, have expired or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
 //
 // keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed
 // and closed. A worker that lost the response to a claim uses this to release the tasks it never received.
@@ -1958,6 +1999,25 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 
+// CountExpiredParams are the arguments of pgqueue.count_expired. What is nil is left out and takes the function's default.
+type CountExpiredParams struct {
+	Since     *time.Time
+	Namespace *string
+}
+
+// CountExpired calls pgqueue.count_expired.
+//
+// Counts the tasks that were discarded because they expired, by queue and type. It reads statistics, so it includes pruned
+// tasks. To list the tasks, pass discard_reason to find_tasks.
+//
+// since: rounded down to a minute, and at most 30 days ago; default one hour ago. namespace: default 'default'.
+func CountExpired(ctx context.Context, db DB, p CountExpiredParams) ([]ExpiredCount, error) {
+	var a args
+	optional(&a, "since", "timestamptz", p.Since)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, expiredCountColumns, "pgqueue.count_expired", &a, expiredCountTargets)
+}
+
 // CountWaitingParams are the arguments of pgqueue.count_waiting. What is nil is left out and takes the function's default.
 type CountWaitingParams struct {
 	Namespace *string
@@ -2011,9 +2071,9 @@ type DeclareScheduleParams struct {
 // Declares a recurring task, by cron expression or interval, and returns its next run time. It is idempotent, so applications
 // can call it at every startup. Changing task or catch_up does not move the next run.
 //
-// name: 1 to 200 bytes. task: an enqueue_many item without after, run_after or scheduled_at, such as {"task_name": "report",
-// "active_key": "daily"}. With an active key, a run is skipped while the previous task is pending. Each task's scheduled_at is
-// its run's scheduled time.
+// name: 1 to 200 bytes. task: an enqueue_many item without after, run_after, scheduled_at or expires_at, such as {"task_name":
+// "report", "active_key": "daily"}. With an active key, a run is skipped while the previous task is pending. Each task's
+// scheduled_at is its run's scheduled time, and expires_after counts from that time, even if the task is enqueued late.
 //
 // cron: an expression such as '0 9 * * mon-fri'; see pgqueue.next_tick. zone: its time zone, such as Europe/Berlin; default
 // UTC. every: an interval of at least one second, in elapsed time from now, regardless of time zone. Pass either cron or every.
@@ -2128,6 +2188,8 @@ type DeclareTaskParams struct {
 	OnFailureDiscarded *bool
 	SequenceKey        *string
 	ContinueSequence   *bool
+	ExpiresAfter       *time.Duration
+	WindowKeyOnly      *bool
 }
 
 // DeclareTask calls pgqueue.declare_task.
@@ -2135,7 +2197,8 @@ type DeclareTaskParams struct {
 // Declares a task type, or replaces its declaration. Its defaults and key rules apply to every later enqueue, from any client
 // and through any function. Existing tasks are not changed.
 //
-// queue, priority, max_attempts, backoff, max_backoff, timeout, lease: the type's defaults; see enqueue.
+// queue, priority, max_attempts, backoff, max_backoff, timeout, lease, expires_after, window_key_only: the type's defaults; see
+// enqueue.
 //
 // active_key_required: callers must pass active_key, or get PQ004. active_key_selector: an SQL/JSON path that selects the key
 // from the payload; '$' uses the whole payload, as unique_key does. A string is used as is, a number or boolean as its JSON
@@ -2191,6 +2254,8 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	optional(&a, "on_failure_discarded", "boolean", p.OnFailureDiscarded)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
+	optional(&a, "expires_after", "interval", p.ExpiresAfter)
+	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
@@ -2384,6 +2449,9 @@ type EnqueueParams struct {
 	FairnessKey      *string
 	SequenceKey      *string
 	ContinueSequence *bool
+	ExpiresAt        *time.Time
+	ExpiresAfter     *time.Duration
+	WindowKeyOnly    *bool
 }
 
 // Enqueue calls pgqueue.enqueue.
@@ -2404,7 +2472,8 @@ type EnqueueParams struct {
 // active_key: 1 to 512 bytes. No second task with this name and key is created while one is READY or RUNNING.
 //
 // window_key with window_length: an idempotency key and its lifetime, counted from the first accepted request. Repeating the
-// request returns the same task, even if it has finished or been pruned.
+// request returns the same task, even if it has finished or been pruned. window_key_only: if true, any request with the key of
+// an open window returns its task, instead of PQ001 or PQ002; default false, or the type's setting.
 //
 // max_attempts: default 10. backoff: the first retry delay, doubled on each retry up to max_backoff; defaults 5 seconds and 1
 // hour. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a heartbeat; default the
@@ -2429,6 +2498,10 @@ type EnqueueParams struct {
 // task keeps its own key and place. Default the type's key, or none. continue_sequence: if true, the sequence continues when
 // this task ends unsuccessfully. By default it halts until the task is retried or discarded; see list_halted_sequences.
 //
+// expires_at, expires_after: no attempt starts at or after the expiry, given as a time or as an interval from when the task is
+// first due. The task then becomes DISCARDED, and its active key is free immediately. A running attempt is not interrupted.
+// LATEST replaces the expiry, and a window treats it as policy. Pass at most one; default the type's expires_after, or none.
+//
 // group_id: an open group (see open_group) that the new or existing task joins.
 //
 // wait: what to do if an uncommitted transaction has enqueued the same active, window or sequence key. If true (default), wait
@@ -2438,11 +2511,11 @@ type EnqueueParams struct {
 // keys apply to every call.
 //
 // Errors, each raised before anything is written: PQ001 uniqueness_conflict (the window key was used for a different request;
-// DETAIL has its task_id), PQ002 uniqueness_composition_conflict (the two keys match different tasks; DETAIL has task_id and
-// holder_id), PQ003 uniqueness_key_mismatch, PQ004 uniqueness_required, PQ005 key_selector_failed (declared types), PQ006
-// invalid_key, PQ007 invalid_window, 40001 with CONSTRAINT unique_enqueue_race (another transaction took or changed the key
-// first; retry the transaction), 55P03 (lock_timeout expired on a lock other than a key's), 22004 and 22023 bad argument, 25006
-// the server is a standby.
+// DETAIL has its task_id and, if they are known, the fields that differ), PQ002 uniqueness_composition_conflict (the two keys
+// match different tasks; DETAIL has task_id and holder_id), PQ003 uniqueness_key_mismatch, PQ004 uniqueness_required, PQ005
+// key_selector_failed (declared types), PQ006 invalid_key, PQ007 invalid_window, 40001 with CONSTRAINT unique_enqueue_race
+// (another transaction took or changed the key first; retry the transaction), 55P03 (lock_timeout expired on a lock other than
+// a key's), 22004 and 22023 bad argument, 25006 the server is a standby.
 func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2470,6 +2543,9 @@ func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
+	optional(&a, "expires_at", "timestamptz", p.ExpiresAt)
+	optional(&a, "expires_after", "interval", p.ExpiresAfter)
+	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
 }
 
@@ -2503,6 +2579,9 @@ type EnqueueArraysParams struct {
 	FairnessKeys       []*string
 	SequenceKeys       []*string
 	ContinueSequences  []*bool
+	ExpiresAts         []*time.Time
+	ExpiresAfters      []*time.Duration
+	WindowKeysOnly     []*bool
 }
 
 // EnqueueArrays calls pgqueue.enqueue_arrays.
@@ -2512,7 +2591,7 @@ type EnqueueArraysParams struct {
 //
 // Null elements: queues, priorities, run_afters, delays, active_keys, window_keys, window_lengths, max_attempts, backoffs,
 // max_backoffs, timeouts, leases, scheduled_ats, on_duplicates, delays_at_most, uniques, fairness_keys, sequence_keys,
-// continue_sequences.
+// continue_sequences, expires_ats, expires_afters, window_keys_only.
 //
 // Arrays not described below correspond to the arguments of pgqueue.enqueue.
 //
@@ -2549,6 +2628,9 @@ func EnqueueArrays(ctx context.Context, db DB, p EnqueueArraysParams) ([]Receipt
 	optionalSlice(&a, "fairness_keys", "text[]", p.FairnessKeys)
 	optionalSlice(&a, "sequence_keys", "text[]", p.SequenceKeys)
 	optionalSlice(&a, "continue_sequences", "boolean[]", p.ContinueSequences)
+	optionalSlice(&a, "expires_ats", "timestamptz[]", p.ExpiresAts)
+	optionalSlice(&a, "expires_afters", "interval[]", p.ExpiresAfters)
+	optionalSlice(&a, "window_keys_only", "boolean[]", p.WindowKeysOnly)
 	return many(ctx, db, receiptColumns, "pgqueue.enqueue_arrays", &a, receiptTargets)
 }
 
@@ -2623,6 +2705,9 @@ type EnqueueUniqueParams struct {
 	FairnessKey      *string
 	SequenceKey      *string
 	ContinueSequence *bool
+	ExpiresAt        *time.Time
+	ExpiresAfter     *time.Duration
+	WindowKeyOnly    *bool
 }
 
 // EnqueueUnique calls pgqueue.enqueue_unique.
@@ -2661,6 +2746,9 @@ func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, 
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
+	optional(&a, "expires_at", "timestamptz", p.ExpiresAt)
+	optional(&a, "expires_after", "interval", p.ExpiresAfter)
+	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
 }
 
@@ -2782,7 +2870,8 @@ type FailParams struct {
 // Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or
 // its exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard =>
 // true, or after a cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY, and
-// the follower waits for the backoff. If the task ends, its type's on_failure is enqueued.
+// the follower waits for the backoff. A task whose retry would not be due before its expiry is discarded too. If the task ends,
+// its type's on_failure is enqueued.
 //
 // error, error_trace: stored with the attempt, each truncated to 65,536 characters. error_type: the error class, such as
 // 'TimeoutError', truncated to 200 characters; default none. lease_number: from claim. wait: if false, do not wait for a
@@ -2861,6 +2950,7 @@ type FindTasksParams struct {
 	ResourceKey      *string
 	TimeLimit        *time.Duration
 	FairnessKey      *string
+	DiscardReason    *string
 }
 
 // FindTasks calls pgqueue.find_tasks.
@@ -2872,6 +2962,9 @@ type FindTasksParams struct {
 // statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does.
 // task_name, queue, active_key: exact matches; default any. explain_key finds a key's holder faster. resource_key,
 // fairness_key: a key that the task has, or a class such as tenant:*.
+//
+// discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST, or needed a member that
+// did not succeed: expired, superseded or member.
 //
 // error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error's
 // cause, from list_causes. error: the whole last error as masked by list_errors.
@@ -2902,6 +2995,7 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optional(&a, "resource_key", "text", p.ResourceKey)
 	optional(&a, "time_limit", "interval", p.TimeLimit)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "discard_reason", "text", p.DiscardReason)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
@@ -2929,8 +3023,8 @@ type FingerprintParams struct {
 // and the sequence key. Enqueues with the same window key and different fingerprints conflict (PQ001).
 //
 // The queue defaults to 'default' and the priority to 0; a declared type's defaults are not applied. The hash excludes the
-// policy (max_attempts, backoff, timeout, lease, continue_sequence), the window length and the metadata fields traceparent and
-// tracestate. Empty metadata counts as none.
+// policy (max_attempts, backoff, timeout, lease, continue_sequence, expiry), the window length and the metadata fields
+// traceparent and tracestate. Empty metadata counts as none.
 func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error) {
 	var a args
 	a.add("task_name", "text", p.TaskName)
@@ -2993,6 +3087,24 @@ func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheck
 	optional(&a, "namespace", "text", p.Namespace)
 	optional(&a, "errors", "boolean", p.Errors)
 	return one(ctx, db, taskCheckpointColumns, "pgqueue.get_checkpoint", &a, taskCheckpointTargets)
+}
+
+// GetExpiryParams are the arguments of pgqueue.get_expiry. What is nil is left out and takes the function's default.
+type GetExpiryParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// GetExpiry calls pgqueue.get_expiry.
+//
+// Returns when a task expires, and whether it was discarded for that reason. Returns no row for an unknown task. namespace:
+// default 'default'.
+func GetExpiry(ctx context.Context, db DB, p GetExpiryParams) ([]TaskExpiry, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskExpiryColumns, "pgqueue.get_expiry", &a, taskExpiryTargets)
 }
 
 // GetFailureParams are the arguments of pgqueue.get_failure. What is nil is left out and takes the function's default.
@@ -3271,8 +3383,8 @@ type HandBackParams struct {
 // HandBack calls pgqueue.hand_back.
 //
 // Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks
-// that it cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of
-// tasks left unchanged because their lease was lost.
+// that it cannot start soon. A task becomes DISCARDED instead if it was cancelled, has expired or has a LATEST follower.
+// Returns the IDs of tasks left unchanged because their lease was lost.
 //
 // task_ids, lease_numbers: from claim. namespace: default 'default'. wait: as in complete_many.
 //
@@ -3339,9 +3451,9 @@ type ListCausesParams struct {
 
 // ListCauses calls pgqueue.list_causes.
 //
-// Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded
-// after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status
-// codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
+// Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded or
+// expired after a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause,
+// but status codes such as HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
 //
 // since: only tasks that last failed at or after this time; default all. task_name, queue: exact matches; default any.
 // max_causes, skip: the page size, default 50, and the number of causes before the page. max_tasks: read at most this many
@@ -3399,8 +3511,8 @@ type ListErrorsParams struct {
 // ListErrors calls pgqueue.list_errors.
 //
 // Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was
-// superseded after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more
-// precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
+// superseded or expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes
+// groups more precisely and includes retrying tasks. Pass an error to find_tasks to get its tasks.
 //
 // since: only tasks that finished at or after this time; default all. task_name, queue: exact matches; default any. namespace:
 // default 'default'.
@@ -4215,15 +4327,18 @@ type RescheduleParams struct {
 	Delay     *time.Duration
 	Priority  *int
 	Namespace *string
+	ExpiresAt *time.Time
 }
 
 // Reschedule calls pgqueue.reschedule.
 //
-// Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null
-// keeps the current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or
-// the deadline. Repeating the original request with its window key still returns this task.
+// Changes a READY task's due time, priority or expiry, and returns the due time. Pass run_after or delay (from now), not both.
+// Null keeps the current value. expires_at can be changed until the task has expired. If the task sleeps or waits for a signal
+// or children, the new time becomes the end of the sleep or the deadline. Repeating the original request with its window key
+// still returns this task.
 //
-// Errors: PQ008 unknown task, PQ009 the task is not READY, 22023 bad argument.
+// Errors: PQ008 unknown task, PQ009 the task is not READY, has expired or would not be due before its expiry, 22023 bad
+// argument.
 func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -4231,6 +4346,7 @@ func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, erro
 	optional(&a, "delay", "interval", p.Delay)
 	optional(&a, "priority", "integer", p.Priority)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "expires_at", "timestamptz", p.ExpiresAt)
 	return one(ctx, db, "r", "pgqueue.reschedule", &a, value[time.Time])
 }
 
@@ -4277,6 +4393,7 @@ type RetryParams struct {
 	IgnoreMembers     *bool
 	StartOver         *bool
 	IgnoreFailureTask *bool
+	IgnoreExpiry      *bool
 }
 
 // Retry calls pgqueue.retry.
@@ -4298,10 +4415,11 @@ type RetryParams struct {
 //
 // ignore_members: if true, run the task without waiting for the members of its sealed group; default false. start_over: if
 // true, delete the task's steps, signals and progress, and change its idempotency keys; by default it continues after its saved
-// steps. namespace: default 'default'.
+// steps. ignore_expiry: if true, remove the task's expiry; by default it stays, and a task past it is not retried. namespace:
+// default 'default'.
 //
-// Errors: PQ008 unknown task, PQ009 the task is in another state, its failure task has started, or it is the failure task of a
-// retried task.
+// Errors: PQ008 unknown task, PQ009 the task is in another state or past its expiry, its failure task has started, or it is the
+// failure task of a retried task.
 func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -4309,6 +4427,7 @@ func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	optional(&a, "ignore_members", "boolean", p.IgnoreMembers)
 	optional(&a, "start_over", "boolean", p.StartOver)
 	optional(&a, "ignore_failure_task", "boolean", p.IgnoreFailureTask)
+	optional(&a, "ignore_expiry", "boolean", p.IgnoreExpiry)
 	return one(ctx, db, retriedColumns, "pgqueue.retry", &a, retriedTargets)
 }
 
@@ -4346,7 +4465,7 @@ type RunNowParams struct {
 //
 // Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes:
 // attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline.
-// It skips tasks in other states and tasks that another transaction has locked.
+// It skips tasks in other states, tasks that would have expired by the new time, and tasks that another transaction has locked.
 //
 // task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service;
 // default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With
@@ -4674,9 +4793,9 @@ type SnoozeParams struct {
 // Snooze calls pgqueue.snooze.
 //
 // Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active
-// key. It becomes DISCARDED instead if it was cancelled or has a LATEST follower. If a sleep or wait returned WAITING, its end
-// cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors:
-// 22023 bad delay.
+// key. It becomes DISCARDED instead if it was cancelled, has a LATEST follower or would not be due before its expiry. If a
+// sleep or wait returned WAITING, its end cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the
+// caller no longer holds the task. Errors: 22023 bad delay.
 func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	var a args
 	a.add("task_id", "uuid", p.TaskID)
@@ -4776,6 +4895,9 @@ type TryEnqueueParams struct {
 	FairnessKey      *string
 	SequenceKey      *string
 	ContinueSequence *bool
+	ExpiresAt        *time.Time
+	ExpiresAfter     *time.Duration
+	WindowKeyOnly    *bool
 }
 
 // TryEnqueue calls pgqueue.try_enqueue.
@@ -4810,6 +4932,9 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
+	optional(&a, "expires_at", "timestamptz", p.ExpiresAt)
+	optional(&a, "expires_after", "interval", p.ExpiresAfter)
+	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
 }
 
@@ -4842,6 +4967,9 @@ type TryEnqueueUniqueParams struct {
 	FairnessKey      *string
 	SequenceKey      *string
 	ContinueSequence *bool
+	ExpiresAt        *time.Time
+	ExpiresAfter     *time.Duration
+	WindowKeyOnly    *bool
 }
 
 // TryEnqueueUnique calls pgqueue.try_enqueue_unique.
@@ -4876,6 +5004,9 @@ func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Rec
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "sequence_key", "text", p.SequenceKey)
 	optional(&a, "continue_sequence", "boolean", p.ContinueSequence)
+	optional(&a, "expires_at", "timestamptz", p.ExpiresAt)
+	optional(&a, "expires_after", "interval", p.ExpiresAfter)
+	optional(&a, "window_key_only", "boolean", p.WindowKeyOnly)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
 }
 
@@ -4914,10 +5045,10 @@ type WakeStepParams struct {
 
 // WakeStep calls pgqueue.wake_step.
 //
-// Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases
-// the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a
-// snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes
-// behind.
+// Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free
+// capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals
+// that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving
+// is ten minutes behind.
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in

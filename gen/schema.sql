@@ -203,6 +203,16 @@ create table pgqueue.error_group ( -- type
 	last_task_id uuid not null
 );
 
+-- The expired tasks of one queue and type, see count_expired.
+create table pgqueue.expired_count ( -- type
+	-- The queue.
+	queue text not null,
+	-- The task type.
+	task_name text not null,
+	-- How many were discarded because they expired.
+	tasks bigint not null
+);
+
 -- The result of fail or fail_many.
 create table pgqueue.failure ( -- type
 	-- The task ID.
@@ -666,6 +676,16 @@ create table pgqueue.task_checkpoint ( -- type
 	progress jsonb
 );
 
+-- When a task expires, see get_expiry.
+create table pgqueue.task_expiry ( -- type
+	-- The task ID.
+	task_id uuid not null,
+	-- No attempt starts at or after this time. Null if the task does not expire.
+	expires_at timestamptz,
+	-- Whether the task is DISCARDED because it could not start before that time.
+	expired boolean not null
+);
+
 -- Why a task waits or was discarded, see explain_task.
 create table pgqueue.task_explanation ( -- type
 	-- The task ID.
@@ -1058,8 +1078,8 @@ create function pgqueue.check_invariants(namespace text default null) returns se
 
 -- Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority
 -- (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows
--- are skipped, so the call does not block and no two callers get the same task. Paused queues and task types that the lease does not list
--- are skipped too.
+-- are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues and task types that the lease
+-- does not list are skipped too.
 create function pgqueue.claim(
 	lease_id uuid,
 	queues text[] default null,
@@ -1073,8 +1093,8 @@ create function pgqueue.claim(
 	batch_wait interval default null
 ) returns setof pgqueue.claimed_task;
 
--- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled or
--- have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
+-- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled,
+-- have expired or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
 create function pgqueue.close_lease(lease_id uuid, keep uuid[] default null, namespace text default null) returns bigint;
 
 -- Temporarily blocks tasks with a resource key from starting, for example to honor a Retry-After header. Running tasks continue, and
@@ -1104,6 +1124,10 @@ create function pgqueue.complete_many(
 	namespace text default null,
 	wait boolean default null
 ) returns setof uuid;
+
+-- Counts the tasks that were discarded because they expired, by queue and type. It reads statistics, so it includes pruned tasks. To list
+-- the tasks, pass discard_reason to find_tasks.
+create function pgqueue.count_expired(since timestamptz default null, namespace text default null) returns setof pgqueue.expired_count;
 
 -- Counts the retrying, scheduled and blocked tasks of each queue that has READY tasks. find_tasks lists them. Reads every pending task, but
 -- no history. namespace: default 'default'.
@@ -1164,7 +1188,9 @@ create function pgqueue.declare_task(
 	on_failure text default null,
 	on_failure_discarded boolean default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 ) returns void;
 
 -- Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules,
@@ -1234,7 +1260,10 @@ create function pgqueue.enqueue(
 	namespace text default null,
 	fairness_key text default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_at timestamptz default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 ) returns pgqueue.receipt;
 
 -- Like enqueue_many, but takes one array per field instead of one object per item. This is the fastest way to enqueue many tasks. Omit
@@ -1266,7 +1295,10 @@ create function pgqueue.enqueue_arrays(
 	namespace text default null,
 	fairness_keys text[] default null,
 	sequence_keys text[] default null,
-	continue_sequences boolean[] default null
+	continue_sequences boolean[] default null,
+	expires_ats timestamptz[] default null,
+	expires_afters interval[] default null,
+	window_keys_only boolean[] default null
 ) returns setof pgqueue.receipt;
 
 -- Enqueues a batch of tasks, with the same results as enqueuing them one by one in input order. Returns one receipt per item, in that
@@ -1307,7 +1339,10 @@ create function pgqueue.enqueue_unique(
 	namespace text default null,
 	fairness_key text default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_at timestamptz default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 ) returns pgqueue.receipt;
 
 -- Expands an ID suffix to the full task ID. Eight digits are usually enough. Suffixes are used because tasks created together share a
@@ -1338,7 +1373,7 @@ create function pgqueue.explain_task(task_id uuid, namespace text default null) 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
 -- exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard => true, or after a
 -- cancellation, it becomes DISCARDED. A task with a LATEST follower becomes DISCARDED instead of READY, and the follower waits for the
--- backoff. If the task ends, its type's on_failure is enqueued.
+-- backoff. A task whose retry would not be due before its expiry is discarded too. If the task ends, its type's on_failure is enqueued.
 create function pgqueue.fail(
 	task_id uuid,
 	lease_number integer,
@@ -1386,7 +1421,8 @@ create function pgqueue.find_tasks(
 	metadata_contains jsonb default null,
 	resource_key text default null,
 	time_limit interval default null,
-	fairness_key text default null
+	fairness_key text default null,
+	discard_reason text default null
 ) returns pgqueue.task_page;
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
@@ -1418,6 +1454,10 @@ create function pgqueue.get_checkpoint(
 	namespace text default null,
 	errors boolean default null
 ) returns pgqueue.task_checkpoint;
+
+-- Returns when a task expires, and whether it was discarded for that reason. Returns no row for an unknown task. namespace: default
+-- 'default'.
+create function pgqueue.get_expiry(task_id uuid, namespace text default null) returns setof pgqueue.task_expiry;
 
 -- Returns what a failure task is for: the failed task's ID, status, error, progress and steps. They are kept as long as the failure task,
 -- even if the failed task is pruned. The failed task's payload and metadata are the failure task's own. Returns no row for any other task;
@@ -1475,8 +1515,8 @@ create function pgqueue.guard(task_id uuid, lease_number integer, namespace text
 create function pgqueue.guard_many(task_ids uuid[], lease_numbers integer[], namespace text default null) returns uuid[];
 
 -- Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it
--- cannot start soon. A task becomes DISCARDED instead if it was cancelled or has a LATEST follower. Returns the IDs of tasks left unchanged
--- because their lease was lost.
+-- cannot start soon. A task becomes DISCARDED instead if it was cancelled, has expired or has a LATEST follower. Returns the IDs of tasks
+-- left unchanged because their lease was lost.
 create function pgqueue.hand_back(
 	task_ids uuid[],
 	lease_numbers integer[],
@@ -1491,9 +1531,9 @@ create function pgqueue.list_abandoned_sessions(namespace text default null) ret
 -- Lists a task's unsuccessful attempts, oldest first.
 create function pgqueue.list_attempts(task_id uuid, namespace text default null) returns setof pgqueue.attempt;
 
--- Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded after a failed
--- attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as HTTP 429 and
--- 503 stay apart. Pass a cause to find_tasks to get its tasks.
+-- Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded or expired after
+-- a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as
+-- HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
 create function pgqueue.list_causes(
 	since timestamptz default null,
 	task_name text default null,
@@ -1514,9 +1554,9 @@ create function pgqueue.list_children(
 	namespace text default null
 ) returns setof pgqueue.child_task;
 
--- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded after a
--- failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and includes retrying
--- tasks. Pass an error to find_tasks to get its tasks.
+-- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or
+-- expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and
+-- includes retrying tasks. Pass an error to find_tasks to get its tasks.
 create function pgqueue.list_errors(
 	since timestamptz default null,
 	task_name text default null,
@@ -1743,15 +1783,16 @@ create function pgqueue.renew_lease(lease_id uuid, namespace text default null) 
 -- stop waiting for those handlers.
 create function pgqueue.report_stuck(lease_id uuid, task_ids uuid[], lease_numbers integer[], namespace text default null) returns uuid[];
 
--- Changes a READY task's due time or priority, and returns the due time. Pass run_after or delay (from now), not both. Null keeps the
--- current value. If the task sleeps or waits for a signal or children, the new time becomes the end of the sleep or the deadline. Repeating
--- the original request with its window key still returns this task.
+-- Changes a READY task's due time, priority or expiry, and returns the due time. Pass run_after or delay (from now), not both. Null keeps
+-- the current value. expires_at can be changed until the task has expired. If the task sleeps or waits for a signal or children, the new
+-- time becomes the end of the sleep or the deadline. Repeating the original request with its window key still returns this task.
 create function pgqueue.reschedule(
 	task_id uuid,
 	run_after timestamptz default null,
 	delay interval default null,
 	priority integer default null,
-	namespace text default null
+	namespace text default null,
+	expires_at timestamptz default null
 ) returns timestamptz;
 
 -- Resumes a paused queue and wakes its workers. Does nothing if the queue is not paused.
@@ -1769,7 +1810,8 @@ create function pgqueue.retry(
 	namespace text default null,
 	ignore_members boolean default null,
 	start_over boolean default null,
-	ignore_failure_task boolean default null
+	ignore_failure_task boolean default null,
+	ignore_expiry boolean default null
 ) returns pgqueue.retried;
 
 -- Revokes a role's producer, worker, reader and admin grants, and any other privilege it has in schema pgqueue. Remaining grants keep their
@@ -1778,7 +1820,7 @@ create function pgqueue.revoke_grants(role_name text, namespace text default nul
 
 -- Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts,
 -- dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other
--- states and tasks that another transaction has locked.
+-- states, tasks that would have expired by the new time, and tasks that another transaction has locked.
 create function pgqueue.run_now(
 	task_ids uuid[],
 	spread interval default null,
@@ -1875,8 +1917,9 @@ create function pgqueue.sleep(
 ) returns pgqueue.wait_result;
 
 -- Returns a running task to READY, due after delay (at most 3650 days), without using up an attempt or releasing its active key. It becomes
--- DISCARDED instead if it was cancelled or has a LATEST follower. If a sleep or wait returned WAITING, its end cuts the delay short.
--- Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023 bad delay.
+-- DISCARDED instead if it was cancelled, has a LATEST follower or would not be due before its expiry. If a sleep or wait returned WAITING,
+-- its end cuts the delay short. Returns OK, or LEASE_LOST without changing anything if the caller no longer holds the task. Errors: 22023
+-- bad delay.
 create function pgqueue.snooze(
 	task_id uuid,
 	lease_number integer,
@@ -1932,7 +1975,10 @@ create function pgqueue.try_enqueue(
 	namespace text default null,
 	fairness_key text default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_at timestamptz default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 ) returns pgqueue.receipt;
 
 -- Like pgqueue.enqueue_unique, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue.
@@ -1962,7 +2008,10 @@ create function pgqueue.try_enqueue_unique(
 	namespace text default null,
 	fairness_key text default null,
 	sequence_key text default null,
-	continue_sequence boolean default null
+	continue_sequence boolean default null,
+	expires_at timestamptz default null,
+	expires_after interval default null,
+	window_key_only boolean default null
 ) returns pgqueue.receipt;
 
 -- Returns the active key that enqueue_unique derives when no key is passed: the SHA-256, as 64 hex digits, of the canonical JSON
@@ -1974,9 +2023,9 @@ create function pgqueue.unique_key(
 	namespace text default null
 ) returns text;
 
--- Runs one bounded step of maintenance for waiting tasks. It wakes tasks whose resource key has free capacity again, releases the groups,
--- LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, and continues long
--- cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+-- Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity
+-- again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a
+-- snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 create function pgqueue.wake_step(namespace text default null, max_steps integer default null) returns interval;
 
 -- =========================================================================================================================================
@@ -1991,6 +2040,14 @@ create table pgqueue._claim_range ( -- type
 	run_after timestamptz,
 	id uuid,
 	last_due timestamptz
+);
+
+-- How many tasks of a queue and type expired at one time.
+create table pgqueue._expiry_tally ( -- type
+	queue text,
+	name text,
+	at timestamptz,
+	tasks bigint
 );
 
 -- The type of rotation.heads.
@@ -2063,7 +2120,11 @@ create table pgqueue.chore ( -- table
 	-- The task or key after which an incremental job resumes; null to start from the beginning.
 	"position" text,
 	-- Where wake_step resumes its search for manually deleted group members.
-	group_position text
+	group_position text,
+	-- With expiry_id, where the last step stopped in task_cancel_expiry_idx.
+	expiry_time timestamptz,
+	-- Null if that step reached the last expired task.
+	expiry_id uuid
 );
 
 -- Where the claimable tasks are, for claims that found task_claim_idx expensive to scan. Rows are appended and read newest first. Deleting
@@ -2095,7 +2156,9 @@ create table pgqueue.claim_position ( -- table
 create table pgqueue.count_log ( -- table
 	namespace text not null,
 	id uuid not null,
-	tallies pgqueue._tally[] not null
+	tallies pgqueue._tally[] not null,
+	-- Entries for statistic.expired. Their tasks are counted as usual too, by other entries.
+	expired pgqueue._expiry_tally[]
 );
 
 -- One row per failure task (task_id), deleted with it. It has a copy of what get_failure returns, because the failed task may be pruned
@@ -2382,7 +2445,9 @@ create table pgqueue.statistic ( -- table
 	failed bigint not null,
 	discarded bigint not null,
 	waited bigint[],
-	ran bigint[]
+	ran bigint[],
+	-- The tasks that were discarded because they expired. Always 0 in periods of a second.
+	expired bigint not null
 );
 
 -- The saved steps, sleeps and waits of each task's current generation. Writers hold a lock on the task.
@@ -2494,7 +2559,11 @@ create table pgqueue.task ( -- table
 	-- Set if the last run failed or was lost: when the next one may start. A LATEST follower inherits it, and a replacement respects it.
 	backoff_until timestamptz,
 	-- The sequence that the task belongs to. Its place is in sequence_entry.
-	sequence_key text
+	sequence_key text,
+	-- No attempt starts at or after this time. Null if the task does not expire.
+	expires_at timestamptz,
+	-- True if the task is DISCARDED because it could not start before expires_at; otherwise null.
+	expired boolean
 );
 
 -- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed
@@ -2556,7 +2625,9 @@ create table pgqueue.task_history ( -- table
 	failure_task_id uuid,
 	earlier_failures integer,
 	backoff_until timestamptz,
-	sequence_key text
+	sequence_key text,
+	expires_at timestamptz,
+	expired boolean
 );
 
 -- Pending tasks, and finished tasks that maintenance has not archived yet.
@@ -2625,7 +2696,9 @@ create table pgqueue.task_live ( -- table
 	failure_task_id uuid,
 	earlier_failures integer,
 	backoff_until timestamptz,
-	sequence_key text
+	sequence_key text,
+	expires_at timestamptz,
+	expired boolean
 );
 
 -- Declared task types, with their defaults and key rules. Change them with declare_task.
@@ -2678,7 +2751,9 @@ create table pgqueue.task_type ( -- table
 	-- The sequence key of tasks that are enqueued without one, as a template.
 	sequence_key text,
 	-- The default of enqueue's continue_sequence.
-	continue_sequence boolean
+	continue_sequence boolean,
+	expires_after interval,
+	window_key_only boolean
 );
 
 -- Active keys. The primary key is the uniqueness promise. A row whose task is settled or gone is stale: its key is free, and the next
