@@ -92,6 +92,13 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			e.jobs(t, 5, 10, options)
 			expect(5, time.Minute)
 			expect(0, time.Minute)
+			// Expired tasks do not fill a batch, and no task expires because its batch waits.
+			e.jobs(t, 11, 15, options+", expires_after => '1 s'")
+			clock.forward(t, 2*time.Second)
+			e.jobs(t, 16, 16, options+", expires_after => '10 s'")
+			expect(0, 9*time.Second)
+			clock.forward(t, 9*time.Second)
+			expect(2, 24*time.Hour)
 		})
 	}
 	checkInvariants(t, e.pool)

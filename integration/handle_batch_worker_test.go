@@ -108,6 +108,24 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			r.drain(t, "")
 			e.wantTally(t, "SUCCESSFUL/1: 40")
 		},
+		"a batch has one task of each sequence, also after a failure": func(t *testing.T, e *env) {
+			e.jobs(t, 1, 6, ", sequence_key => 'k' || i % 2")
+			e.batchRig(t, sized(6), func(_ context.Context, b *jobBatch) error {
+				keys := map[int]bool{}
+				for _, task := range b.Tasks {
+					earlier := value[int](t, e.pool, `select count(*) from pgqueue.task where namespace = $1::text and status <> 'SUCCESSFUL'
+						and (payload -> 'n')::integer in ($2::integer - 2, $2::integer - 4)`, e.ns, task.Args.N)
+					if earlier > 0 || keys[task.Args.N%2] {
+						t.Errorf("task %d is out of order in %v", task.Args.N, b.Args())
+					}
+					if keys[task.Args.N%2] = true; task.Args.N == 1 && task.Attempt == 1 {
+						b.Fail(task, pgqueue.RetryAfter(0, nil))
+					}
+				}
+				return nil
+			}).drain(t, "")
+			e.wantTally(t, "SUCCESSFUL/1: 5, SUCCESSFUL/2: 1")
+		},
 		"bad configuration": func(t *testing.T, e *env) {
 			for words, config := range map[string]pgqueue.BatchConfig{
 				"Size is 10001": {Size: 10001}, "Size is -1": {Size: -1}, "Wait is -1s": {Wait: -time.Second}, "MaxBytes": {MaxBytes: -1}, "HandleOther": {},

@@ -1,5 +1,6 @@
--- When a batch of one type should be claimed. due_at: when its oldest due task will have waited p_wait; null if no task is due, and -infinity
--- if p_size are. It is also -infinity if the answer would take too long to find, so a batch can be early but not late.
+-- When a batch of one type should be claimed. due_at: when its oldest due task will have waited p_wait, or a second before one expires;
+-- null if no task is due, and -infinity if p_size are. It is also -infinity if the answer would take too long to find, so a batch can be
+-- early but not late.
 -- tasks: how many it counted. p_ranges: those of the claim's position; null for none.
 create or replace function pgqueue._batch_due(
 	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz, p_ranges pgqueue._claim_range[],
@@ -12,6 +13,7 @@ declare
 	v_max_lanes constant integer := p_size + 100;
 	v_max_rows constant integer := p_size + 10000;
 	v_oldest timestamptz;
+	v_expiry timestamptz;
 	v_cut_off boolean;
 begin
 	if p_ranges is null then
@@ -22,19 +24,19 @@ begin
 			return;
 		end if;
 	end if;
-	select count(*)::integer, min(m.run_after), bool_or(m.ordinal = v_max_rows) into tasks, v_oldest, v_cut_off
+	select count(*)::integer, min(m.run_after), min(m.expires_at), bool_or(m.ordinal = v_max_rows) into tasks, v_oldest, v_expiry, v_cut_off
 	from (
-		select s.run_after, s.ordinal
+		select s.run_after, s.expires_at, s.ordinal
 		from (
-			select d.name, d.run_after, row_number() over () as ordinal
+			select d.name, d.run_after, d.expires_at, row_number() over () as ordinal
 			from unnest(p_ranges) r
 			cross join lateral (
-				(select t.name, t.run_after
+				(select t.name, t.run_after, t.expires_at
 				from pgqueue.task_live t
 				where r.last_due is null and t.namespace = p_namespace and t.id = r.id and (t.claimable and t.run_after <= p_now) is true
 				limit 1)
 				union all
-				(select t.name, t.run_after
+				(select t.name, t.run_after, t.expires_at
 				from pgqueue.task_live t
 				where r.last_due is not null and t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority
 					and t.lane = r.lane and (t.run_after, t.id) >= (r.run_after, r.id) and t.run_after <= p_now
@@ -46,9 +48,10 @@ begin
 				order by q.name desc limit 1) is null
 			limit v_max_rows
 		) s
-		where s.name = p_task_name or s.ordinal = v_max_rows
+		where s.name = p_task_name and not pgqueue._past_expiry(s.expires_at, p_now) or s.ordinal = v_max_rows
 		limit p_size
 	) m;
-	due_at := case when tasks = p_size or v_cut_off then '-infinity' else pgqueue._later(v_oldest, p_wait) end;
+	due_at := case when tasks = p_size or v_cut_off then '-infinity'
+		else least(pgqueue._later(v_oldest, p_wait), v_expiry - interval '1 second') end;
 end
 $$;

@@ -33,7 +33,9 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 	}
 	due := func(tasks []*task) bool {
 		return len(tasks) >= arg[int](a, "max_tasks") ||
-			slices.ContainsFunc(tasks, func(t *task) bool { return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") })
+			slices.ContainsFunc(tasks, func(t *task) bool {
+				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
+			})
 	}
 	if len(claimed) > 0 && !due(wanted) {
 		differ("Y2 a partial batch did not wait", "%s", claimed[0].ID)
