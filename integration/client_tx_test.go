@@ -3,6 +3,7 @@ package integration_test
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -47,13 +48,20 @@ func TestCallsInTheCallersTransaction(t *testing.T) {
 				plainJob.Schedule(pgqueue.ScheduleOptions{Name: "tenant:2", Every: time.Millisecond}, job{}),
 			} {
 				err := e.client(t).Schedules(t.Context(), "app", daily("tenant:1", "UTC"), bad, daily("tenant:3", "UTC"))
-				if !errors.Is(err, pgqueue.ErrInvalidArgument) || strings.Count(err.Error(), `schedule "tenant:2": `) != 1 {
-					t.Errorf("the error is %v", err)
+				rejected, ok := errors.AsType[*pgqueue.Error](err)
+				if !ok || !errors.Is(err, pgqueue.ErrInvalidArgument) || !strings.HasSuffix(err.Error(), `; in schedule "tenant:2"`) {
+					t.Fatalf("the error is %v", err)
+				}
+				if strings.Contains(rejected.Message, "tenant:2") {
+					t.Errorf("the message has changed since its release: %s", rejected.Message)
 				}
 			}
 		},
 		"a deadlock of EnqueueTx names EnqueueManyTx": func(t *testing.T, e *env) {
-			client, ended := e.client(t), make(chan error, 2)
+			var log strings.Builder
+			client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			noError(t, err)
+			ended := make(chan error, 2)
 			send := func(tx *pgx.Conn, key string) error {
 				_, err := plainJob.EnqueueTx(t.Context(), client, tx, job{}, pgqueue.WithActiveKey(key))
 				return err
@@ -65,10 +73,10 @@ func TestCallsInTheCallersTransaction(t *testing.T) {
 			go func() { ended <- send(first, "b") }()
 			pgtest.WaitBlocked(t, e.pool, first.PgConn().PID())
 			go func() { ended <- send(second, "a") }()
-			err := cmp.Or(wait(t, ended), wait(t, ended))
+			err = cmp.Or(wait(t, ended), wait(t, ended))
 			//nolint:errorlint // the error keeps the driver's type
-			if failed, ok := err.(*pgconn.PgError); !ok || failed.Code != "40P01" || !strings.Contains(err.Error(), "EnqueueManyTx") {
-				t.Errorf("the error is %v", err)
+			if failed, ok := err.(*pgconn.PgError); !ok || failed.Code != "40P01" || !strings.Contains(log.String(), "EnqueueManyTx") {
+				t.Errorf("the error is %v, and the log has %q", err, log.String())
 			}
 			exec(t, first, "rollback")
 			exec(t, second, "rollback")

@@ -25,7 +25,7 @@ func cliExpiry(t *testing.T, bin string) {
 	}
 	id := s.created(t, "code", "--expires-at", "2000-01-01T00:00:00Z", "--window-key", "w", "--window", "1h")
 	live := s.created(t, "code", "--expires-after", "1h")
-	s.fails(t, 1, "", "differs in payload", "enqueue", "code", "--payload", "2", "--window-key", "w", "--window", "1h")
+	s.fails(t, 1, "", "differ in payload", "enqueue", "code", "--payload", "2", "--window-key", "w", "--window", "1h")
 	shows("REUSED", "enqueue", "code", "--payload", "2", "--window-key", "w", "--window", "1h", "--window-key-only")
 	e.sweep(t)
 	shows("DISCARDED, expired", "task", id)

@@ -87,8 +87,12 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 		if !ok || !errors.Is(conflict, pgqueue.ErrConflict) {
 			t.Fatalf("%q: %v, want a conflict", c.want, conflict)
 		}
-		if _, named, _ := strings.Cut(conflict.Message, " differs in "); named != c.want || strings.Join(conflict.DifferingFields(), ", ") != c.want {
-			t.Errorf("%s, fields %q; want %q", conflict.Message, conflict.DifferingFields(), c.want)
+		_, named, _ := strings.Cut(conflict.Error(), " differ in ")
+		if named != c.want || strings.Join(conflict.DifferingFields(), ", ") != c.want {
+			t.Errorf("%v, fields %q; want %q", conflict, conflict.DifferingFields(), c.want)
+		}
+		if !strings.HasSuffix(conflict.Message, "accepted as task "+conflict.TaskID.String()) {
+			t.Errorf("the message has changed since its release: %s", conflict.Message)
 		}
 	}
 }

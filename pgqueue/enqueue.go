@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/pgqueue/pgqueue/gen"
 )
 
@@ -43,24 +41,12 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 				found = *fresh
 			}
 		}
-		return finish(found, c.txError(ctx, c.adviseOnDeadlock(ctx, err)))
+		if server := serverError(err); server != nil && server.Code == codeDeadlock { // logged, because callers may assert the error's type
+			c.log.WarnContext(ctx, "deadlock in EnqueueTx: to enqueue several tasks with keys in one transaction, call EnqueueManyTx once",
+				"error", err)
+		}
+		return finish(found, c.txError(ctx, err))
 	})
-}
-
-// adviseOnDeadlock adds the usual remedy to a deadlock error. Callers may assert the error's type, so that must not change: with a driver
-// other than pgx, the advice is logged instead.
-func (c *Client) adviseOnDeadlock(ctx context.Context, err error) error {
-	const advice = "to enqueue several tasks with keys in one transaction, call EnqueueManyTx once instead of EnqueueTx in a loop"
-	if server := serverError(err); server == nil || server.Code != codeDeadlock {
-		return err
-	}
-	if native, ok := err.(*pgconn.PgError); ok { //nolint:errorlint // a copy would drop the wrapping
-		advised := *native
-		advised.Message += "; " + advice
-		return &advised
-	}
-	c.log.WarnContext(ctx, "deadlock in EnqueueTx: "+advice, "error", err)
-	return err
 }
 
 func finish(g gen.Receipt, err error) (Receipt, error) {

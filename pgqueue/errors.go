@@ -79,11 +79,21 @@ type Error struct {
 	server error // as the driver returned it
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("pgqueue: %s (%s)", e.Message, e.Code) }
+// Error returns the message and code, followed by the differing fields or the invalid schedule if Detail names them.
+func (e *Error) Error() string {
+	text := fmt.Sprintf("pgqueue: %s (%s)", e.Message, e.Code)
+	switch d := detailOf(e.Detail); {
+	case len(d.DifferingFields) > 0:
+		text += "; the requests differ in " + strings.Join(d.DifferingFields, ", ")
+	case d.Schedule != "":
+		text += fmt.Sprintf("; in schedule %q", d.Schedule)
+	}
+	return text
+}
 
 // DifferingFields returns, for ErrConflict, the SQL names of the fields in which the request differs from the first one, such as
 // "payload". It returns nil if they are not known, as after the first request's task was pruned.
-func (e *Error) DifferingFields() []string { return detailOf(e.Detail).Fields }
+func (e *Error) DifferingFields() []string { return detailOf(e.Detail).DifferingFields }
 
 // Unwrap returns the sentinel error and the server's error.
 func (e *Error) Unwrap() []error {
@@ -97,9 +107,11 @@ type errorDetail struct {
 	TaskID   *uuid.UUID `json:"task_id"`
 	HolderID *uuid.UUID `json:"holder_id"`
 	Cause    string     `json:"cause"`
-	Fields   []string   `json:"fields"`
 	// FreshReadKey is the active key with which a fresh look may find the holder still pending.
 	FreshReadKey *string `json:"fresh_read_key"`
+
+	DifferingFields []string `json:"differing_fields"`
+	Schedule        string   `json:"schedule"`
 }
 
 // detailOf reads the DETAIL of an error, which is JSON in the queue's own errors and prose in the server's.

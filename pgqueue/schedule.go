@@ -3,7 +3,7 @@ package pgqueue
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -46,10 +46,18 @@ func (s Schedule) item() (json.RawMessage, error) {
 		return nil, invalidArgument("schedule %q: GroupID (WithGroup) is set, but a scheduled task cannot join a group", s.options.Name)
 	}
 	item, err := s.task.itemJSON()
-	if err != nil {
-		return nil, fmt.Errorf("schedule %q: %w", s.options.Name, err)
+	rejected, ok := errors.AsType[*Error](err)
+	if !ok {
+		return item, err
 	}
-	return item, nil
+	// Name the schedule as the database does.
+	detail, err := json.Marshal(map[string]string{"schedule": s.options.Name})
+	if err != nil {
+		return nil, err
+	}
+	named := *rejected
+	named.Detail = string(detail)
+	return nil, &named
 }
 
 // Schedule stores a schedule and returns its next run time. It is idempotent. The schedule runs until

@@ -116,6 +116,9 @@ func explain(err error) problem {
 				p.Hint = h.text
 			}
 		}
+		if fields := queue.DifferingFields(); len(fields) > 0 {
+			p.Hint += " The requests differ in " + strings.Join(fields, ", ") + "."
+		}
 		if errors.Is(err, pgqueue.ErrInvalidWindow) {
 			p.Message = strings.ReplaceAll(p.Message, "window_length", "window") // the CLI's name for that argument
 		}

@@ -11,7 +11,6 @@ declare
 	v_task pgqueue.receipt := p_state.window_task;
 	v_holder uuid := case when p_state.pending then p_state.holder_id end;
 	v_now constant timestamptz := pgqueue._now();
-	v_fields text[];
 begin
 	if p_snapshot and p_state.expires_at is not null and pgqueue._changed(p_namespace, null, r.window_hash) then
 		return pgqueue._race('window_changed', r.task_name, r.active_key);
@@ -19,12 +18,11 @@ begin
 		return null;
 	elsif p_state.fingerprint <> r.fingerprint and r.window_key_only is not true
 			and not pgqueue._same_request(p_namespace, r, p_state.fingerprint, v_task.task_id) then
-		v_fields := pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id);
 		return pgqueue._refusal('PQ001',
-			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s%s',
-				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id, '; this one differs in ' || array_to_string(v_fields, ', ')),
-			jsonb_strip_nulls(jsonb_build_object(
-				'task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at, 'fields', v_fields)), v_task.task_id);
+			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s',
+				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id),
+			jsonb_strip_nulls(jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at,
+				'differing_fields', pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id))), v_task.task_id);
 	elsif v_holder is null and p_state.beside is not null then
 		-- The holder has ended or expired, and an older task that was retried beside it inherits the key (see _take_over).
 		select t.id into v_holder

@@ -16,6 +16,7 @@ declare
 	v_unknown text;
 	v_repeated jsonb;
 	v_now timestamptz := pgqueue._now();
+	v_detail text;
 	v_hint text;
 	s pgqueue.schedule;
 begin
@@ -55,11 +56,11 @@ begin
 		if s.name is null then
 			raise;
 		end if;
-		v_error := format('schedule %s: %s', to_jsonb(left(s.name, 200)), sqlerrm);
+		v_detail := jsonb_build_object('schedule', left(s.name, 200))::text;
 		if v_hint <> '' then
-			raise exception using errcode = '22023', message = v_error, hint = v_hint;
+			raise exception using errcode = '22023', message = sqlerrm, detail = v_detail, hint = v_hint;
 		end if;
-		raise exception using errcode = '22023', message = v_error;
+		raise exception using errcode = '22023', message = sqlerrm, detail = v_detail;
 	end;
 	delete from pgqueue.schedule k
 	where k.namespace = v_namespace and k.owner = declare_schedules.owner
@@ -69,4 +70,4 @@ $$;
 comment on function pgqueue.declare_schedules is
 'Atomically replaces all of an application''s schedules, typically at startup. Its earlier schedules that are not listed are ended.
 owner: the application''s name. Other owners'' schedules are not affected. schedules: a JSON array of objects with the fields name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default ''default''.
-Errors: 22023 bad argument, with the name of the schedule, PQ009 a schedule belongs to another owner.';
+Errors: 22023 bad argument (DETAIL names an invalid schedule), PQ009 a schedule belongs to another owner.';

@@ -17,15 +17,9 @@ var differences = []difference{
 			!slices.ContainsFunc(m.tasks, func(u *task) bool { return t.key != "" && u.activeKey() == t.activeKey() && u.attempt > 0 }))) {`,
 	},
 	{
-		Release: "025e4659453e", Kind: corrected, File: "docs/sql.md",
-		Reason: "The error did not say how the request differs. It now appends the fields, and lists them in DETAIL.",
-		Old:    "000000000002\nDETAIL:  {\"task_id\"",
-		New:    "000000000002; this one differs in payload\nDETAIL:  {\"fields\": [\"payload\"], \"task_id\"",
-	},
-	{
-		Release: "025e4659453e", Kind: corrected, File: "docs/sql.md",
-		Reason: "The same message, in a receipt.",
-		Old:    "000000000001\nconflicting_task_id",
-		New:    "000000000001; this one differs in payload\nconflicting_task_id",
+		Release: "025e4659453e", Kind: added, File: "docs/sql.md",
+		Reason: "The JSON object in the DETAIL of PQ001 has a new key.",
+		Old:    `"window_key": "request-7f3a"}`,
+		New:    `"window_key": "request-7f3a", "differing_fields": ["payload"]}`,
 	},
 }

@@ -34,6 +34,8 @@ const (
 	corrected kind = iota + 1
 	// internal is a check's use of a table, a name that starts with _ or an internal package. The entry must not change what it expects.
 	internal
+	// added is a new key in the JSON of an error's DETAIL. The check must fail without the entry.
+	added
 )
 
 func main() {
@@ -91,7 +93,7 @@ func newestRelease(root string) (string, error) {
 	return lines[len(lines)-1], nil
 }
 
-// judge requires that the named checks pass with all listed differences, and fail without any single corrected result.
+// judge requires that the named checks pass with all listed differences, and fail without any single one that changes what they expect.
 func judge(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {
@@ -107,7 +109,7 @@ func judge(t tree, listed []difference, names []string, check func(name string) 
 	for i, d := range listed {
 		name := checkOf(d.File)
 		selected := slices.Contains(names, name) || isPage(name) && slices.Contains(names, "pages")
-		if d.Kind != corrected || !selected {
+		if d.Kind == internal || !selected {
 			continue
 		}
 		if err := t.apply(originals, slices.Delete(slices.Clone(listed), i, i+1)); err != nil {
@@ -116,7 +118,7 @@ func judge(t tree, listed []difference, names []string, check func(name string) 
 		if check(name) == nil {
 			stale = errors.Join(stale, fmt.Errorf("a listed difference no longer occurs, so remove it: %s: %s", d.File, d.Reason))
 		} else {
-			fmt.Printf("corrected in %s: %s\n", d.File, d.Reason)
+			fmt.Printf("differs in %s: %s\n", d.File, d.Reason)
 		}
 	}
 	return errors.Join(stale, t.apply(originals, listed))

@@ -144,7 +144,7 @@ func (t tree) addRequirements(releasedText []byte) error {
 func (t tree) originals(listed []difference) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, d := range listed {
-		if d.Kind != corrected && d.Kind != internal || strings.TrimSpace(d.Reason) == "" {
+		if d.Kind < corrected || d.Kind > added || strings.TrimSpace(d.Reason) == "" {
 			return nil, fmt.Errorf("the listed difference in %s needs a kind and a reason", d.File)
 		}
 		if !isCheck(d.File) {
