@@ -22,13 +22,28 @@ type ahead struct {
 	last      int
 	begun     time.Time // when the last claim began
 	returned  time.Time // when it returned
+	slotFreed time.Time // when a slot was next found free; zero until then
 	taskBytes int       // the average size of its tasks
+}
+
+// claimed records a claim that has just returned.
+func (a *ahead) claimed(result claimResult) {
+	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
+}
+
+// sawFreeSlot records that the tasks of the last claim have all started. The time that the worker then spends on batches says nothing about
+// how long those tasks take.
+func (a *ahead) sawFreeSlot() {
+	if a.slotFreed.IsZero() {
+		a.slotFreed = time.Now()
+	}
 }
 
 // tasks returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked for.
 func (a *ahead) tasks(more bool) int {
 	// A slow claim gains most from a larger batch, so it has a wider limit than the handlers.
-	claiming, took := a.returned.Sub(a.begun), time.Since(a.returned)
+	a.sawFreeSlot()
+	claiming, took := a.returned.Sub(a.begun), a.slotFreed.Sub(a.returned)
 	a.begun = time.Now()
 	switch {
 	case !more || took >= stuckTime:

@@ -21,6 +21,27 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 	})
 }
 
+func TestPrefetchIgnoresTimeSpentOnBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var a ahead
+		a.tasks(false)
+		for _, c := range []struct {
+			handlers time.Duration
+			want     int
+		}{{time.Millisecond, 50}, {time.Millisecond, 100}, {30 * time.Millisecond, 50}} {
+			a.claimed(claimResult{})
+			time.Sleep(c.handlers)
+			for range 2 {
+				a.sawFreeSlot()
+				time.Sleep(time.Second)
+			}
+			if got := a.tasks(true); got != c.want {
+				t.Errorf("after handlers of %s and two batches, it prefetches %d tasks, want %d", c.handlers, got, c.want)
+			}
+		}
+	})
+}
+
 func TestPrefetchFollowsTaskSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for size, want := range map[int]int{100: 1600, 10_000: 209, 500_000: 4} {

@@ -69,6 +69,7 @@ func (t *turns) claim(ctx, claiming context.Context, p *pace) (c claimed, err er
 		if s.batch == nil {
 			err = t.claimPlain(claiming, params, &c)
 		} else {
+			t.ahead.sawFreeSlot()
 			err = t.claimBatch(claiming, s, params, &c)
 		}
 		if err != nil {
@@ -115,7 +116,7 @@ func (t *turns) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimed) e
 		p.PrefetchBytes = new(int64(maxPrefetchBytes))
 	}
 	result, err := w.claim(ctx, p)
-	t.ahead.returned, t.ahead.taskBytes = time.Now(), result.bytes/max(result.tasks, 1)
+	t.ahead.claimed(result)
 	t.backlog = result.tasks == maxTasks && !result.urgent
 	w.slots.release(maxTasks - result.tasks)
 	c.tasks += result.tasks
