@@ -1,0 +1,30 @@
+package mutation
+
+// expiry holds the faults in enforcing a task's expiry.
+var expiry = []Mutation{
+	{
+		Name:  "start at the instant of expiry",
+		Edits: []Edit{{"_past_expiry", "<= p_time", "< p_time"}},
+		Tests: "TestX1_",
+	},
+	{
+		Name:  "task prefetched just before its expiry",
+		Edits: []Edit{{"_expires_soon", "interval '5 seconds'", "interval '0'"}},
+		Tests: "TestX1_",
+	},
+	{
+		Name:  "retry planned beyond the expiry",
+		Edits: []Edit{{"_end_tasks", "greatest(i.run_after, p_now)", "p_now"}},
+		Tests: "TestX2_",
+	},
+	{
+		Name:  "new task beside an expired one that is running",
+		Edits: []Edit{{"_take_expired_key", "case when taken then v_started[1] end", "null"}},
+		Tests: "TestX3_",
+	},
+	{
+		Name:  "expired task that gives up its key and stays due",
+		Edits: []Edit{{"_take_expired_key", "greatest(t.run_after, t.expires_at)", "t.run_after"}},
+		Tests: "TestX3_",
+	},
+}
