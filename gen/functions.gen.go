@@ -2116,7 +2116,7 @@ type DeclareSchedulesParams struct {
 // name, task, cron, every, zone and catch_up, as in pgqueue.declare_schedule. An empty array ends them all. namespace: default
 // 'default'.
 //
-// Errors: 22023 bad argument, with the name of the schedule, PQ009 a schedule belongs to another owner.
+// Errors: 22023 bad argument (DETAIL names an invalid schedule), PQ009 a schedule belongs to another owner.
 func DeclareSchedules(ctx context.Context, db DB, p DeclareSchedulesParams) error {
 	var a args
 	a.add("owner", "text", p.Owner)
@@ -2511,7 +2511,7 @@ type EnqueueParams struct {
 // keys apply to every call.
 //
 // Errors, each raised before anything is written: PQ001 uniqueness_conflict (the window key was used for a different request;
-// DETAIL has its task_id and, if they are known, the fields that differ), PQ002 uniqueness_composition_conflict (the two keys
+// DETAIL has its task_id and, if they are known, the differing_fields), PQ002 uniqueness_composition_conflict (the two keys
 // match different tasks; DETAIL has task_id and holder_id), PQ003 uniqueness_key_mismatch, PQ004 uniqueness_required, PQ005
 // key_selector_failed (declared types), PQ006 invalid_key, PQ007 invalid_window, 40001 with CONSTRAINT unique_enqueue_race
 // (another transaction took or changed the key first; retry the transaction), 55P03 (lock_timeout expired on a lock other than
