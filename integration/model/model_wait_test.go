@@ -105,13 +105,14 @@ func (m *model) propagate() {
 	}), "call while an effect awaits maintenance")
 }
 
+// An expired follower has lost its key, so the end of its predecessor need not release it.
 func (m *model) advanceFollower(t *task) bool {
 	switch ahead := t.follows; {
 	case ahead == nil || !t.pending():
 		return false
 	case ahead.is(ready) && !ahead.expiredBy(m.now) && m.holders[t.activeKey()] == t && (m.maintained || m.seen.status(ahead.id) != ready):
 		m.supersede(ahead, t)
-	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict || m.seen[t.id].reason("task") == ""):
+	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict && !t.expiredBy(m.now) || m.seen[t.id].reason("task") == ""):
 		t.follows = nil
 		m.inheritBackoff(t, ahead)
 	default:

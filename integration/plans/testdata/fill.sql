@@ -40,8 +40,7 @@ begin
 	-- Tasks that are blocked, due or scheduled, behind those of the fixture.
 	perform scenario.add_many(ns, n, '{"queue": "busy", "resource_keys": ["bulk#"]}');
 	perform pgqueue.claim(lease, '{busy}', n, namespace => ns);
-	perform scenario.add_many(ns, n, '{"queue": "shared"}');
-	perform scenario.add_many(ns, n, '{"queue": "expiring", "expires_after": "30 days"}');
+	perform scenario.add_many(ns, n, '{"queue": "shared", "expires_after": "30 days"}');
 	perform scenario.add_many(ns, n, '{"queue": "fair", "fairness_key": "bulk#", "sequence_key": "bulk#", "delay": "1 day"}');
 
 	-- Settings, and the leases of past workers. Copies of a row are much quicker to make than calls.
