@@ -12,42 +12,46 @@ volatile
 as $$
 declare
 	r alias for p_request;
-	v_type pgqueue.task_type;
+	y pgqueue.task_type;
 	v_holder record;
 	v_expired record;
 	v_receipt pgqueue.receipt;
 	v_follows uuid;
 	v_begun timestamptz;
 	v_now timestamptz;
+	v_requeued_at timestamptz;
 	v_id uuid;
 	v_lane text;
 	v_waits text[];
 	v_waits_for text;
 	v_also_waits_for text[];
 begin
-	if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
-			or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
-		return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
-	elsif r.group_id is not null then
-		return pgqueue._join(p_namespace, r, p_wait, p_guarded, p_snapshot);
-	elsif r.resolved is null then
-		select y.* into v_type from pgqueue.task_type y where y.namespace = p_namespace and y.name = r.task_name;
-		r := pgqueue._resolve(p_namespace, r, v_type);
-	end if;
-	if (r.refusal).error_code is not null then
-		return r.refusal;
-	elsif r.window_hash is not null then
-		v_begun := pgqueue._now();
-		v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
-		v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_snapshot);
-		if v_receipt.ordinal is not null then
-			return v_receipt;
+	<<before_active_key>>
+	begin
+		if not p_guarded and (p_wait is false or current_setting('transaction_isolation') <> 'read committed'
+				or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
+			return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
+		elsif r.group_id is null and r.resolved is null then
+			select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+			{{ template "resolve request" "before_active_key" }}
+		elsif r.group_id is not null then
+			return pgqueue._join(p_namespace, r, p_wait, p_guarded, p_snapshot);
 		end if;
-	end if;
+		if (r.refusal).error_code is not null then
+			return r.refusal;
+		elsif r.window_hash is not null then
+			v_begun := pgqueue._now();
+			v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
+			v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_snapshot);
+			if v_receipt.ordinal is not null then
+				return v_receipt;
+			end if;
+		end if;
+	end;
 
 	while r.lock_key is not null loop
 		-- Most keys are new, so the holder is read only if the key has a row.
-		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
+		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
 		order by l.key desc limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
@@ -56,10 +60,8 @@ begin
 				return v_holder.receipt;
 			end if;
 		end if;
-		if v_id is null then
-			v_begun := pgqueue._now();
-			v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
-		end if;
+		v_begun := coalesce(v_begun, pgqueue._now());
+		v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_begun));
 		if not found then
 			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
 			exit when found;
@@ -101,15 +103,19 @@ begin
 		end if;
 		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
-		r.run_after := coalesce(r.run_after, r.batch_time);
-		if r.expires_after is not null then
-			r.expires_at := pgqueue._later(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
-		end if;
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
-		if r.awaits is not null or v_follows is not null then
-			v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);
-			v_waits_for := v_waits[1];
-			v_also_waits_for := nullif(v_waits[2:], '{}');
+		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
+			r.run_after := coalesce(r.run_after, r.batch_time);
+			-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
+			v_requeued_at := case when r.task_id is not null then v_now end;
+			if r.expires_after is not null then
+				r.expires_at := pgqueue._later(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
+			end if;
+			if r.awaits is not null or v_follows is not null then
+				v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);
+				v_waits_for := v_waits[1];
+				v_also_waits_for := nullif(v_waits[2:], '{}');
+			end if;
 		end if;
 	end if;
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, also_waits_for, priority, max_attempts,
@@ -118,9 +124,7 @@ begin
 	values (p_namespace, v_id, r.task_name, coalesce(r.queue, 'default'), 'READY', pgqueue._claimable('READY', v_waits_for),
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
-		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key,
-		-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
-		case when r.task_id is not null then v_now end, r.expires_at);
+		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key, v_requeued_at, r.expires_at);
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
 		0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

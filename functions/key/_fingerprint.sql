@@ -17,6 +17,6 @@ select pgqueue._sha256(jsonb_build_array(
 	end,
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), p_request.payload,
 	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}') else p_request.metadata end)
-	|| case when p_request.fairness_key is null then '[]' else jsonb_build_array(p_request.fairness_key) end
-	|| case when p_request.sequence_key is null then '[]' else jsonb_build_object('sequence_key', p_request.sequence_key) end)
+	-- Newer fields count only if they are set. No fairness key has a control character, so the two cannot be confused.
+	|| to_jsonb(array_remove(array[p_request.fairness_key, E'\x01' || p_request.sequence_key], null)))
 $$;

@@ -1,16 +1,11 @@
--- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved here once.
--- If the request is invalid, the field refusal reports the first violated rule. p_type is null for a type that is not declared.
---
--- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
--- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
-create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
-returns pgqueue._request
-language plpgsql
-stable
-as $$
+{{- /* The block that resolves the request r of the type y. _enqueue includes it too, because a call would copy both records.
+For a valid request without a window key, it may exit the block that its argument names.
+
+PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
+is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts. */ -}}
+{{- define "resolve request" -}}
+<<resolving>>
 declare
-	r alias for p_request;
-	y alias for p_type;
 	v_asked text; -- on_duplicate as the caller passed it
 	v_key text;
 	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
@@ -31,8 +26,8 @@ begin
 	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 		if y.policy is not null then
 			-- Reuse the type's policy if no setting differs. Compare bytes, because = treats the invalid '1 month' as equal to '30 days'.
-			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
-				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
+			r.policy := case when array_send(array[y.backoff, y.max_backoff, y.timeout, y.lease]) = array_send(array[coalesce(r.backoff, y.backoff),
+				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease)]) then y.policy end;
 		end if;
 		if r.policy is null then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout),
@@ -40,12 +35,21 @@ begin
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
 		end if;
 	end if;
+	if num_nonnulls(r.sequence_key, r.continue_sequence, r.expires_at, r.expires_after, r.window_key_only, y.sequence_key,
+			y.expires_after) > 0 then
+		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
+			r := pgqueue._resolve_sequence(r, y);
+		end if;
+		if r.window_key_only and r.window_key is null and y.window_required is not true then
+			r.refusal := coalesce(r.refusal, pgqueue._refusal('PQ007', 'invalid_window: window_key_only is given without window_key'));
+		elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
+			r := pgqueue._resolve_expiry(r, y.expires_after);
+		end if;
+	end if;
 	if num_nonnulls(r.run_after, r.delay, r.scheduled_at, r.on_duplicate, r.delay_at_most, r.fairness_key, r.resource_keys, r.window_key,
-			r.window_length, r.sequence_key, r.continue_sequence, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length,
-			y.active_selector, y.sequence_key,
-			r.expires_at, r.expires_after, y.expires_after, r.window_key_only) > 0 then
+			r.window_length, r.refusal, y.on_duplicate, y.fairness_key, y.resource_keys, y.window_length, y.active_selector) > 0 then
 		if (r.refusal).error_code is not null then
-			return r;
+			exit resolving;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
 			v_valid := v_valid and (r.run_after is null or r.delay is null) and (r.delay between interval '0' and interval '1000 years'
 				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at) < '10000-01-01 UTC') is not false;
@@ -68,28 +72,33 @@ begin
 					and cardinality(r.resource_keys) <= 16 and array_ndims(r.resource_keys) = 1;
 			end loop;
 		end if;
-		if num_nonnulls(r.sequence_key, r.continue_sequence, y.sequence_key) > 0 then
-			r := pgqueue._resolve_sequence(r, y);
-		end if;
-		if num_nonnulls(r.expires_at, r.expires_after, y.expires_after, r.window_key_only) > 0 then
-			if r.window_key_only and r.window_key is null and y.window_required is not true then
-				r.refusal := coalesce(r.refusal, pgqueue._refusal('PQ007', 'invalid_window: window_key_only is given without window_key'));
-			elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
-				r := pgqueue._resolve_expiry(r, y.expires_after);
-			end if;
-		end if;
 		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
 			or v_asked is not null and (r.active_key is null or v_asked = 'BY_PAYLOAD');
 	end if;
 	if v_valid and v_key_rules is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
-		return r;
+		exit {{ . }};
 	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
 	if (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
 		r := pgqueue._resolve_keys(p_namespace, r, y, v_asked);
 	end if;
+end;
+{{- end -}}
+
+-- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved once.
+-- If the request is invalid, the field refusal reports the first violated rule. p_type is null for a type that is not declared.
+create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	y alias for p_type;
+begin
+	{{ template "resolve request" "resolving" }}
 	return r;
 end
 $$;

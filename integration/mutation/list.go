@@ -159,7 +159,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "type ignored by a single enqueue",
-		Edits: []Edit{{"_enqueue", "and y.name = r.task_name;", "and false;"}},
+		Edits: []Edit{{"_enqueue", "and t.name = r.task_name;", "and false;"}},
 		Tests: "TestD1_",
 	},
 	{
@@ -193,8 +193,10 @@ var All = append([]Mutation{
 		Tests: "TestLinearizable$",
 	},
 	{
-		Name:  "key's length counted in characters",
-		Edits: []Edit{{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}},
+		Name: "key's length counted in characters",
+		Edits: []Edit{
+			{"_resolve", "octet_length(r.active_key)", "length(r.active_key)"}, {"_enqueue", "octet_length(r.active_key)", "length(r.active_key)"},
+		},
 		Tests: "TestK_",
 	},
 	{
