@@ -17,7 +17,7 @@ func (e *env) beginAt(t testing.TB, level string) *pgx.Conn {
 	t.Helper()
 	conn := e.session(t, level)
 	exec(t, conn, "begin")
-	exec(t, conn, "select 1")
+	exec(t, conn, "select from pgqueue.task where namespace = $1::text", e.ns) // on Citus, it must reach the namespace's node
 	return conn
 }
 

@@ -13,43 +13,43 @@ set jit = off
 as $$
 declare
 	v_keys uuid[] := array(select pgqueue._sequence_id(k) from unnest(p_sequence_keys) k);
-	v_firsts uuid[];
+	v_numbers bigint[];
+	v_ids uuid[];
+	v_turns boolean[];
+	v_vacant tid[];
 	v_lasts tid[];
 begin
-	with item as materialized (
-		select i.key, i.id, l.place, l.number + i.rank as number, i.rank, i.rank = 1 and l.empty as has_turn
-		from (
-			select u.key, u.id, row_number() over (partition by u.key order by u.ordinal) as rank
-			from unnest(v_keys, p_task_ids) with ordinality u (key, id, ordinal)
-			where u.key is not null
-		) i
-		cross join lateral (
-			select o.ctid as place, o.number, o.has_turn and o.task_id is null as empty
-			from pgqueue.sequence_entry o
-			where o.namespace = p_namespace and o.key = i.key
-			order by o.number desc
-			limit 1
-		) l
-	), added as (
-		insert into pgqueue.sequence_entry (namespace, key, number, task_id, has_turn)
-		select p_namespace, i.key, i.number, i.id, i.has_turn from item i
-		on conflict do nothing -- only an entry newer than the snapshot can conflict, and this makes it a serialization failure
-	), removed as (
-		delete from pgqueue.sequence_entry e
-		where e.namespace = p_namespace and e.ctid = any (array(select i.place from item i where i.has_turn))
-	)
-	select array_agg(i.id) filter (where i.has_turn), array_agg(i.place) filter (where i.rank = 1 and not i.has_turn)
-	into v_firsts, v_lasts
-	from item i;
+	select array_agg(i.key), array_agg(l.number + i.rank), array_agg(i.id), array_agg(i.rank = 1 and l.empty),
+		array_agg(l.place) filter (where i.rank = 1 and l.empty), array_agg(l.place) filter (where i.rank = 1 and not l.empty)
+	into v_keys, v_numbers, v_ids, v_turns, v_vacant, v_lasts
+	from (
+		select u.key, u.id, row_number() over (partition by u.key order by u.ordinal) as rank
+		from unnest(v_keys, p_task_ids) with ordinality u (key, id, ordinal)
+		where u.key is not null
+	) i
+	cross join lateral (
+		select o.ctid as place, o.number, o.has_turn and o.task_id is null as empty
+		from pgqueue.sequence_entry o
+		where o.namespace = p_namespace and o.key = i.key
+		order by o.number desc
+		limit 1
+	) l;
+	-- A statement of its own, because Citus rejects an insert in a CTE that reads a table.
+	insert into pgqueue.sequence_entry (namespace, key, number, task_id, has_turn)
+	select p_namespace, i.key, i.number, i.id, i.has_turn from unnest(v_keys, v_numbers, v_ids, v_turns) i (key, number, id, has_turn)
+	on conflict do nothing; -- only an entry newer than the snapshot can conflict, and this makes it a serialization failure
+	if v_vacant is not null then
+		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_vacant);
+	end if;
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- The sequence may have moved past the entry that looked like its last, and past the numbers just taken. Locking it fails then.
 		-- This lock does not block the outcome of the entry's task.
 		perform from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_lasts) for key share;
 	end if;
 	return array(
-		select case when f.id is null then pgqueue._sequence_wait(i.key) end
+		select case when not f.has_turn then pgqueue._sequence_wait(i.key) end
 		from unnest(p_sequence_keys, p_task_ids) with ordinality i (key, id, ordinal)
-		left join unnest(v_firsts) f (id) on f.id = i.id
+		left join unnest(v_ids, v_turns) f (id, has_turn) on f.id = i.id
 		order by i.ordinal);
 end
 $$;

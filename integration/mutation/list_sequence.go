@@ -4,7 +4,7 @@ package mutation
 var sequences = []Mutation{
 	{
 		Name:  "turn for every task that a batch adds to an empty sequence",
-		Edits: []Edit{{"_append_to_sequences", "i.rank = 1 and l.empty as has_turn", "l.empty as has_turn"}},
+		Edits: []Edit{{"_append_to_sequences", "array_agg(i.rank = 1 and l.empty)", "array_agg(l.empty)"}},
 		Tests: "TestZ1_Order",
 	},
 	{
