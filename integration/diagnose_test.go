@@ -174,7 +174,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	if found := problems(t, e.pool, gen.DiagnoseParams{Namespace: &e.ns}); len(found) > 0 {
 		t.Errorf("found in the namespace %s", show(found))
 	}
-	if found, err := e.client(t).Diagnose(t.Context(), pgqueue.DiagnoseOptions{}); err != nil || len(found) != 22 {
+	if found, err := e.client(t).Diagnose(t.Context(), pgqueue.DiagnoseOptions{}); err != nil || len(found) != 23 {
 		t.Errorf("the client finds %s, %v", show(found), err)
 	}
 

@@ -37,7 +37,9 @@ func TestM6_BadBatches(t *testing.T) {
 			table: "task_history", label: "old.payload #>> '{}'",
 		},
 		"tasks kept for a group": {
-			setup: keep + archive + "update pgqueue.task_history t set kept_for = t.id where t.namespace = ns;",
+			// The groups sort like their tasks. A task's own ID would mean that it halts a sequence.
+			setup: keep + archive + `update pgqueue.task_history t set kept_for = overlay(t.id::text placing '0' from 15)::uuid
+				where t.namespace = ns;`,
 			table: "task_history", label: "old.name", pending: "kept_for is not null",
 		},
 		"counting": {
