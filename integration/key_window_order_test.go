@@ -86,3 +86,29 @@ func TestWindowIsNotLinkedToADeletedHolder(t *testing.T) {
 	}
 	checkInvariants(t, e.pool)
 }
+
+// A batch finds its duplicates before it waits for its keys, so the holder can be gone by the time the window is linked to it.
+func TestBatchReportsDriftFromADeletedHolder(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.set_retention('0', namespace => $1::text)", e.ns)
+	holder := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, e.active("k")), "default")
+	rival, producer := e.session(t, readCommitted), e.session(t, readCommitted)
+	exec(t, rival, "begin")
+	exec(t, rival, "select pgqueue.enqueue('send', active_key => 'busy', namespace => $1::text)", e.ns)
+	var disposition string
+	var drift bool
+	done := make(chan error, 1)
+	go func() {
+		done <- producer.QueryRow(t.Context(), `select disposition::text, policy_drift from pgqueue.enqueue_many('[
+			{"task_name": "send", "active_key": "k", "window_key": "w", "window_length": "1 hour", "max_attempts": 7},
+			{"task_name": "send", "active_key": "busy"}]', namespace => $1::text) where ordinal = 1`, e.ns).Scan(&disposition, &drift)
+	}()
+	pgtest.WaitBlocked(t, e.pool, producer.PgConn().PID())
+	e.complete(t, e.pool, holder)
+	exec(t, rival, "rollback")
+	if err := wait(t, done); err != nil || disposition != "REUSED" || !drift {
+		t.Errorf("the batch returned %s, policy drift %t, %v; want REUSED with drift", disposition, drift, err)
+	}
+	checkInvariants(t, e.pool)
+}

@@ -28,6 +28,7 @@ declare
 	v_reasons text[];
 	v_refusals pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
+	v_policies bytea[];
 	v_grouped boolean;
 	v_create boolean := true;
 	v_creates boolean[];
@@ -80,7 +81,8 @@ begin
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
 			else
-				v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals);
+				select d.* into v_receipts, v_policies
+				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals, null) d;
 				select k.creates, k.busy into v_creates, v_busy
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy,
 					v_sequenced) k;
@@ -141,11 +143,12 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then -- _enqueue pins members
-			v_receipts := pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts);
+			select d.* into v_receipts, v_policies
+			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;
 	end if;
 	if v_windows is not null or array_position(v_receipts, null) is not null then
-		v_receipts := pgqueue._batch_rest(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_now, v_busy, v_error,
+		v_receipts := pgqueue._batch_rest(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_policies, v_now, v_busy, v_error,
 			p_wait and not v_snapshot, p_continue);
 	end if;
 	if not p_continue then

@@ -1,9 +1,11 @@
 -- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open.
 -- p_receipts has a null for each request that has none yet, and is null if none has.
--- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished.
+-- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished. p_policies gets the holder's
+-- policy hash for that window, because the holder may be deleted before the batch has locked its keys.
 create or replace function pgqueue._batch_duplicates(
-	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[])
-returns pgqueue.receipt[]
+	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], inout p_receipts pgqueue.receipt[],
+	inout p_policies bytea[])
+returns record
 language plpgsql
 volatile
 as $$
@@ -15,6 +17,7 @@ declare
 	v_now constant timestamptz := pgqueue._now();
 	v_latest boolean := false;
 	v_receipt pgqueue.receipt;
+	v_policy_hash bytea;
 	k pgqueue._key_state;
 begin
 	if p_receipts is not null then
@@ -32,6 +35,11 @@ begin
 			if (p_requests[k.ordinal]).on_duplicate = 'LATEST' then
 				v_latest := true;
 				continue;
+			elsif p_windows[k.ordinal] is not null then
+				select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
+				from pgqueue.task t where t.namespace = p_namespace and t.id = k.holder_id;
+				continue when not found;
+				p_policies[k.ordinal] := v_policy_hash;
 			end if;
 			v_receipt := k.holder;
 		end if;
@@ -46,6 +54,6 @@ begin
 				i (ordinal, lock_key, reads, receipt)
 			order by i.ordinal);
 	end if;
-	return v_receipts;
+	p_receipts := v_receipts;
 end
 $$;

@@ -1,8 +1,9 @@
 -- The last step of _batch: enqueues the unfinished requests one by one, in order. The batch has locked their keys, except those in p_busy,
 -- whose requests are rejected with p_error. p_time: the due time of the tasks that the batch created, or null if it holds no keys.
+-- p_policies: see _batch_duplicates.
 create or replace function pgqueue._batch_rest(
-	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_time timestamptz,
-	p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)
+	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
+	p_time timestamptz, p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
 volatile
@@ -21,9 +22,15 @@ begin
 		if p_busy && array[r.window_hash, r.lock_key, pgqueue._sequence_id(r.sequence_key)] then
 			v_receipt := pgqueue._race('busy', r.task_name, r.active_key, p_error);
 		elsif (p_receipts[v_n]).ordinal is not null then
-			-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.
-			v_receipt := coalesce(pgqueue._take_window(p_namespace, r, p_ids[v_n], false),
-				pgqueue._duplicate(p_namespace, r, p_receipts[v_n], p_ids[v_n], false, p_can_retry => false));
+			v_receipt := pgqueue._take_window(p_namespace, r, p_ids[v_n], false);
+			if v_receipt.ordinal is null then
+				-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.
+				v_receipt := p_receipts[v_n];
+				v_receipt.policy_drift := p_policies[v_n] <> r.policy_hash;
+				r.policy_hash := p_policies[v_n];
+				r.lock_key := null;
+				perform pgqueue._restamp(p_namespace, r, v_receipt.task_id, pgqueue._now());
+			end if;
 		else
 			r.resolved := true;
 			r.task_id := case when p_time is not null then p_ids[v_n] end;

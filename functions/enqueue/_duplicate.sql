@@ -1,9 +1,8 @@
 -- For _enqueue: handles a request whose active key is held by a pending task. p_holder: that task, as a receipt. If the request has a
 -- window key, the caller has taken it for p_id, and it is linked here to the task that is returned.
 -- CREATED means that the key went to p_id, and that the caller inserts this task as a follower. Null means that the holder has changed.
--- p_can_retry: false for a batch, which cannot take the active key any more without breaking the lock order.
 create or replace function pgqueue._duplicate(
-	p_namespace text, p_request pgqueue._request, p_holder pgqueue.receipt, p_id uuid, p_snapshot boolean, p_can_retry boolean default true)
+	p_namespace text, p_request pgqueue._request, p_holder pgqueue.receipt, p_id uuid, p_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -23,12 +22,11 @@ begin
 	elsif r.window_hash is not null then
 		select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
 		from pgqueue.task t where t.namespace = p_namespace and t.id = p_holder.task_id;
-		if found then
-			p_holder.policy_drift := v_policy_hash <> r.policy_hash;
-			r.policy_hash := v_policy_hash;
-		elsif p_can_retry then -- the holder has ended and was deleted
+		if not found then -- the holder has ended and was deleted
 			return null;
 		end if;
+		p_holder.policy_drift := v_policy_hash <> r.policy_hash;
+		r.policy_hash := v_policy_hash;
 	end if;
 	if r.window_hash is not null and p_holder.disposition <> 'CREATED' then
 		r.lock_key := null;

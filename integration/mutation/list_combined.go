@@ -74,8 +74,14 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "window linked to a deleted holder",
-		Edits: []Edit{{"_duplicate", "elsif p_can_retry then", "elsif false then"}},
+		Edits: []Edit{{"_duplicate", "if not found then -- the holder", "if false then -- the holder"}},
 		Tests: "TestWindowIsNotLinkedToADeletedHolder",
+	},
+	{
+		Name: "batch forgets the policy of a deleted holder",
+		Edits: []Edit{{"_batch_rest", "p_policies[v_n] <> r.policy_hash",
+			"exists (select from pgqueue.task t where t.namespace = p_namespace and t.id = v_receipt.task_id)"}},
+		Tests: "TestBatchReportsDriftFromADeletedHolder",
 	},
 	{
 		Name:  "lease number without the timeline",
