@@ -124,23 +124,25 @@ begin
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
-			if v_found.promoted then
-				perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
-			end if;
-			if v_found.suspects then
-				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
-				if claim.batch_of is not null then
-					v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
-					v_tasks := v_batch.tasks;
-					if v_batch.complete then
-						v_enough := v_most - 1;
-						perform pgqueue._notify(v_namespace, v_queue);
+			if v_found.promoted or v_found.suspects or v_found.limited then -- rare cases share one test
+				if v_found.promoted then
+					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+				end if;
+				if v_found.suspects then
+					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+					if claim.batch_of is not null then
+						v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
+						v_tasks := v_batch.tasks;
+						if v_batch.complete then
+							v_enough := v_most - 1;
+							perform pgqueue._notify(v_namespace, v_queue);
+						end if;
 					end if;
 				end if;
-			end if;
-			if v_found.limited then
-				select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
-				perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+				if v_found.limited then
+					select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
+					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+				end if;
 			end if;
 			if cardinality(v_tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
 				foreach v_task in array v_tasks loop
@@ -173,10 +175,12 @@ begin
 	end if;
 	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_most - v_left);
-	-- A save costs about as much as 50 entries and one per range, or a search of 40 ms of arrivals. A first position must be worth 500.
-	if v_cost > coalesce(50 + cardinality(v_ranges), 500)
-		or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
-		perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
+	if v_cost > 500 or v_position.searched_from is not null then -- a first position must be worth 500
+		-- A save costs about as much as 50 entries and one per range, or a search of 40 ms of arrivals.
+		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
+			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
+			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
+		end if;
 	end if;
 	if claim.wait_for is null then
 		return;
