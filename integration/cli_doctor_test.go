@@ -79,7 +79,7 @@ func cliDoctor(t *testing.T, bin string) {
 		}
 		counts[found.Severity]++
 	}
-	if counts["OK"] != 20 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
+	if counts["OK"] != 21 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
 	onURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")
