@@ -35,7 +35,20 @@ func cliExpiry(t *testing.T, bin string) {
 		t.Errorf("the expired tasks are %s", out)
 	}
 	s.fails(t, 1, "", "expired at", "retry", id)
-	shows("RETRIED", "retry", id, "--ignore-expiry")
+	shows("RETRIED", "retry", "--discard-reason", "expired", "--ignore-expiry", "--yes")
+}
+
+// The remedy for a halted sequence works although the halting task has expired since it failed.
+func TestX7_RemedyForAnExpiredHalt(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	ids := e.sequence(t, 2)
+	e.discardByHandler(t, e.wantDue(t, ids[0])[0])
+	exec(t, e.pool, "update pgqueue.task set expires_at = created_at where namespace = $1::text and id = $2", e.ns, ids[0])
+	remedy := value[string](t, e.pool, "select remedy from pgqueue.diagnose(namespace => $1::text) where remedy like '%pgqueue.retry(%'", e.ns)
+	statements := strings.Split(remedy, "`")
+	exec(t, e.pool, statements[len(statements)-2])
+	e.runInOrder(t, ids...)
 }
 
 func TestX7_DrainAndWebUI(t *testing.T) {

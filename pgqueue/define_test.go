@@ -1,6 +1,7 @@
 package pgqueue
 
 import (
+	"errors"
 	"testing"
 	"time"
 )
@@ -10,6 +11,24 @@ func TestComputedDurations(t *testing.T) {
 	r := Define("t", TaskOptions[int]{Timeout: time.Second / 3, Backoff: 1}).Request(1, WithWindowKey("k", time.Hour-1234), WithDelay(-time.Second))
 	if err := r.Check(); err != nil || r.Timeout != 333*time.Millisecond || r.Backoff != time.Millisecond || r.Window != time.Hour || r.Delay != 0 {
 		t.Errorf("%+v: %v", r, err)
+	}
+}
+
+// An unset value must not remove the type's expiry or order.
+func TestZeroOverridesAreRejected(t *testing.T) {
+	t.Parallel()
+	code := Define("code", TaskOptions[int]{ExpiresAfter: time.Minute, SequenceKey: func(int) string { return "k" }})
+	for name, c := range map[string]struct {
+		option EnqueueOption
+		want   error
+	}{
+		"time":     {WithExpiresAt(time.Time{}), ErrInvalidArgument},
+		"duration": {WithExpiresAfter(0), ErrInvalidArgument},
+		"key":      {WithSequenceKey(""), ErrInvalidKey},
+	} {
+		if r := code.Request(1, c.option); !errors.Is(r.Check(), c.want) {
+			t.Errorf("%s: got %v, want %v", name, r.Check(), c.want)
+		}
 	}
 }
 

@@ -134,7 +134,9 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 			o.report(failed[i], f)
 		case !failed[i].completed:
 			lost = append(lost, f.TaskID)
-		default: // CompleteTx was committed
+		default:
+			o.w.log.Warn("task stays successful despite an error, because its CompleteTx was committed",
+				"task", f.TaskID, "name", failed[i].Name, "error", failed[i].err)
 			o.observe(failed[i], Successful)
 		}
 	}

@@ -335,14 +335,22 @@ func WithDelayAtMost(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.DelayAtMost = d }
 }
 
-// WithExpiresAt overrides the type's expiry: no attempt starts at or after t.
-func WithExpiresAt(t time.Time) EnqueueOption {
-	return func(r *Request) { r.ExpiresAt, r.ExpiresAfter = t, 0 }
+// WithExpiresAt overrides the type's expiry: no attempt starts at or after t. The zero time is an error.
+func WithExpiresAt(t time.Time) EnqueueOption { return withExpiry(t, 0) }
+
+// WithExpiresAfter overrides the type's expiry; see TaskOptions.ExpiresAfter. It is rounded to milliseconds, and must be positive.
+func WithExpiresAfter(d time.Duration) EnqueueOption {
+	return withExpiry(time.Time{}, wholeMilliseconds(d))
 }
 
-// WithExpiresAfter overrides the type's expiry; see TaskOptions.ExpiresAfter. It is rounded to milliseconds.
-func WithExpiresAfter(d time.Duration) EnqueueOption {
-	return func(r *Request) { r.ExpiresAt, r.ExpiresAfter = time.Time{}, wholeMilliseconds(d) }
+// withExpiry rejects zero values, which in a Request would mean that the task never expires.
+func withExpiry(at time.Time, after time.Duration) EnqueueOption {
+	return func(r *Request) {
+		r.ExpiresAt, r.ExpiresAfter = at, after
+		if at.IsZero() && after == 0 {
+			r.err = invalidArgument("WithExpiresAt or WithExpiresAfter was given a zero value")
+		}
+	}
 }
 
 // WithGroup adds the task to an open group; see [Client.OpenGroup].

@@ -19,8 +19,14 @@ type (
 	HaltedSequenceFilter = gen.ListHaltedSequencesParams
 )
 
-// WithSequenceKey overrides the type's sequence key. See Request.SequenceKey.
-func WithSequenceKey(key string) EnqueueOption { return func(r *Request) { r.SequenceKey = key } }
+// WithSequenceKey overrides the type's sequence key; see Request.SequenceKey. An empty key is an error.
+func WithSequenceKey(key string) EnqueueOption {
+	return func(r *Request) {
+		if r.SequenceKey = key; key == "" {
+			r.err = &Error{Code: "PQ006", Message: "invalid_key: WithSequenceKey was given an empty key", err: ErrInvalidKey}
+		}
+	}
+}
 
 // WithContinueSequence lets the task's sequence continue if the task ends unsuccessfully.
 func WithContinueSequence() EnqueueOption { return func(r *Request) { r.ContinueSequence = true } }

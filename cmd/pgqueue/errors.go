@@ -88,12 +88,12 @@ var hints = []struct {
 	kind error
 	text string
 }{
-	{pgqueue.ErrConflict, "A window key identifies one request until it expires. Use a new key for a different request."},
+	{pgqueue.ErrConflict, "A window key identifies one request until it expires. Use a new key for a different request, or --window-key-only for redeliveries."},
 	{pgqueue.ErrCompositionConflict, "The keys belong to different tasks. Wait for the active key's task to finish, or use only one key."},
 	{pgqueue.ErrKeyMismatch, "This task type derives its key from its declaration. Omit the key, or pass the derived one."},
 	{pgqueue.ErrKeyRequired, "This task type is declared unique and requires a key."},
 	{pgqueue.ErrInvalidKey, "A key is 1 to 512 bytes of UTF-8 without control characters."},
-	{pgqueue.ErrInvalidWindow, "A window key requires a window: positive, in whole milliseconds and at most 3650 days."},
+	{pgqueue.ErrInvalidWindow, "A window needs both a key and a length: positive, in whole milliseconds and at most 3650 days."},
 	{pgqueue.ErrRace, "An open transaction holds the key: try again."},
 }
 

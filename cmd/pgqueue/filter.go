@@ -81,8 +81,12 @@ func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilte
 			return pgqueue.TaskFilter{}, err
 		}
 	}
+	selected := f.statuses
+	if len(selected) == 0 && f.discardReason != "" {
+		selected = statuses{pgqueue.Discarded}
+	}
 	return pgqueue.TaskFilter{
-		Statuses: f.statuses, TaskName: string(f.name), Queue: string(f.queue), ActiveKey: string(f.activeKey),
+		Statuses: selected, TaskName: string(f.name), Queue: string(f.queue), ActiveKey: string(f.activeKey),
 		Error: string(f.lastError), Payload: string(f.payload),
 		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey), FairnessKey: string(f.fairnessKey),
 		PayloadContains: json.RawMessage(f.payloadContains), MetadataContains: json.RawMessage(f.metadataContains),

@@ -68,7 +68,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 		status += ", due " + when(t.RunAfter)
 	}
 	if t.Expired {
-		status = string(t.Status) + ", expired: it could not start before its expiry"
+		status = string(t.Status) + ", expired: no attempt could start any more"
 	}
 	a.sentences("status", status)
 	for _, reason := range reasons {

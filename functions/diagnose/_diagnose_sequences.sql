@@ -12,17 +12,23 @@ declare
 	v_overdue constant timestamptz := p_now - interval '2 minutes';
 	v_halted bigint;
 	v_next uuid;
+	v_expired boolean;
+	h pgqueue.halted_sequence;
 begin
-	return query
-	select 'sequences', 'WARNING'::pgqueue.severity, p_namespace,
-		format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(h.sequence_key), h.task_id,
-			h.task_name, h.status, pgqueue._span(p_now - h.finished_at),
-			case h.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else h.tasks_behind || ' tasks wait' end),
-		format('Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`.',
-			h.task_id, p_namespace)
-	from pgqueue._halted_sequences(p_namespace, null, 3) h;
+	for h in select s.* from pgqueue._halted_sequences(p_namespace, null, 3) s loop
+		select pgqueue._past_expiry(t.expires_at, p_now) into v_expired from pgqueue.task t where t.namespace = p_namespace and t.id = h.task_id;
+		return next row('sequences', 'WARNING', p_namespace,
+			format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(h.sequence_key), h.task_id,
+				h.task_name, h.status, pgqueue._span(p_now - h.finished_at),
+				case h.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else h.tasks_behind || ' tasks wait' end),
+			format(case when v_expired
+				then 'It has expired. Continue without it: `select pgqueue.discard(%1$L, %2$L)`, or run it anyway: '
+					'`select pgqueue.retry(%1$L, %2$L, ignore_expiry => true)`.'
+				else 'Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`.' end,
+				h.task_id, p_namespace))::pgqueue.finding;
+	end loop;
 	select count(*) into v_halted
-	from (select from pgqueue.sequence_entry e where e.namespace = p_namespace and e.halts and e.has_turn order by e.task_id limit 10000) h;
+	from (select from pgqueue.sequence_entry e where e.namespace = p_namespace and e.halts and e.has_turn order by e.task_id limit 10000) s;
 	if v_halted > 3 then
 		return next row('sequences', 'WARNING', p_namespace,
 			format('%s%s sequences are halted in all.', case when v_halted = 10000 then 'At least ' end, v_halted),

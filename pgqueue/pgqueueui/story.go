@@ -55,7 +55,7 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.Step
 	}
 	last := outcome(t)
 	if expiry.Expired {
-		last.Title, last.Note = "Expired", "It could not start before its expiry, and was discarded."
+		last.Title, last.Note = "Expired", "No attempt could start any more, so it was discarded."
 	}
 	for _, s := range steps {
 		events = append(events, stepEvent(s))
