@@ -431,6 +431,17 @@
 {{ template "statistics/queue_activity.sql" . }}
 {{ template "statistics/queue_stats.sql" . }}
 {{ template "statistics/count_expired.sql" . }}
+{{ template "statistics/list_counters.sql" . }}
+
+-- scaling
+{{ template "scaling/_unpaused.sql" . }}
+{{ template "scaling/_sample_due.sql" . }}
+{{ template "scaling/_sample_waiting.sql" . }}
+{{ template "scaling/_count_within_limits.sql" . }}
+{{ template "scaling/_count_leased.sql" . }}
+{{ template "scaling/_due_schedule_queues.sql" . }}
+{{ template "scaling/count_startable.sql" . }}
+{{ template "scaling/list_queues.sql" . }}
 
 -- history
 {{ template "history/_no_lease.sql" . }}
@@ -519,6 +530,7 @@
 {{ template "diagnose/_diagnose_server.sql" . }}
 {{ template "diagnose/_diagnose_settings.sql" . }}
 {{ template "diagnose/_diagnose_snapshots.sql" . }}
+{{ template "diagnose/_diagnose_wraparound.sql" . }}
 {{ template "diagnose/diagnose.sql" . }}
 {{ template "diagnose/_overlooked.sql" . }}
 {{ template "diagnose/check_invariants.sql" . }}

@@ -342,6 +342,43 @@ func claimedTaskTargets(r *ClaimedTask) []any {
 	}
 }
 
+// Counters is a row of pgqueue.counters.
+//
+// Monotonic counters for exporters, one row per queue and task type. Pruning and retries never decrease them: a retried task
+// counts again when it finishes again. A row is removed 30 days after its last task was deleted.
+type Counters struct {
+	// The namespace, a label.
+	Namespace *string
+	// The queue, a label.
+	Queue *string
+	// The task type, a label.
+	TaskName *string
+	// Tasks that finished as SUCCESSFUL.
+	SuccessfulTotal *int64
+	// Tasks that finished as FAILED, or were superseded after a failed attempt.
+	FailedTotal *int64
+	// Tasks that finished as LOST.
+	LostTotal *int64
+	// Pending tasks that were discarded or cancelled, except those in failed_total.
+	DiscardedTotal *int64
+	// Finished tasks that had started. Divide the next two columns by it for means.
+	TimedTotal *int64
+	// Their time from being due to the start of the last attempt.
+	WaitedSecondsTotal *float64
+	// Their time from the start of the last attempt to the end.
+	RanSecondsTotal *float64
+}
+
+const countersColumns = "r.namespace, r.queue, r.task_name, r.successful_total, r.failed_total, r.lost_total, r.discarded_total, " +
+	"r.timed_total, r.waited_seconds_total, r.ran_seconds_total"
+
+func countersTargets(r *Counters) []any {
+	return []any{
+		&r.Namespace, &r.Queue, &r.TaskName, &r.SuccessfulTotal, &r.FailedTotal, &r.LostTotal, &r.DiscardedTotal,
+		&r.TimedTotal, &r.WaitedSecondsTotal, &r.RanSecondsTotal,
+	}
+}
+
 // ErrorCause is a row of pgqueue.error_cause.
 //
 // Tasks whose last errors have the same cause; see list_causes.
@@ -2018,6 +2055,36 @@ func CountExpired(ctx context.Context, db DB, p CountExpiredParams) ([]ExpiredCo
 	return many(ctx, db, expiredCountColumns, "pgqueue.count_expired", &a, expiredCountTargets)
 }
 
+// CountStartableParams are the arguments of pgqueue.count_startable. What is nil is left out and takes the function's default.
+type CountStartableParams struct {
+	Queues         []string
+	IncludeRunning *bool
+	MaxTasks       *int
+	Namespace      *string
+}
+
+// CountStartable calls pgqueue.count_startable.
+//
+// Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free
+// capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and
+// tasks that wait for other tasks, signals or their turn in a sequence.
+//
+// Its cost does not depend on the backlog, because it reads a sample: about twice max_tasks plus 2000 due tasks. If there are
+// more and none of the sample can start, it returns 1. It locks no task. Like a claim, it saves its position in the index if
+// that has many dead entries, unless the transaction is read-only or above READ COMMITTED.
+//
+// queues: default all, as does *. include_running: also count the tasks that live workers are running, so that busy workers are
+// not scaled down; default false. max_tasks: the largest result, 1 to 100000; default 1000. namespace: default 'default'.
+// Errors: 22023 bad argument.
+func CountStartable(ctx context.Context, db DB, p CountStartableParams) (int64, error) {
+	var a args
+	optionalSlice(&a, "queues", "text[]", p.Queues)
+	optional(&a, "include_running", "boolean", p.IncludeRunning)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.count_startable", &a, value[int64])
+}
+
 // CountWaitingParams are the arguments of pgqueue.count_waiting. What is nil is left out and takes the function's default.
 type CountWaitingParams struct {
 	Namespace *string
@@ -3500,6 +3567,22 @@ func ListChildren(ctx context.Context, db DB, p ListChildrenParams) ([]ChildTask
 	return many(ctx, db, childTaskColumns, "pgqueue.list_children", &a, childTaskTargets)
 }
 
+// ListCountersParams are the arguments of pgqueue.list_counters. What is nil is left out and takes the function's default.
+type ListCountersParams struct {
+	Namespace *string
+}
+
+// ListCounters calls pgqueue.list_counters.
+//
+// Returns the rows of the view counters, and a row of zeros for each declared or pending task type that has none yet.
+// Prometheus needs that zero to see a counter's first increase. It reads pending tasks, but no archived ones. namespace:
+// default all.
+func ListCounters(ctx context.Context, db DB, p ListCountersParams) ([]Counters, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, countersColumns, "pgqueue.list_counters", &a, countersTargets)
+}
+
 // ListErrorsParams are the arguments of pgqueue.list_errors. What is nil is left out and takes the function's default.
 type ListErrorsParams struct {
 	Since     *time.Time
@@ -3652,6 +3735,22 @@ func ListLocked(ctx context.Context, db DB, p ListLockedParams) ([]uuid.UUID, er
 func ListNamespaces(ctx context.Context, db DB) ([]string, error) {
 	var a args
 	return many(ctx, db, "r", "pgqueue.list_namespaces", &a, value[string])
+}
+
+// ListQueuesParams are the arguments of pgqueue.list_queues. What is nil is left out and takes the function's default.
+type ListQueuesParams struct {
+	Namespace *string
+}
+
+// ListQueues calls pgqueue.list_queues.
+//
+// Lists a namespace's queues in byte order: those with tasks that are not running or blocked, with statistics, or named by a
+// declared type, a due schedule or an open lease. Unlike queue_stats, it does not read the backlog. namespace: default
+// 'default'.
+func ListQueues(ctx context.Context, db DB, p ListQueuesParams) ([]string, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.list_queues", &a, value[string])
 }
 
 // ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.

@@ -1129,6 +1129,16 @@ create function pgqueue.complete_many(
 -- the tasks, pass discard_reason to find_tasks.
 create function pgqueue.count_expired(since timestamptz default null, namespace text default null) returns setof pgqueue.expired_count;
 
+-- Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free capacity,
+-- one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and tasks that wait for other
+-- tasks, signals or their turn in a sequence.
+create function pgqueue.count_startable(
+	queues text[] default null,
+	include_running boolean default null,
+	max_tasks integer default null,
+	namespace text default null
+) returns bigint;
+
 -- Counts the retrying, scheduled and blocked tasks of each queue that has READY tasks. find_tasks lists them. Reads every pending task, but
 -- no history. namespace: default 'default'.
 create function pgqueue.count_waiting(namespace text default null) returns setof pgqueue.waiting_count;
@@ -1554,6 +1564,10 @@ create function pgqueue.list_children(
 	namespace text default null
 ) returns setof pgqueue.child_task;
 
+-- Returns the rows of the view counters, and a row of zeros for each declared or pending task type that has none yet. Prometheus needs that
+-- zero to see a counter's first increase. It reads pending tasks, but no archived ones. namespace: default all.
+create function pgqueue.list_counters(namespace text default null) returns setof pgqueue.counters;
+
 -- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or
 -- expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and
 -- includes retrying tasks. Pass an error to find_tasks to get its tasks.
@@ -1597,6 +1611,10 @@ create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], na
 
 -- Lists the namespaces that have tasks, keys, schedules or workers, in byte order. It omits those that the caller may not read.
 create function pgqueue.list_namespaces() returns setof text;
+
+-- Lists a namespace's queues in byte order: those with tasks that are not running or blocked, with statistics, or named by a declared type,
+-- a due schedule or an open lease. Unlike queue_stats, it does not read the backlog. namespace: default 'default'.
+create function pgqueue.list_queues(namespace text default null) returns setof text;
 
 -- Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace: default
 -- 'default'.

@@ -12,7 +12,7 @@ func cliDoctor(t *testing.T, bin string) {
 	everySite(t, bin, func(t *testing.T, s site) {
 		s.created(t, "t", "--delay", "1h")
 		out := s.run(t, "", "doctor", "--thorough")
-		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n27 checks fine.\n"} {
+		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n28 checks fine.\n"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("doctor does not print %q:\n%s", want, out)
 			}
@@ -58,7 +58,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
-		"\n21 checks fine, 9 warnings, 5 critical.\n",
+		"\n22 checks fine, 9 warnings, 5 critical.\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("doctor does not print %q:\n%s", want, out)
@@ -79,7 +79,7 @@ func cliDoctor(t *testing.T, bin string) {
 		}
 		counts[found.Severity]++
 	}
-	if counts["OK"] != 21 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
+	if counts["OK"] != 22 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
 	onURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")

@@ -79,7 +79,7 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	}
 	want := 15
 	if p.Namespace == nil {
-		want = 23
+		want = 24
 	}
 	if p.Thorough != nil && *p.Thorough {
 		want++
@@ -174,7 +174,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	if found := problems(t, e.pool, gen.DiagnoseParams{Namespace: &e.ns}); len(found) > 0 {
 		t.Errorf("found in the namespace %s", show(found))
 	}
-	if found, err := e.client(t).Diagnose(t.Context(), pgqueue.DiagnoseOptions{}); err != nil || len(found) != 23 {
+	if found, err := e.client(t).Diagnose(t.Context(), pgqueue.DiagnoseOptions{}); err != nil || len(found) != 24 {
 		t.Errorf("the client finds %s, %v", show(found), err)
 	}
 

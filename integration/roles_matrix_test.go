@@ -31,6 +31,8 @@ var rolesMatrix = map[string]string{
 	"archive_step": "-W-A", "recount_tasks": "---A",
 	"reap_lost": "-W-A", "release_stale": "-W-A", "prune": "-W-A", "prune_step": "-W-A", "preview_prune": "-WRA", "maintain": "-W-A", "maintain_all": "-W-A",
 
+	"count_startable": "--RA", "list_queues": "--RA", "list_counters": "--RA",
+
 	"get_expiry": "--RA", "count_expired": "--RA",
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"count_waiting": "--RA", "list_causes": "--RA", "get_scope": "--RA", "group_graph": "--RA", "run_now": "---A",

@@ -29,6 +29,7 @@ values
 	('old_snapshots', 'DATABASE', 'No old transaction keeps vacuum from removing dead rows.'),
 	('dead_rows', 'DATABASE', 'Autovacuum keeps up with the dead rows.'),
 	('bloat', 'DATABASE', 'No table or index is bloated.'),
+	('wraparound', 'DATABASE', 'No table is close to a forced vacuum.'),
 	('notify_queue', 'DATABASE', 'The server''s notification queue is nearly empty.'),
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('privileges', 'DATABASE', 'All privileges come from grant_* functions.'),

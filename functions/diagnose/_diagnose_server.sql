@@ -26,6 +26,6 @@ union all
 select 'statistics', 'UNKNOWN', null,
 	format('Role %s, which owns the functions, cannot see other roles'' sessions, so transaction age is known only as a transaction count, not as a duration.',
 		current_user),
-	format('`grant pg_read_all_stats to %I`', current_user)
+	format('`grant pg_monitor to %I`', current_user)
 where not pg_has_role(current_user, 'pg_read_all_stats', 'usage')
 $$;

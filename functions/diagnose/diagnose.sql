@@ -57,6 +57,7 @@ begin
 			|| array(select f from pgqueue._diagnose_snapshots(v_now) f)
 			|| array(select f from pgqueue._diagnose_dead_rows(v_now) f)
 			|| array(select f from pgqueue._diagnose_bloat() f)
+			|| array(select f from pgqueue._diagnose_wraparound() f)
 			|| array(select f from pgqueue._diagnose_settings() f)
 			|| array(select f from pgqueue._diagnose_privileges() f)
 			|| array(select f from pgqueue._diagnose_replication() f)

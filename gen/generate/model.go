@@ -76,6 +76,7 @@ var baseTypes = map[string]goType{
 	"smallint":                 {name: "int", cast: "smallint"},
 	"integer":                  {name: "int", cast: "integer"},
 	"bigint":                   {name: "int64", cast: "bigint"},
+	"double precision":         {name: "float64", cast: "float8"},
 	"boolean":                  {name: "bool", cast: "boolean"},
 	"uuid":                     {name: "uuid.UUID", cast: "uuid"},
 	"jsonb":                    {name: "json.RawMessage", cast: "jsonb"},

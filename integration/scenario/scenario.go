@@ -46,6 +46,10 @@ var arguments = map[string][]string{
 	"open_group":     {`'{"task_name": "t"}'`},
 	"seal_group":     {`'{group}'`},
 
+	"count_startable": {``, `'{shared,fair}', true`},
+	"list_queues":     {``},
+	"list_counters":   {``},
+
 	"open_lease":  {`'another'`},
 	"renew_lease": {`'{lease}'`},
 	"close_lease": {`'{lease}'`, `'{lease}', array['{running}']::uuid[]`},

@@ -1,0 +1,29 @@
+-- Reports tables of this database that are within 20% of the age at which autovacuum is forced to freeze them, and any database that is
+-- well on its way to running out of transaction IDs. By default, ordinary vacuums freeze a table at 75%, so these tables have had none since.
+-- Shared catalogs are left out of the first check: they are small, and only a superuser can vacuum them.
+create or replace function pgqueue._diagnose_wraparound()
+returns setof pgqueue.finding
+language sql
+stable
+parallel safe
+as $$
+select 'wraparound', 'CRITICAL'::pgqueue.severity, null::text,
+	format('Database %s has rows that are %s transactions old. At about 2.1 billion, the server rejects all writes.',
+		d.datname, age(d.datfrozenxid)),
+	'End old transactions and drop unused replication slots. Then, as a superuser in that database, run `vacuum (freeze)`.'
+from pg_database d
+where age(d.datfrozenxid) >= 1500000000
+union all
+select 'wraparound', 'WARNING', null,
+	format('The oldest table of this database is %s transactions old. At %s (autovacuum_freeze_max_age), the server forces a vacuum '
+		'that does not yield to lock requests. That concerns %s %s of about %s in total, the largest being %s.',
+		max(age(c.relfrozenxid)), s.max_age, count(*), case count(*) when 1 then 'table' else 'tables' end,
+		pg_size_pretty(sum(c.relpages) * current_setting('block_size')::bigint),
+		(array_agg(c.oid::regclass::text order by c.relpages desc, c.oid))[1]),
+	'At a quiet time, run `vacuum (freeze)` as the owner of the database. If this recurs too often, raise autovacuum_freeze_max_age.'
+from pg_class c
+cross join (select current_setting('autovacuum_freeze_max_age')::bigint) s (max_age)
+where c.relkind in ('r', 'm', 't') and c.relpersistence <> 't' and not c.relisshared and c.relfrozenxid <> '0'
+	and age(c.relfrozenxid) >= s.max_age * 0.8
+group by s.max_age
+$$;

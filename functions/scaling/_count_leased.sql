@@ -1,0 +1,47 @@
+-- Counts the RUNNING tasks of these queues (null for all) under the expired leases, or else under the live ones. Tasks of an expired lease
+-- count only if their queue is not paused.
+--
+-- task_lease_idx also lists a lease's finished tasks until they are archived. If there are more than p_limit, or an old snapshot lets them
+-- accumulate, each lease that serves these queues stands for at least one task.
+create or replace function pgqueue._count_leased(p_namespace text, p_queues text[], p_expired boolean, p_limit integer, p_now timestamptz)
+returns bigint
+language plpgsql
+stable
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_ids uuid[];
+	v_serving bigint;
+	v_queues text[];
+	v_read bigint;
+	v_unpaused text[];
+begin
+	select array_agg(l.id order by l.id), count(*) filter (where p_queues is null or (l.queues && (p_queues || text '*')) is not false)
+	into v_ids, v_serving
+	from pgqueue.lease l
+	where l.namespace = p_namespace and l.closed_at is null and ((l.expires_at > p_now) is not true) = p_expired;
+	if v_ids is null or pgqueue._cleanup_deferred(p_namespace) then
+		return v_serving;
+	end if;
+	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false), count(*) into v_queues, v_read
+	from (
+		select t.queue, t.status
+		from unnest(v_ids) l (id)
+		cross join lateral (
+			select o.queue, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id between l.id and l.id
+			order by o.lease_id limit p_limit
+		) t
+		limit p_limit
+	) s;
+	if p_expired then
+		v_unpaused := pgqueue._unpaused(p_namespace, v_queues);
+		v_queues := array(select q from unnest(v_queues) q where q = any (v_unpaused));
+	end if;
+	return greatest(cardinality(v_queues), case when v_read = p_limit then v_serving else 0 end);
+end
+$$;

@@ -1,0 +1,45 @@
+-- How many of these tasks their resource keys would admit now. p_tasks: a JSON array with the keys of each task, in claim order. The count
+-- may stop at p_enough.
+--
+-- A task with several keys is assumed to use a slot of each unless one is full already. So the result can be too low, but is 0 only if no
+-- task can start.
+create or replace function pgqueue._count_within_limits(p_namespace text, p_tasks jsonb, p_enough bigint, p_now timestamptz)
+returns bigint
+language plpgsql
+stable
+as $$
+declare
+	v_size bigint;
+	v_keys text[];
+	v_free jsonb;
+	v_count bigint;
+begin
+	-- Reading a key's state is the main cost, so first try whether the first p_enough tasks can all start.
+	foreach v_size in array array[p_enough, jsonb_array_length(p_tasks)] loop
+		v_keys := array(
+			select distinct k.key
+			from jsonb_array_elements(p_tasks) with ordinality t (keys, ordinal)
+			cross join lateral jsonb_array_elements_text(t.keys) k (key)
+			where t.ordinal <= v_size);
+		select jsonb_object_agg(r.key, r.free) into v_free from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r;
+		select count(*) into v_count
+		from (
+			select
+			from (
+				select u.ordinal, row_number() over (partition by u.key order by u.ordinal) <= u.free as fits
+				from (
+					select t.ordinal, k.key, k.free, min(k.free) over (partition by t.ordinal) as fewest
+					from jsonb_array_elements(p_tasks) with ordinality t (keys, ordinal)
+					cross join lateral (select distinct e.key, (v_free ->> e.key)::integer as free from jsonb_array_elements_text(t.keys) e (key)) k
+					where t.ordinal <= v_size
+				) u
+				where u.fewest > 0
+			) f
+			group by f.ordinal
+			having bool_and(f.fits)
+		) admitted;
+		exit when v_count >= p_enough or v_size >= jsonb_array_length(p_tasks);
+	end loop;
+	return v_count;
+end
+$$;

@@ -1,0 +1,64 @@
+-- Reads up to twice p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired tasks are left out.
+-- unlimited: how many have no resource key. limited: a JSON array with the resource keys of each of the others. cut_off: there may be more.
+--
+-- No LIMIT bounds a scan of dead index entries. So this function keeps a position, as a claim for all types on these queues would, and
+-- shares it with such claims. See "Positions" in README.md.
+create or replace function pgqueue._sample_due(
+	p_namespace text, p_queues text[], p_limit integer, p_now timestamptz, out unlimited bigint, out limited jsonb, out cut_off boolean)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_position constant pgqueue.claim_position := pgqueue._position(p_namespace, p_queues, null, p_now);
+	v_cost bigint := pgqueue._claim_reads(p_namespace);
+	v_ranges pgqueue._claim_range[] := v_position.ranges;
+	v_queues text[] := p_queues;
+	v_share integer;
+begin
+	if '*' = any (p_queues) then
+		v_queues := array(select r.queue from unnest(coalesce(v_ranges, pgqueue._find_ranges(p_namespace, '{*}', null, p_now, null, false))) r);
+	end if;
+	v_queues := pgqueue._unpaused(p_namespace, v_queues);
+	v_ranges := coalesce(v_ranges, pgqueue._find_ranges(p_namespace, v_queues, null, p_now, p_limit, true));
+	v_share := greatest(p_limit / greatest(cardinality(v_ranges), 1), 1);
+	select count(*) filter (where s.unexpired and s.resource_keys is null),
+		coalesce(jsonb_agg(s.resource_keys order by s.priority desc, s.run_after, s.id) filter (where s.unexpired and s.resource_keys is not null), '[]'),
+		count(*) >= p_limit or v_position.ranges is null and cardinality(v_ranges) = p_limit
+	into unlimited, limited, cut_off
+	from (
+		select t.id, r.priority, t.run_after, nullif(t.resource_keys, '{}') as resource_keys,
+			not pgqueue._past_expiry(t.expires_at, p_now) as unexpired
+		from (
+			-- The first pass takes an equal share of each range, so that one fairness key's blocked tasks cannot fill the sample.
+			select o.*, p.skipped, p.taken
+			from (values (0, v_share), (v_share, p_limit)) p (skipped, taken)
+			cross join unnest(v_ranges) o
+			where o.run_after <= p_now and o.queue = any (v_queues)
+			order by p.skipped, o.queue, o.priority desc, o.lane, o.run_after, o.id
+			offset 0
+		) r
+		cross join lateral (
+			(select o.id, o.run_after, o.resource_keys, o.expires_at
+			from pgqueue.task_live o
+			where r.last_due is null and r.skipped = 0 and o.namespace = p_namespace and o.id = r.id
+				and (o.claimable and o.queue = r.queue and o.run_after <= p_now) is true
+			limit 1)
+			union all
+			(select o.id, o.run_after, o.resource_keys, o.expires_at
+			from pgqueue.task_live o
+			where r.last_due is not null and o.namespace = p_namespace and o.queue = r.queue and o.claimable and o.priority = r.priority
+				and o.lane = r.lane and (o.run_after, o.id) >= (r.run_after, r.id) and o.run_after <= p_now
+			order by o.run_after, o.id
+			offset r.skipped
+			limit r.taken)
+		) t
+		limit 2 * p_limit
+	) s;
+	-- A position would not save reading the tasks that were counted, or finding their lanes.
+	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
+	if (v_cost > 500 or v_position.searched_from is not null) and not current_setting('transaction_read_only')::boolean then
+		perform pgqueue._save_position(p_namespace, p_queues, null, p_now, v_position, greatest(v_cost, 0));
+	end if;
+end
+$$;

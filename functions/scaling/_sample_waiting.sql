@@ -1,0 +1,73 @@
+-- Finds about p_limit tasks that wait for a resource key which has free capacity again, and that maintenance has not woken yet. Returns a
+-- JSON array with the resource keys of each. p_queues: null for all.
+create or replace function pgqueue._sample_waiting(p_namespace text, p_queues text[], p_limit integer, p_now timestamptz)
+returns jsonb
+language plpgsql
+stable
+as $$
+declare
+	v_keys text[];
+	v_rooms pgqueue._room[];
+	v_queues text[] := p_queues;
+	v_queue text;
+	v_ids uuid[];
+begin
+	if pgqueue._cleanup_deferred(p_namespace) then
+		-- A search would read every dead entry of task_wait_idx. Use the last one of _wake_step, and add keys in case that is out of date.
+		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
+		v_keys := array(
+			select unnest(v_keys) collate "C"
+			union
+			(select k.key from pgqueue.resource_key k where k.namespace = p_namespace order by k.key limit 1000));
+	else
+		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, null, 1000) k);
+		if p_queues is not null then -- this costs far less than reading the state of other queues' keys
+			v_keys := array(
+				select distinct k.key
+				from unnest(v_keys) k (key)
+				cross join unnest(p_queues) q (name)
+				cross join lateral (
+					select from pgqueue.task_live t
+					where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(k.key) and t.queue = q.name
+					order by t.priority desc, t.run_after, t.id limit 1
+				) w);
+		end if;
+	end if;
+	v_rooms := array(select r from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r where r.waiting and r.free > 0);
+	if cardinality(v_rooms) = 0 then
+		return jsonb '[]';
+	end if;
+	-- _first_waiters reads one task for each free slot.
+	v_rooms := array(
+		select jsonb_populate_record(r, jsonb_build_object('free', least(r.free, 1 + p_limit / cardinality(v_rooms))))
+		from unnest(v_rooms) r
+		order by r.key);
+	if v_queues is null then
+		with recursive line (key, queue) as (
+			select r.key, text '' collate "C" from unnest(v_rooms) r where r.floors is null
+			union all
+			select l.key, n.queue
+			from line l
+			cross join lateral (
+				select t.queue from pgqueue.task_live t
+				where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(l.key) and t.queue > l.queue
+				order by t.queue limit 1
+			) n
+		)
+		select array_agg(distinct l.queue) into v_queues from line l where l.queue <> '';
+		v_queues := v_queues || array(select f.queue from unnest(v_rooms) r cross join lateral unnest(r.floors) f);
+	end if;
+	foreach v_queue in array pgqueue._unpaused(p_namespace, v_queues) loop
+		v_ids := v_ids || (pgqueue._first_waiters(p_namespace, v_queue, v_rooms)).ids;
+		exit when cardinality(v_ids) >= p_limit;
+	end loop;
+	return (
+		select coalesce(jsonb_agg(t.resource_keys order by t.priority desc, t.run_after, i.id), '[]')
+		from unnest(v_ids) i (id)
+		cross join lateral (
+			select o.resource_keys, o.priority, o.run_after, o.expires_at from pgqueue.task_live o
+			where o.namespace = p_namespace and o.id = i.id limit 1
+		) t
+		where not pgqueue._past_expiry(t.expires_at, p_now));
+end
+$$;

@@ -1,0 +1,59 @@
+create or replace function pgqueue.count_startable(
+	queues text[] default null,
+	include_running boolean default null,
+	max_tasks integer default null,
+	namespace text default null)
+returns bigint
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('count_startable', count_startable.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_max integer := coalesce(count_startable.max_tasks, 1000);
+	v_error text := pgqueue._names_error('queues', count_startable.queues);
+	v_queues text[]; -- null for all
+	v_due record;
+	v_scheduled text[];
+	v_unpaused text[];
+	v_count bigint;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	elsif v_max not between 1 and 100000 then
+		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 100000', v_max);
+	elsif '*' <> all (count_startable.queues) then
+		v_queues := count_startable.queues;
+	end if;
+	v_due := pgqueue._sample_due(v_namespace, coalesce(v_queues, '{*}'), v_max + 1000, v_now);
+	v_count := v_due.unlimited;
+	if v_count < v_max then
+		v_count := v_count + pgqueue._count_within_limits(v_namespace,
+			pgqueue._sample_waiting(v_namespace, v_queues, v_max, v_now) || v_due.limited, v_max - v_count, v_now);
+	end if;
+	if v_count >= v_max then
+		return v_max::bigint;
+	elsif v_due.cut_off then
+		v_count := greatest(v_count, 1); -- a worker sets the blocked tasks aside, which uncovers those behind them
+	end if;
+	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_now);
+	v_unpaused := pgqueue._unpaused(v_namespace, coalesce(v_queues, v_scheduled));
+	v_count := v_count + (select count(*) from unnest(v_scheduled) q where q = any (v_unpaused))
+		+ pgqueue._count_leased(v_namespace, v_queues, true, v_max + 10000, v_now);
+	if count_startable.include_running then
+		v_count := v_count + pgqueue._count_leased(v_namespace, v_queues, false, v_max + 10000, v_now);
+	end if;
+	return least(v_count, v_max);
+end
+$$;
+comment on function pgqueue.count_startable is
+'Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and tasks that wait for other tasks, signals or their turn in a sequence.
+Its cost does not depend on the backlog, because it reads a sample: about twice max_tasks plus 2000 due tasks. If there are more and none of the sample can start, it returns 1. It locks no task. Like a claim, it saves its position in the index if that has many dead entries, unless the transaction is read-only or above READ COMMITTED.
+queues: default all, as does *. include_running: also count the tasks that live workers are running, so that busy workers are not scaled down; default false. max_tasks: the largest result, 1 to 100000; default 1000. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -1,0 +1,50 @@
+create or replace function pgqueue.list_queues(
+	namespace text default null)
+returns setof text
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('list_queues', list_queues.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_known text[] := pgqueue._due_schedule_queues(v_namespace, v_now);
+begin
+	v_known := array(
+		select unnest(v_known || text '') collate "C"
+		union
+		select c.queue from pgqueue.task_count c where c.namespace = v_namespace
+		union
+		select coalesce(y.queue, 'default') collate "C" from pgqueue.task_type y where y.namespace = v_namespace
+		union
+		select unnest(array_remove(l.queues, '*')) collate "C" from pgqueue.lease l where l.namespace = v_namespace and l.closed_at is null);
+	-- The claim index is read only between the known queues. The others have run no task yet, so they have no dead entries to pass.
+	return query
+	with recursive gap (queue, next_known) as (
+		select k.queue collate "C", lead(k.queue) over (order by k.queue collate "C") collate "C" from unnest(v_known) k (queue)
+		union all
+		select n.queue, g.next_known
+		from gap g
+		cross join lateral (
+			(select t.queue from pgqueue.task_live t
+			where t.namespace = v_namespace and t.claimable and t.queue > g.queue and t.queue < g.next_known
+			order by t.queue limit 1)
+			union all
+			(select t.queue from pgqueue.task_live t
+			where g.next_known is null and t.namespace = v_namespace and t.claimable and t.queue > g.queue
+			order by t.queue limit 1)
+		) n
+	)
+	select g.queue::text from gap g where g.queue <> '' order by g.queue;
+end
+$$;
+comment on function pgqueue.list_queues is
+'Lists a namespace''s queues in byte order: those with tasks that are not running or blocked, with statistics, or named by a declared type, a due schedule or an open lease. Unlike queue_stats, it does not read the backlog. namespace: default ''default''.';

@@ -1,0 +1,45 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// The test backdates rows of the catalog, because using up 160 million transaction IDs would take too long.
+func TestDiagnose_Wraparound(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	conn := e.session(t, readCommitted)
+	const backdated = "((pg_current_xact_id()::text::bigint - $1::bigint) & 4294967295)::text::xid"
+	const ageTable = "update pg_class set relfrozenxid = " + backdated + " where oid = 'public.orders'::regclass"
+	want := func(severity gen.Severity, words string) gen.Finding {
+		t.Helper()
+		found, err := gen.Diagnose(t.Context(), conn, gen.DiagnoseParams{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range found {
+			if f.CheckName == "wraparound" && f.Severity == severity && strings.Contains(f.Description, words) {
+				return f
+			}
+		}
+		t.Fatalf("no %s finding with %q in %s", severity, words, show(found))
+		return gen.Finding{}
+	}
+	forced := value[int64](t, conn, "select current_setting('autovacuum_freeze_max_age')::bigint")
+	exec(t, conn, "create table public.orders (id integer)")
+	exec(t, conn, ageTable, forced/100*76)
+	want(gen.SeverityOK, "No table")
+	exec(t, conn, ageTable, forced/100*81)
+	heal(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
+	want(gen.SeverityOK, "No table")
+
+	exec(t, conn, "begin") // autovacuum must not see this
+	exec(t, conn, "update pg_database set datfrozenxid = "+backdated+" where datname = current_database()", 1_600_000_000)
+	want(gen.SeverityCritical, "the server rejects all writes")
+	exec(t, conn, "rollback")
+}
