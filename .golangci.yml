@@ -57,6 +57,7 @@ linters:
             - "${base-path}/gen/**.go"
             - "!${base-path}/gen/generate/**.go"
             - "!${base-path}/pgqueue/pgqueueotel/**.go"
+            - "!${base-path}/pgqueue/pgqueueprom/**.go"
             - "!${base-path}/pgqueue/pgqueuetest/**.go"
           allow:
             - $gostd
@@ -74,6 +75,14 @@ linters:
           deny:
             - pkg: go.opentelemetry.io/otel
               desc: only package pgqueueotel reports to OpenTelemetry
+        prometheus:
+          list-mode: lax
+          files:
+            - "!$test"
+            - "!${base-path}/pgqueue/pgqueueprom/**.go"
+          deny:
+            - pkg: github.com/prometheus
+              desc: only package pgqueueprom uses the Prometheus client
         # These also migrate a database of their own: the generator is a program, and pgqueuetest ends up in tests alone.
         migrating:
           list-mode: strict

@@ -22,6 +22,8 @@ import (
 const (
 	databaseEnv    = "DATABASE_URL"
 	connectTimeout = 10 * time.Second
+	// requireDatabaseEnv turns off the fallback to the development server. The container image sets it.
+	requireDatabaseEnv = "PGQUEUE_REQUIRE_DATABASE"
 	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many: their calls mostly wait
 	// for the network.
 	maxConnections = 16
@@ -38,6 +40,9 @@ func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string
 	}
 	if os.Getenv(withheldEnv) != "" {
 		return usagef("commands run by pgqueue work do not inherit its database: start the worker with --env %s, or pass --database-url", databaseEnv)
+	}
+	if os.Getenv(requireDatabaseEnv) != "" {
+		return usagef("no database: set %s or pass --database-url", databaseEnv)
 	}
 	server, err := devserver.Open(ctx, devserver.Options{})
 	if err != nil {

@@ -49,7 +49,7 @@ they are enqueued.
 Commands connect to --database-url or, if that is not set, to DATABASE_URL.
 Without either, they use an embedded development server that starts on demand,
 stores data in your cache directory and stops when the last command using it
-exits. See 'pgqueue dev --help'.
+exits. See 'pgqueue dev --help'. Set PGQUEUE_REQUIRE_DATABASE=1 to fail instead.
 
 Exit codes: 0 success, 1 failure, 2 usage error.`,
 		Example: `  # Try it, without a database:
@@ -102,7 +102,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 	add(groupLook, newStatsCommand(a), newTasksCommand(a), newTaskCommand(a), newErrorsCommand(a), newGroupCommand(a), newKeyCommand(a), newWindowsCommand(a), newScopesCommand(a), newFairnessCommand(a), newWeightsCommand(a), newSchedulesCommand(a), newWorkersCommand(a))
 	add(groupRepair, newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newPauseCommand(a), newResumeCommand(a), newAdoptCommand(a))
 	add(groupSetup, newDemoCommand(), newMigrateCommand(a), withExtensionFlag(a, newSQLCommand(a)), newUninstallCommand(a), newDevCommand(a), newVersionCommand(a))
-	add(groupCare, newPruneCommand(a), newReapCommand(a), newHammerCommand())
+	add(groupCare, newMaintainCommand(a), newPruneCommand(a), newReapCommand(a), newHammerCommand())
 	root.SetHelpCommandGroupID(groupSetup)
 	addCompletion(root, groupSetup)
 	return root

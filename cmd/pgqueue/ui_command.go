@@ -4,11 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"net"
-	"net/http"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -57,14 +54,9 @@ or generated and printed. If the variable is set, local users must sign in too.`
 }
 
 func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token string, options pgqueueui.Options) error {
-	var config net.ListenConfig
-	listener, err := config.Listen(ctx, "tcp", address)
+	listener, err := listenOn(ctx, address)
 	if err != nil {
-		reason := err
-		if syscall := new(os.SyscallError); errors.As(err, &syscall) {
-			reason = syscall.Err
-		}
-		return fmt.Errorf("cannot listen on %s (--address chooses another): %w", address, reason)
+		return err
 	}
 	local := listener.Addr().(*net.TCPAddr).IP.IsLoopback()
 	madeUp := ""
@@ -82,18 +74,7 @@ func (a *app) serve(ctx context.Context, c *pgqueue.Client, address, token strin
 	if err := a.announce(listener.Addr(), options.AllowWrite, madeUp); err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	server := http.Server{Handler: signin.Guard(page, token), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute}
-	stopped := make(chan error, 1)
-	stop := context.AfterFunc(ctx, func() {
-		finish, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
-		defer cancel()
-		stopped <- server.Shutdown(finish)
-	})
-	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		stop()
-		return err
-	}
-	return <-stopped
+	return serveHTTP(ctx, listener, signin.Guard(page, token))
 }
 
 // announce prints the web UI's URL. token is empty unless it was generated.

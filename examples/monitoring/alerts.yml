@@ -36,22 +36,48 @@ groups:
         annotations:
           summary: "Tasks in queue {{ $labels.queue }} wait for {{ $value | humanizeDuration }}"
           description: "Namespace {{ $labels.namespace }}. Its workers are too few or too slow, or do not serve the queue."
-      - alert: PgqueueTasksFail
+
+      # increase() misses a counter's first value, so a task type that is new in these 15 minutes counts in full. max ignores a second
+      # exporter of the same database.
+      - record: namespace_queue:tasks_failed:increase15m
         expr: |
-          (sum by (namespace, queue) (increase(pgqueue_tasks_failed_total[15m]) + increase(pgqueue_tasks_lost_total[15m])) > 5)
-            > sum by (namespace, queue) (increase(pgqueue_tasks_successful_total[15m]) + increase(pgqueue_tasks_discarded_total[15m])) / 9
+          sum by (namespace, queue) (
+              max by (namespace, queue, task_name) (pgqueue_tasks_failed_total + pgqueue_tasks_lost_total)
+                unless on (namespace, queue, task_name) last_over_time(pgqueue_tasks_failed_total[1d] offset 15m)
+            or
+              max by (namespace, queue, task_name) (increase(pgqueue_tasks_failed_total[15m]) + increase(pgqueue_tasks_lost_total[15m]))
+          )
+      - record: namespace_queue:tasks_not_failed:increase15m
+        expr: |
+          sum by (namespace, queue) (
+              max by (namespace, queue, task_name) (pgqueue_tasks_successful_total + pgqueue_tasks_discarded_total)
+                unless on (namespace, queue, task_name) last_over_time(pgqueue_tasks_successful_total[1d] offset 15m)
+            or
+              max by (namespace, queue, task_name) (increase(pgqueue_tasks_successful_total[15m]) + increase(pgqueue_tasks_discarded_total[15m]))
+          )
+      - alert: PgqueueTasksFail
+        expr: (namespace_queue:tasks_failed:increase15m > 5) > namespace_queue:tasks_not_failed:increase15m / 9
         labels:
           severity: warning
         annotations:
           summary: "More than a tenth of the tasks in queue {{ $labels.queue }} fail"
           description: "Namespace {{ $labels.namespace }}. Their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}')).task_ids)."
 
-      # No figures are no good sign.
+      # Each exporter fails differently: pgqueue's own reports pgqueue_up 0, justwatchcom's keeps serving its last values, and the others drop
+      # the metrics. The last line covers an exporter that has never worked, or is no longer a target.
       - alert: PgqueueUnwatched
-        expr: absent(pgqueue_diagnose_findings)
+        expr: |
+          group by (job, instance) (
+              pgqueue_up == 0
+            or
+              sql_exporter_last_scrape_failed{sql_job="pgqueue"} == 1
+            or
+              up and on (job, instance) last_over_time(pgqueue_diagnose_findings[1d]) unless on (job, instance) pgqueue_diagnose_findings
+          )
+          or on () absent(pgqueue_diagnose_findings)
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "There are no figures of pgqueue"
-          description: "The exporter or the database is down, or the exporter's role may not call pgqueue.diagnose()."
+          summary: "pgqueue's metrics are missing or stale"
+          description: "The exporter or the database is down, a query timed out, or the exporter's role lacks grant_reader."

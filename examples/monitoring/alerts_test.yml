@@ -121,5 +121,71 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "There are no figures of pgqueue"
-              description: "The exporter or the database is down, or the exporter's role may not call pgqueue.diagnose()."
+              summary: "pgqueue's metrics are missing or stale"
+              description: "The exporter or the database is down, a query timed out, or the exporter's role lacks grant_reader."
+
+  - name: first failures of a new type
+    interval: 1m
+    input_series:
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="new", task_name="t", instance="a"}
+        values: _x20 0x20
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="new", task_name="t", instance="a"}
+        values: _x20 500x20
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="new", task_name="t", instance="a"}
+        values: _x20 0x20
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="new", task_name="t", instance="a"}
+        values: _x20 0x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PgqueueTasksFail"})
+        eval_time: 22m
+        exp_samples: [{labels: "{}", value: 1}]
+      - expr: ALERTS{alertname="PgqueueTasksFail"}
+        eval_time: 38m
+
+  - name: old failures after a gap, from another exporter
+    interval: 1m
+    input_series:
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="old", task_name="t", instance="a"}
+        values: 0x20 stale
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="old", task_name="t", instance="a"}
+        values: 500x20 stale
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="old", task_name="t", instance="a"}
+        values: 0x20 stale
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="old", task_name="t", instance="a"}
+        values: 0x20 stale
+      - series: pgqueue_tasks_successful_total{namespace="default", queue="old", task_name="t", instance="b"}
+        values: _x60 0x20
+      - series: pgqueue_tasks_failed_total{namespace="default", queue="old", task_name="t", instance="b"}
+        values: _x60 500x20
+      - series: pgqueue_tasks_lost_total{namespace="default", queue="old", task_name="t", instance="b"}
+        values: _x60 0x20
+      - series: pgqueue_tasks_discarded_total{namespace="default", queue="old", task_name="t", instance="b"}
+        values: _x60 0x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="PgqueueTasksFail"}
+        eval_time: 65m
+
+  - name: failed reads
+    interval: 1m
+    input_series:
+      - series: pgqueue_up{job="own", instance="a"}
+        values: 1x4 0x20
+      - series: pgqueue_diagnose_findings{job="own", instance="a"}
+        values: 1x25
+      - series: sql_exporter_last_scrape_failed{job="stale", instance="b", sql_job="pgqueue", query="pgqueue"}
+        values: 0x4 1x20
+      - series: sql_exporter_last_scrape_failed{job="unrelated", instance="c", sql_job="shop", query="orders"}
+        values: 1x25
+      - series: up{job="dropped", instance="d"}
+        values: 1x25
+      - series: pgqueue_diagnose_findings{job="dropped", instance="d"}
+        values: 1x4 stale
+    promql_expr_test:
+      - expr: ALERTS{alertname="PgqueueUnwatched"}
+        eval_time: 4m
+      - expr: count by (job) (ALERTS{alertname="PgqueueUnwatched", alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{job="own"}', value: 1}
+          - {labels: '{job="stale"}', value: 1}
+          - {labels: '{job="dropped"}', value: 1}

@@ -18,6 +18,7 @@ metrics:
   - {metric_name: pgqueue_paused, type: gauge, help: '1 while the queue is paused', key_labels: [namespace, queue], values: [paused], query_ref: metrics}
   - {metric_name: pgqueue_workers, type: gauge, help: 'Worker sessions of the namespace', key_labels: [namespace, queue], values: [workers], query_ref: metrics}
   - {metric_name: pgqueue_expired_leases, type: gauge, help: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed', key_labels: [namespace, queue], values: [expired_leases], query_ref: metrics}
+  - {metric_name: pgqueue_startable_tasks, type: gauge, help: 'Tasks that workers could start now, up to 1000', key_labels: [namespace, queue], values: [tasks], query_ref: startable}
   - {metric_name: pgqueue_diagnose_findings, type: gauge, help: 'What pgqueue.diagnose found, by check and severity', key_labels: [check_name, severity], values: [findings], query_ref: diagnose}
   - {metric_name: pgqueue_stuck_handlers, type: gauge, help: 'Tasks still running after their timeout or cancellation', values: [handlers], query_ref: stuck}
   - {metric_name: pgqueue_tasks_successful_total, type: counter, help: 'Tasks that finished as SUCCESSFUL', key_labels: [namespace, queue, task_name], values: [successful_total], query_ref: counters}
@@ -29,10 +30,12 @@ metrics:
   - {metric_name: pgqueue_tasks_ran_seconds_total, type: counter, help: 'Run time of the last attempts', key_labels: [namespace, queue, task_name], values: [ran_seconds_total], query_ref: counters}
 queries:
   - query_name: counters
-    query: select * from pgqueue.counters
+    query: select * from pgqueue.list_counters()
   - query_name: metrics
     query: select * from pgqueue.metrics
   - query_name: diagnose
     query: select check_name, severity::text, count(*) as findings from pgqueue.diagnose() group by 1, 2
   - query_name: stuck
     query: select count(*) as handlers from pgqueue.list_stuck_handlers()
+  - query_name: startable
+    query: select n as namespace, q as queue, pgqueue.count_startable(array[q], namespace => n) as tasks from pgqueue.list_namespaces() n, pgqueue.list_queues(n) q

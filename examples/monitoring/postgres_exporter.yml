@@ -23,7 +23,7 @@ pgqueue:
     - expired_leases: {usage: GAUGE, description: 'Worker sessions of the namespace whose lease expired and whose tasks have not been reclaimed'}
 
 pgqueue_tasks:
-  query: select * from pgqueue.counters
+  query: select * from pgqueue.list_counters()
   master: true
   cache_seconds: 55
   metrics:
@@ -53,3 +53,11 @@ pgqueue_stuck:
   cache_seconds: 55
   metrics:
     - handlers: {usage: GAUGE, description: 'Tasks still running after their timeout or cancellation'}
+
+pgqueue_startable:
+  query: select n as namespace, q as queue, pgqueue.count_startable(array[q], namespace => n) as tasks from pgqueue.list_namespaces() n, pgqueue.list_queues(n) q
+  master: true
+  metrics:
+    - namespace: {usage: LABEL}
+    - queue: {usage: LABEL}
+    - tasks: {usage: GAUGE, description: 'Tasks that workers could start now, up to 1000'}

@@ -1,13 +1,19 @@
-# What Prometheus needs to know: one of the exporters, and the alert rules.
+# Keep one of the three jobs. honor_labels keeps the label namespace from being replaced by a target's, as in Kubernetes.
 global:
   scrape_interval: 1m
 rule_files:
   - alerts.yml
 scrape_configs:
+  - job_name: pgqueue # pgqueue maintain, or pgqueueprom.Handler
+    honor_labels: true
+    static_configs:
+      - targets: [localhost:7433]
   - job_name: postgres_exporter
+    honor_labels: true
     static_configs:
       - targets: [localhost:9187] # 9399 is the port of burningalchemist/sql_exporter, which needs no more either
   - job_name: sql_exporter # of justwatchcom
+    honor_labels: true
     static_configs:
       - targets: [localhost:9237]
     metric_relabel_configs:

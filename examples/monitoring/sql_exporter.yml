@@ -31,7 +31,7 @@ jobs:
         help: Monotonic counters of finished tasks
         labels: [namespace, queue, task_name]
         values: [successful_total, failed_total, lost_total, discarded_total, timed_total, waited_seconds_total, ran_seconds_total]
-        query: select * from pgqueue.counters
+        query: select * from pgqueue.list_counters()
         allow_zero_rows: true
       - name: pgqueue_diagnose
         help: What pgqueue.diagnose found, by check and severity
@@ -42,3 +42,9 @@ jobs:
         help: Tasks still running after their timeout or cancellation
         values: [handlers]
         query: select count(*) as handlers from pgqueue.list_stuck_handlers()
+      - name: pgqueue_startable
+        help: Tasks that workers could start now, up to 1000
+        labels: [namespace, queue]
+        values: [tasks]
+        query: select n as namespace, q as queue, pgqueue.count_startable(array[q], namespace => n) as tasks from pgqueue.list_namespaces() n, pgqueue.list_queues(n) q
+        allow_zero_rows: true

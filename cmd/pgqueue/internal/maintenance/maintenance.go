@@ -1,0 +1,215 @@
+// Package maintenance runs a maintainer for one namespace or for all, as namespaces come and go.
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	// listInterval is how soon a new namespace gets its maintainer.
+	listInterval = 5 * time.Second
+	callTimeout  = 30 * time.Second
+	// defaultNamespace is maintained even while it is empty, so that an empty database tests the role's privileges too.
+	defaultNamespace = "default"
+)
+
+// Config configures a [Service].
+type Config struct {
+	Namespace string // empty for all
+	NoPruning bool
+	Logger    *slog.Logger
+}
+
+// Service is the maintenance of a database.
+type Service struct {
+	pool   *pgxpool.Pool
+	config Config
+	jobs   sync.WaitGroup
+
+	mu         sync.Mutex
+	first      *pgqueue.Maintainer // of the configured or the default namespace
+	others     map[string]*running
+	listFailed bool
+}
+
+type running struct {
+	*pgqueue.Maintainer
+
+	ctx  context.Context // ends when it is stopped or cannot start
+	stop context.CancelFunc
+}
+
+// New creates a service. Start it with Run.
+func New(pool *pgxpool.Pool, config Config) *Service {
+	return &Service{pool: pool, config: config, others: make(map[string]*running)}
+}
+
+// Run does maintenance until ctx ends. It returns an error only if it cannot start.
+func (s *Service) Run(ctx context.Context) error {
+	defer s.jobs.Wait()
+	active, stop := context.WithCancel(ctx)
+	defer stop()
+	first, err := s.maintainer(active, cmp.Or(s.config.Namespace, defaultNamespace))
+	if err == nil && s.config.Namespace == "" {
+		if err = s.update(active); err == nil {
+			s.jobs.Go(func() { s.follow(active) })
+		}
+	}
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.first = first
+	s.mu.Unlock()
+	return first.Run(active)
+}
+
+func (s *Service) maintainer(ctx context.Context, namespace string) (*pgqueue.Maintainer, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	client, err := pgqueue.NewClient(ctx, s.pool, pgqueue.Config{Namespace: namespace, Logger: s.config.Logger})
+	if err != nil {
+		return nil, err
+	}
+	return pgqueue.NewMaintainer(client, pgqueue.MaintainerConfig{NoPruning: s.config.NoPruning}), nil
+}
+
+// follow calls update until ctx ends, and logs the first of a series of failures.
+func (s *Service) follow(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(listInterval):
+		}
+		err := s.update(ctx)
+		s.mu.Lock()
+		repeated := s.listFailed
+		s.listFailed = err != nil
+		s.mu.Unlock()
+		if err != nil && !repeated && ctx.Err() == nil {
+			s.config.Logger.Warn("cannot check for new namespaces, retrying", "error", err)
+		}
+	}
+}
+
+// update starts a maintainer for each namespace that has none, and stops those of namespaces that are gone.
+func (s *Service) update(ctx context.Context) error {
+	namespaces, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	for namespace, r := range s.others {
+		if _, listed := slices.BinarySearch(namespaces, namespace); !listed {
+			r.stop()
+			delete(s.others, namespace)
+		}
+	}
+	missing := slices.DeleteFunc(namespaces, func(namespace string) bool {
+		r := s.others[namespace]
+		return namespace == defaultNamespace || r != nil && r.ctx.Err() == nil
+	})
+	s.mu.Unlock()
+	for _, namespace := range missing {
+		if err := s.start(ctx, namespace); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// list returns the namespaces in sorted order.
+func (s *Service) list(ctx context.Context) (namespaces []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	db, err := conn.Open(ctx, s.pool)
+	if err != nil {
+		return nil, err
+	}
+	err = db.Do(ctx, conn.Statement, func(db gen.DB) (err error) {
+		namespaces, err = gen.ListNamespaces(ctx, db)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the namespaces: %w", err)
+	}
+	slices.Sort(namespaces)
+	return namespaces, nil
+}
+
+func (s *Service) start(ctx context.Context, namespace string) error {
+	m, err := s.maintainer(ctx, namespace)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	s.jobs.Go(func() {
+		defer stop()
+		if err := m.Run(ctx); err != nil {
+			s.config.Logger.Warn("cannot start maintenance, retrying", "namespace", namespace, "error", err)
+		}
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.others[namespace] = &running{m, ctx, stop}
+	return nil
+}
+
+// check returns the first problem, or nil. Its text is safe to publish.
+func (s *Service) check() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.first == nil {
+		return errors.New("maintenance is not running")
+	} else if err := s.first.Check(); err != nil {
+		return err
+	} else if s.listFailed {
+		return errors.New("cannot check for new namespaces")
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(s.others)) {
+		if err := s.others[namespace].Check(); err != nil {
+			return fmt.Errorf("namespace %s: %w", namespace, err)
+		}
+	}
+	return nil
+}
+
+// HealthHandler serves the fields healthy and problem as JSON, like a worker's handler, with status 200 or 503.
+func (s *Service) HealthHandler() http.Handler {
+	return http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
+		var health struct {
+			Healthy bool   `json:"healthy"`
+			Problem string `json:"problem,omitempty"`
+		}
+		response.Header().Set("Content-Type", "application/json")
+		response.Header().Set("Cache-Control", "no-store")
+		if err := s.check(); err != nil {
+			health.Problem = err.Error()
+			response.WriteHeader(http.StatusServiceUnavailable)
+		} else {
+			health.Healthy = true
+		}
+		if err := json.NewEncoder(response).Encode(health); err != nil {
+			s.config.Logger.Debug("write health response", "error", err)
+		}
+	})
+}

@@ -1,0 +1,199 @@
+package integration_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// maintenance is a running pgqueue maintain.
+type maintenance struct {
+	*process
+
+	url string
+}
+
+func (s site) maintain(t *testing.T, args ...string) maintenance {
+	t.Helper()
+	p := s.start(t, "", append([]string{"maintain", "--address", "127.0.0.1:0"}, args...)...)
+	p.stderr.await(t, "maintenance started", 1)
+	return maintenance{p, "http://" + regexp.MustCompile(`address=(\S+)`).FindStringSubmatch(p.stderr.String())[1]}
+}
+
+func (m maintenance) stop(t *testing.T) {
+	t.Helper()
+	m.signal(t, syscall.SIGTERM)
+	if code := m.wait(t); code != 0 {
+		t.Errorf("exit code %d after SIGTERM:\n%s", code, &m.stderr)
+	}
+}
+
+func (m maintenance) awaitHealth(t *testing.T, status int, text string) {
+	t.Helper()
+	var code int
+	var body string
+	eventually(t, func() bool {
+		code, body = fetch(t, m.url+"/healthz", "")
+		return code == status && strings.Contains(body, text)
+	}, func() string { return fmt.Sprintf("health is %d %s, want %d with %q", code, body, status, text) })
+}
+
+// scrape returns the samples by name and labels.
+func (m maintenance) scrape(t *testing.T) map[string]float64 {
+	t.Helper()
+	code, body := fetch(t, m.url+"/metrics", "")
+	if code != http.StatusOK {
+		t.Fatalf("status %d: %s", code, body)
+	}
+	samples := make(map[string]float64)
+	for _, match := range regexp.MustCompile(`(?m)^(\w.*) (\S+)$`).FindAllStringSubmatch(body, -1) {
+		var err error
+		if samples[match[1]], err = strconv.ParseFloat(match[2], 64); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return samples
+}
+
+// roleSite runs commands as a new role with these grants for all namespaces.
+func (e *env) roleSite(t *testing.T, kinds ...gen.RoleKind) (site, string) {
+	t.Helper()
+	role := e.role(t, "maintain")
+	for _, kind := range kinds {
+		e.grant(t, kind, role)
+	}
+	return onURL(cliBinary(t), e.db.URL("user", role, "password", rolePassword)), role
+}
+
+func TestMaintain_Jobs(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	s, role := e.roleSite(t, gen.RoleKindWorker, gen.RoleKindReader)
+	exec(t, e.pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.ns)
+	exec(t, e.pool, "select pgqueue.claim($1, namespace => $2::text)", e.lease(t, time.Hour), e.ns)
+	e.expireLeases(t)
+	m := s.maintain(t)
+	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
+
+	// This namespace appears after the start.
+	exec(t, e.pool, `select pgqueue.declare_schedule('tick', '{"task_name": "tick", "active_key": "k"}', every => '1 second', namespace => 'later')`)
+	exec(t, e.pool, "select pgqueue.set_retention(failed_retention => '0')")
+	exec(t, e.pool, "select pgqueue.enqueue('expired and pruned', expires_at => '2000-01-01Z')")
+	var tasks string
+	eventually(t, func() bool {
+		tasks = value[string](t, e.pool, "select string_agg(name || ' ' || status, ', ' order by name) from pgqueue.task_view")
+		return tasks == "crashed READY, tick READY"
+	}, func() string { return "the tasks are " + tasks })
+	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where worker is not null and namespace <> $1::text", e.ns); n != 0 {
+		t.Errorf("it opened %d leases", n)
+	}
+
+	exec(t, e.pool, "revoke execute on function pgqueue.run_schedules from "+quoted(role))
+	m.awaitHealth(t, http.StatusServiceUnavailable, "schedules (SQLSTATE 42501)")
+	exec(t, e.pool, "select pgqueue.renew_grants()")
+	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
+	m.stop(t)
+}
+
+func TestMaintain_CannotStart(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	reader, _ := e.roleSite(t, gen.RoleKindReader)
+	reader.fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
+	worker, _ := e.roleSite(t, gen.RoleKindWorker)
+	worker.fails(t, 1, "", "permission denied for function list_namespaces", "maintain", "--address", "127.0.0.1:0")
+	worker.fails(t, 2, "", "--metrics-timeout must be positive", "maintain", "--address", "127.0.0.1:0", "--metrics-timeout", "0s")
+	worker.fails(t, 2, "", "it must be HOST:PORT", "maintain", "--address", "7433")
+	onURL(cliBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").fails(t, 2, "", "no database: set DATABASE_URL", "stats")
+
+	m := worker.maintain(t, "--namespace", "one")
+	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
+	worker.fails(t, 1, "", "cannot listen on", "maintain", "--address", strings.TrimPrefix(m.url, "http://"))
+	m.stop(t)
+}
+
+func TestQ5_Metrics(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := newEnv(t)
+	s, role := e.roleSite(t, gen.RoleKindWorker, gen.RoleKindReader)
+	if os.Getenv(pgtest.CitusURLEnv) != "" { // views need it there
+		exec(t, e.pool, "grant pg_read_all_data to "+quoted(role))
+	}
+	// Each state has a different number of tasks, so that a metric cannot read the wrong column.
+	exec(t, e.pool, `do $$
+		declare
+			lease uuid := pgqueue.open_lease('w', '1 hour');
+		begin
+			perform pgqueue.enqueue('t', max_attempts => 1) from generate_series(1, 20);
+			perform pgqueue.complete(id, lease_number) from pgqueue.claim(lease, max_tasks => 2);
+			perform pgqueue.fail(id, lease_number, 'no') from pgqueue.claim(lease, max_tasks => 3);
+			perform pgqueue.discard((pgqueue.enqueue('t')).task_id) from generate_series(1, 4);
+			perform pgqueue.claim(lease, max_tasks => 5);
+			perform pgqueue.enqueue('pending "type"', delay => '1 day') from generate_series(1, 6);
+			perform pgqueue.declare_task('declared', queue => 'mail', namespace => 'empty');
+		end $$`)
+	m := s.maintain(t, "--namespace", "other")
+	const (
+		queue     = `{namespace="default",queue="default"}`
+		ofType    = `{namespace="default",queue="default",task_name="t"}`
+		failed    = "pgqueue_tasks_failed_total" + ofType
+		startable = "pgqueue_startable_tasks" + queue
+	)
+	want := func(samples map[string]float64, name string, value float64) {
+		t.Helper()
+		if got, found := samples[name]; !found || got != value {
+			t.Errorf("%s is %v (found: %t), want %v", name, got, found, value)
+		}
+	}
+	samples := m.scrape(t)
+	if samples["pgqueue_up"] != 1 {
+		m.stop(t)
+		t.Fatalf("the scrape failed:\n%s", &m.stderr)
+	}
+	for name, value := range map[string]float64{
+		"pgqueue_up": 1, "pgqueue_ready_tasks" + queue: 10, startable: 10, "pgqueue_stuck_handlers": 0,
+		"pgqueue_successful_tasks" + queue: 2, "pgqueue_failed_tasks" + queue: 3, "pgqueue_discarded_tasks" + queue: 4,
+		"pgqueue_running_tasks" + queue: 5, "pgqueue_scheduled_tasks" + queue: 6, "pgqueue_workers" + queue: 1, "pgqueue_lost_tasks" + queue: 0,
+		"pgqueue_tasks_successful_total" + ofType: 2, failed: 3, "pgqueue_tasks_discarded_total" + ofType: 4,
+		"pgqueue_tasks_timed_total" + ofType: 5, "pgqueue_tasks_lost_total" + ofType: 0,
+
+		`pgqueue_tasks_failed_total{namespace="default",queue="default",task_name="pending \"type\""}`: 0,
+		`pgqueue_tasks_failed_total{namespace="empty",queue="mail",task_name="declared"}`:              0,
+		`pgqueue_diagnose_findings{check_name="schedules",severity="OK"}`:                              1,
+	} {
+		want(samples, name, value)
+	}
+
+	exec(t, e.pool, "revoke execute on function pgqueue.list_counters from "+quoted(role))
+	samples = m.scrape(t)
+	want(samples, "pgqueue_up", 0)
+	want(samples, startable, 10)
+	if stale, found := samples[failed]; found {
+		t.Errorf("%s is still %v", failed, stale)
+	}
+	m.stderr.await(t, "permission denied for function list_counters", 1)
+	exec(t, e.pool, "select pgqueue.renew_grants()")
+	want(m.scrape(t), "pgqueue_up", 1)
+	m.stop(t)
+
+	m = s.maintain(t, "--namespace", "other", "--metrics-timeout", "100ms")
+	locker := e.session(t, readCommitted)
+	exec(t, locker, "begin")
+	exec(t, locker, "lock table pgqueue.task_count")
+	want(m.scrape(t), "pgqueue_up", 0)
+	exec(t, locker, "rollback")
+	m.stop(t)
+}

@@ -1,0 +1,117 @@
+package pgqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// MaintainerConfig configures a [Maintainer].
+type MaintainerConfig struct {
+	// NoPruning disables pruning, as in WorkerConfig.
+	NoPruning bool
+	// Logger defaults to the client's.
+	Logger *slog.Logger
+}
+
+// Maintainer runs a [Worker]'s maintenance jobs for the client's namespace, and no tasks. It reclaims tasks from expired leases, runs
+// schedules, wakes waiting tasks, discards expired ones, archives and prunes. Use it if the workers are written in another language or
+// scale to zero. Any number of maintainers and workers can run concurrently.
+//
+// It opens no lease, so it does not count as a worker. Its role needs grant_worker.
+type Maintainer struct {
+	worker *Worker // only its maintenance jobs run
+
+	mu sync.Mutex
+	// failing has the jobs whose last run failed. It is nil unless Run has started the jobs.
+	failing map[string]error
+}
+
+// NewMaintainer creates a maintainer. Start it with [Maintainer.Run].
+func NewMaintainer(client *Client, config MaintainerConfig) *Maintainer {
+	w := NewWorker(client, WorkerConfig{NoPruning: config.NoPruning, Logger: config.Logger})
+	w.log = w.config.Logger.With("namespace", client.namespace)
+	return &Maintainer{worker: w}
+}
+
+// Run does maintenance until ctx is cancelled, and then returns nil. It returns an error only if it cannot start. Later failures are logged
+// and retried.
+func (m *Maintainer) Run(ctx context.Context) error {
+	w := m.worker
+	if w.running.Swap(true) {
+		return errors.New("pgqueue: the maintainer is already running")
+	}
+	defer w.running.Store(false)
+	db, release, err := w.client.db.ForWorker(ctx)
+	if err == nil {
+		defer release()
+		w.db, w.trouble = db, newTrouble(w)
+		first, cancel := context.WithTimeout(ctx, choreTimeout)
+		_, err = w.reap(first) // reports a missing privilege immediately
+		cancel()
+	}
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return advise(err, w.client.db.Role, "grant_worker")
+	}
+
+	m.setFailing(make(map[string]error))
+	defer m.setFailing(nil)
+	w.log.Info("maintenance started", "version", version())
+	var jobs sync.WaitGroup
+	jobs.Go(func() { w.trouble.watch(ctx) })
+	for _, c := range w.chores() {
+		jobs.Go(func() { w.repeat(ctx, m.recorded(c)) })
+	}
+	jobs.Wait()
+	return nil
+}
+
+func (m *Maintainer) setFailing(failing map[string]error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failing = failing
+}
+
+// recorded wraps a job so that Check sees its results.
+func (m *Maintainer) recorded(c chore) chore {
+	do := c.do
+	c.do = func(ctx context.Context) (time.Duration, error) {
+		pause, err := do(ctx)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if err != nil {
+			m.failing[c.name] = err
+		} else {
+			delete(m.failing, c.name)
+		}
+		return pause, err
+	}
+	return c
+}
+
+// Check returns nil if the maintainer is running and no job's last run has failed or timed out. It does not call the database. The error
+// names only jobs and SQLSTATEs, so it is safe to show on a public health endpoint.
+func (m *Maintainer) Check() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.failing == nil {
+		return errors.New("maintenance is not running")
+	} else if len(m.failing) == 0 {
+		return nil
+	}
+	jobs := slices.Sorted(maps.Keys(m.failing))
+	for i, name := range jobs {
+		if server := serverError(m.failing[name]); server != nil {
+			jobs[i] += " (SQLSTATE " + server.Code + ")"
+		}
+	}
+	return fmt.Errorf("maintenance jobs are failing: %s", strings.Join(jobs, ", "))
+}
