@@ -23,6 +23,13 @@ archives:
     format_overrides:
       - goos: windows
         formats: [zip]
+    files:
+      - LICENSE
+      - README.md
+      - CHANGELOG.md
+      # It makes the archives for Linux build contexts for the container image.
+      - src: cmd/pgqueue/Dockerfile
+        strip_parent: true
   - id: sql
     meta: true
     name_template: "{{ .ProjectName }}_{{ .Version }}_sql"

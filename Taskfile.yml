@@ -35,8 +35,12 @@ tasks:
     cmd: bash .ci/pooler {{.CLI_ARGS}}
 
   test:containers:
-    desc: Run the isolation tests in a container, on a Docker daemon of their own; on Debian, as root (task test:containers -- ./integration/...)
+    desc: Run the isolation tests in a container and test examples/deploy, on a Docker daemon of their own; on Debian, as root (task test:containers -- ./integration/...)
     cmd: bash .ci/containers {{.CLI_ARGS}}
+
+  test:manifests:
+    desc: Validate the Kubernetes manifests with a temporary API server; needs micromamba
+    cmd: bash .ci/manifests
 
   test:citus:
     desc: Run the tests on Citus clusters started from the binaries in PGQUEUE_TEST_CITUS_BIN (task test:citus -- -run N2)

@@ -32,14 +32,37 @@ skip() {
 	exit $skip_status
 }
 
-# conda_tool NAME VERSION: unless the program is installed, adds conda-forge's
+# conda_tool NAME VERSION [PROGRAM]: unless the program is installed, adds conda-forge's
 # build to PATH. For tools that take too long to compile.
 conda_tool() {
 	local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/pgqueue-tools/$1-$2
 	PATH=$PATH:$prefix/bin
-	have "$1" && return
+	have "${3:-$1}" && return
 	have micromamba || die "install $1 $2, or micromamba"
 	micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$1=$2"
+}
+
+# await COMMAND...: repeats a command until it succeeds.
+await() {
+	local deadline=$((SECONDS + 180))
+	until "$@" >/dev/null 2>&1; do
+		[ $SECONDS -lt $deadline ] || die "timed out: $*"
+		sleep 0.5
+	done
+}
+
+# The programs that .ci/deploy needs.
+deploy_tools() {
+	conda_tool goreleaser 2.11
+	conda_tool docker-compose 2
+	conda_tool kubernetes-client 1.34 kubectl
+}
+
+# build_snapshot DIR: builds a release into DIR, only for this platform, and without -trimpath, which would recompile every dependency.
+build_snapshot() {
+	sed -e "s/targets: .*/targets: [$(go env GOOS)_$(go env GOARCH)]/" -e '/-trimpath/d' "$root/.goreleaser.yaml" >"$1.yaml" &&
+		"$ci/build-release" --snapshot --config "$1.yaml" &&
+		mv "$root/dist" "$1"
 }
 
 # Run a command as an unprivileged user with a clean set of groups.

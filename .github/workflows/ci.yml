@@ -64,6 +64,12 @@ jobs:
           go-version: "1.26"
           check-latest: true
       - run: .ci/containers --official ./integration/...
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/deploy postgres:17
+      - run: .ci/manifests
 
   # Inside the image, because the tests start, crash and add nodes themselves.
   citus:

@@ -1,0 +1,31 @@
+# Installs or upgrades the schema. Run it with kubectl create, and wait for it before you roll out anything else.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  generateName: pgqueue-migrate-
+spec:
+  # An interrupted migration is safe to repeat. It waits for open transactions that block it, so it needs a deadline.
+  backoffLimit: 4
+  activeDeadlineSeconds: 3600
+  ttlSecondsAfterFinished: 86400
+  template:
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: migrate
+          image: pgqueue # replace it with the image that you pushed
+          args: [migrate]
+          env:
+            - name: DATABASE_URL
+              valueFrom:
+                secretKeyRef: {name: pgqueue, key: owner}
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
