@@ -158,6 +158,15 @@ func TestQ4_Startable(t *testing.T) {
 				t.Errorf("list_queues returns %s", got)
 			}
 		},
+		"queues without claimable tasks": func(t *testing.T, q tenants) {
+			q.perform(t, "close_scope('closed', delay => '1 hour'")
+			q.load(t, "-", 1, `"queue": "blocked"`, `"resource_keys": ["closed"]`)
+			q.load(t, "-", 1, `"queue": "running"`)
+			q.take(t, 10)
+			if got := value[string](t, q.pool, "select string_agg(q, ' ') from pgqueue.list_queues($1::text) q", q.ns); got != "blocked running" {
+				t.Errorf("list_queues returns %s", got)
+			}
+		},
 		"bad arguments": func(t *testing.T, q tenants) {
 			for _, arguments := range []string{"max_tasks => 0", "max_tasks => 100001", "'{}'", "'{null}'", `'{""}'`, "'{{a},{b}}'"} {
 				_, err := q.pool.Exec(t.Context(), "select pgqueue.count_startable("+arguments+")")

@@ -106,6 +106,8 @@ func (m *Maintainer) Check() error {
 		return errors.New("maintenance is not running")
 	} else if len(m.failing) == 0 {
 		return nil
+	} else if m.worker.trouble.outage.Load() {
+		return errors.New("the database is unavailable")
 	}
 	jobs := slices.Sorted(maps.Keys(m.failing))
 	for i, name := range jobs {

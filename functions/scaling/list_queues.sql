@@ -18,6 +18,20 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_known text[] := pgqueue._due_schedule_queues(v_namespace, v_now);
 begin
+	-- A new queue may have only running or blocked tasks. Beside an old snapshot, these samples could read any number of dead entries.
+	if not pgqueue._cleanup_deferred(v_namespace) then
+		v_known := v_known || array(
+			(select t.queue from pgqueue.task_live t where t.namespace = v_namespace order by t.id desc limit 1000)
+			union
+			(select t.queue
+			from pgqueue.lease l
+			cross join lateral (
+				select o.queue from pgqueue.task_live o where o.namespace = v_namespace and o.lease_id between l.id and l.id
+				order by o.lease_id limit 1000
+			) t
+			where l.namespace = v_namespace and l.closed_at is null
+			limit 10000));
+	end if;
 	v_known := array(
 		select unnest(v_known || text '') collate "C"
 		union

@@ -70,7 +70,7 @@ var scans = map[string]scan{
 	"queue_stats":             {8, "counts the tasks that are not archived"},
 	"queue_activity":          {8, "counts the tasks that are not archived"},
 	"count_startable":         {12, "samples 4,000 due tasks, 1,000 resource keys and 11,000 leased tasks"},
-	"list_queues":             {3, "reads the declared types, the open leases and the counts of each type"},
+	"list_queues":             {12, "reads the declared types, the open leases and the counts, and samples tasks"},
 	"list_counters":           {12, "searches the pending tasks for their types"},
 	"count_waiting":           {8, "counts the pending tasks"},
 	"list_fairness_keys":      {8, "counts the pending tasks"},
