@@ -1,20 +1,25 @@
 package integration_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	osexec "os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// TestExampleConformance checks the worker duties of docs/clients.md. conformance/main.go specifies the handlers.
+// TestExampleConformance checks the worker duties of docs/clients.md and the features of docs/packages.md. Package conformance specifies
+// the handlers.
 func TestExampleConformance(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -45,13 +50,15 @@ func TestExampleConformance(t *testing.T) {
 		{"shutdown deadline", (*candidate).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
 		{"stuck", (*candidate).stuck, []string{"GRACE_SECONDS=0.1"}},
 		{"maintenance", (*candidate).maintenance, nil},
+		{"steps", (*candidate).steps, nil},
+		{"careless handlers", (*candidate).carelessHandlers, []string{"SHUTDOWN_SECONDS=1"}},
+		{"health", (*candidate).health, []string{shortLease, "POLL_SECONDS=1"}},
 	}
-	for language, command := range map[string]string{
-		"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
-	} {
+	for language, command := range candidates {
 		for _, scenario := range scenarios {
-			if language == "go" && scenario.name == "stuck" {
-				continue // the Go worker does not exit over a stuck handler
+			// The Go worker does not exit over a stuck handler, and Go has no exceptions to catch.
+			if language == "go" && (scenario.name == "stuck" || scenario.name == "careless handlers") {
+				continue
 			}
 			t.Run(language+"/"+scenario.name, func(t *testing.T) {
 				t.Parallel()
@@ -59,6 +66,14 @@ func TestExampleConformance(t *testing.T) {
 			})
 		}
 	}
+	t.Run("relay", func(t *testing.T) {
+		t.Parallel()
+		newCandidate(t, programs, candidates["go"], nil).relay(t)
+	})
+}
+
+var candidates = map[string]string{
+	"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
 }
 
 // candidate is a worker under test. It has only a worker's privileges, on a database that defaults to SERIALIZABLE.
@@ -75,7 +90,7 @@ func newCandidate(t *testing.T, programs, command string, settings []string) *ca
 	c := &candidate{shop: newShop(t, programs, pgtest.WithIsolation(serializable)), command: command, gates: t.TempDir()}
 	c.role = (&env{pool: c.pool}).role(t, "worker")
 	exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
-	exec(t, c.pool, "grant insert on public.shop_invoice to "+quoted(c.role))
+	exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+quoted(c.role))
 	server := &c.pool.Config().ConnConfig.Config
 	c.proxy = newFaultProxy(t, server)
 	address := url.URL{Scheme: "postgres", User: url.UserPassword(c.role, rolePassword), Host: c.proxy.address, Path: server.Database}
@@ -89,13 +104,14 @@ func newCandidate(t *testing.T, programs, command string, settings []string) *ca
 // launch starts the worker and waits until it is idle.
 func (c *candidate) launch(t *testing.T) {
 	t.Helper()
-	c.p = c.example(t, c.command)
+	p := c.example(t, c.command)
+	c.p = p
 	t.Cleanup(func() {
-		if c.p.cmd.ProcessState == nil {
-			c.p.wait(t) // killed by the end of the test's context
+		if p.cmd.ProcessState == nil {
+			p.wait(t) // killed by the end of the test's context
 		}
 		if t.Failed() {
-			t.Logf("worker output:\n%s%s", &c.p.stdout, &c.p.stderr)
+			t.Logf("worker output:\n%s%s", &p.stdout, &p.stderr)
 		}
 	})
 	c.await(t, c.p, "ask for notifications", "pgqueue.queue where waiting_until > now()")
@@ -146,7 +162,38 @@ func (c *candidate) outcomes(t *testing.T) {
 	}
 	c.add(t, "end", "snooze")
 	c.await(t, c.p, "snooze", "pgqueue.task where status = 'READY' and attempt = 0 and run_after > now() + interval '50 minutes'")
+	c.add(t, "end", "retry")
+	c.await(t, c.p, "delay a retry", "pgqueue.task where status = 'READY' and attempt = 1 and run_after > now() + interval '50 minutes'")
+	c.add(t, "count", "progress", "backoff => '1 ms'")
+	c.reaches(t, "progress", "SUCCESSFUL 2 2 again")
+	c.fields(t)
 	c.reaches(t, "unhandled", "READY 0")
+}
+
+func (c *candidate) fields(t *testing.T) {
+	t.Helper()
+	c.add(t, "fields", "all", "priority => 7", "max_attempts => 3", "timeout => '90.5 s'", `metadata => '{"trace": [1]}'`, "resource_keys => '{a,b}'",
+		"run_after => '2001-02-03 04:05:06.789+00'", "scheduled_at => '1969-07-20 20:17:40.5+00'")
+	c.reaches(t, "all", "SUCCESSFUL 1 %")
+	var missing []string
+	if c.command == candidates["go"] {
+		missing = []string{"timeout", "run_after", "claimed_at"} // it has a context with a deadline, and Waited
+	}
+	var got, want string
+	err := c.pool.QueryRow(t.Context(), `select (result || jsonb_build_object('fence', (result ->> 'fence')::bigint > 0))::text,
+			(jsonb_build_object('id', id, 'name', name, 'queue', queue, 'payload', payload, 'metadata', metadata, 'resource_keys', resource_keys,
+			'priority', 7, 'attempt', 1, 'max_attempts', 3, 'lease_number', lease_number, 'fence', true, 'timeout', 90.5,
+			'run_after', 981173106789, 'scheduled_at', -14182939500, 'created_at', floor(extract(epoch from created_at) * 1000),
+			'claimed_at', floor(extract(epoch from started_at) * 1000)) - coalesce($1::text[], '{}'))::text
+		from pgqueue.task where name = 'fields'`, missing).Scan(&got, &want)
+	if err != nil || got != want {
+		t.Errorf("the handler got\n%s, want\n%s, error %v", got, want, err)
+	}
+	unread := value[[]string](t, c.pool, `select array(select attname::text from pg_attribute
+		where attrelid = 'pgqueue.claimed_task'::regclass and not attisdropped and not $1::text::jsonb ? attname order by attnum)`, got)
+	if !slices.Equal(unread, missing) {
+		t.Errorf("the handler does not get the fields %v", unread)
+	}
 }
 
 func (c *candidate) namespace(t *testing.T) {
@@ -261,6 +308,7 @@ func (c *candidate) silentServer(t *testing.T) {
 	c.begin(t, "wait", "a")
 	c.proxy.silent.Store(true)
 	c.p.stdout.await(t, "ended a", 1)
+	c.reports(t, pgqueue.Health{Problem: "the worker has no valid lease", Running: true})
 	c.release(t, "a")
 	c.proxy.silent.Store(false)
 	c.reaches(t, "a", "SUCCESSFUL%")
@@ -272,6 +320,7 @@ func (c *candidate) shutdown(t *testing.T) {
 	c.begin(t, "wait", "b")
 	c.p.signal(t, syscall.SIGTERM)
 	c.p.stdout.await(t, "stopping", 1)
+	c.reports(t, pgqueue.Health{Healthy: true, Running: true, Draining: true, LeaseValid: true})
 	c.add(t, "echo", "late")
 	c.release(t, "a")
 	c.await(t, c.p, "send heartbeats during shutdown", "pgqueue.lease where renewed_at > (select max(finished_at) from pgqueue.task)")
@@ -299,12 +348,44 @@ func (c *candidate) stuck(t *testing.T) {
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b", "timeout => '1 s'")
 	c.p.stderr.await(t, "is stuck", 1)
+	c.reports(t, pgqueue.Health{Healthy: true, Running: true, Draining: true, LeaseValid: true, StuckHandlers: 1})
 	c.release(t, "a")
 	if code := c.p.wait(t); code != 1 {
 		t.Errorf("exit code %d, want 1", code)
 	}
 	c.reaches(t, "a", "SUCCESSFUL 1")
 	c.reaches(t, "b", "RUNNING 1") // until the lease expires
+}
+
+// reports waits until the health endpoint returns want, with any time of the last heartbeat.
+func (c *candidate) reports(t *testing.T, want pgqueue.Health) {
+	t.Helper()
+	c.p.stdout.await(t, "health ", 1)
+	_, printed, _ := strings.Cut(c.p.stdout.String(), "health ")
+	var status int
+	var body string
+	eventually(t, func() bool {
+		status, body = fetch(t, "http://"+strings.Fields(printed)[0]+"/healthz", "")
+		var got pgqueue.Health
+		if err := json.Unmarshal([]byte(body), &got); err != nil {
+			t.Fatalf("health is %q: %v", body, err)
+		}
+		want.LastHeartbeat = got.LastHeartbeat
+		return got == want && !got.LastHeartbeat.IsZero()
+	}, func() string { return fmt.Sprintf("health is %s, want %+v", body, want) })
+	if want.Healthy && status != http.StatusOK || !want.Healthy && status != http.StatusServiceUnavailable {
+		t.Errorf("status %d for %s", status, body)
+	}
+}
+
+func (c *candidate) health(t *testing.T) {
+	c.launch(t)
+	healthy := pgqueue.Health{Healthy: true, Running: true, LeaseValid: true}
+	c.reports(t, healthy)
+	exec(t, c.pool, "revoke execute on function pgqueue.claim from "+quoted(c.role))
+	c.reports(t, pgqueue.Health{Problem: "the worker cannot claim tasks (SQLSTATE 42501)", Running: true, LeaseValid: true})
+	exec(t, c.pool, "grant execute on function pgqueue.claim to "+quoted(c.role))
+	c.reports(t, healthy)
 }
 
 func (c *candidate) maintenance(t *testing.T) {

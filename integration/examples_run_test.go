@@ -42,6 +42,7 @@ func TestExamples(t *testing.T) {
 	if len(spoken) == len(languages) {
 		exampleGORM(t, produced)
 		exampleOrder(t, produced, "examples/python/order.py")
+		exampleOrder(t, produced, "node examples/node/order.js")
 	}
 	for i, l := range spoken {
 		t.Run(l.name, func(t *testing.T) {

@@ -1,7 +1,122 @@
-// The handlers of the conformance test, specified in integration/conformance/main.go.
+// The handlers of the conformance test, specified in integration/conformance.
 import { existsSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { configFromEnv, Discard, Snooze, Worker } from './worker/index.js';
+import { configFromEnv, Discard, RetryAfter, SignalTimeout, Snooze, Worker } from './worker/index.js';
+
+const HOUR = 3600;
+const ignore = () => {};
+const isOpen = ({ payload }) => existsSync(`${process.env.GATES}/${payload}`);
+
+async function wait(task) {
+  console.log('started', task.payload);
+  try {
+    while (!isOpen(task)) await sleep(20, undefined, { signal: task.signal });
+  } finally {
+    console.log('ended', task.payload);
+  }
+}
+
+const write = (task) => task.transaction(async (client) => {
+  await client.query('insert into shop_invoice values (1, 1)');
+  await task.complete(client);
+});
+
+const announce = (task, step, result) => task.steps.run(step, (key) => {
+  console.log(step, task.payload);
+  return result ?? key;
+});
+
+const reserve = (task, fail) => task.steps.transaction('reserve', async (client) => {
+  const { rowCount } = await client.query('insert into shop_reservation (order_id) values (1)');
+  if (fail) throw new Error('out of stock');
+  return rowCount;
+});
+
+async function order(task) {
+  await reserve(task);
+  await announce(task, 'charge');
+  try {
+    await task.steps.sleep('cool off', 30 * 24 * HOUR);
+  } catch {
+    await announce(task, 'refund').catch(ignore);
+    return 'refunded';
+  }
+  const paid = await task.steps.awaitSignal('paid', HOUR).catch((error) => (error instanceof SignalTimeout ? 'unpaid' : Promise.reject(error)));
+  const { signal, value } = await task.steps.awaitAnySignal('decision', HOUR, ['approved', 'rejected']);
+  return `${paid} ${signal} ${value}`;
+}
+
+class Declined extends Error {
+  constructor({ code }) {
+    super('declined');
+    this.code = code;
+  }
+}
+
+async function pay(task) {
+  const ship = () => task.steps.run('ship', () => Promise.reject(new Error('no courier')));
+  try {
+    await task.steps.run('card', () => {
+      console.log('card', task.payload);
+      if (!isOpen(task)) throw new Declined({ code: 51 });
+    }, { errors: [Declined] });
+    return 'card';
+  } catch (error) {
+    await announce(task, 'invoice');
+    await task.steps.sleep('due', HOUR);
+    if (task.payload === 'rethrow') throw error;
+    if (task.payload === 'own') throw 'not paid';
+    if (task.payload === 'later') await ship();
+    if (task.payload === 'quoted') await ship().catch(({ message }) => Promise.reject(new Error(`shipping: ${message}`)));
+    return error instanceof Declined ? error.code : 0;
+  }
+}
+
+async function misuse(task) {
+  if (task.payload === 'twice') {
+    await announce(task, 'first');
+    await announce(task, 'first');
+  } else if (task.payload === 'rollback') {
+    await reserve(task, true);
+  } else {
+    await announce(task, 'first', task.payload === 'nul' ? '\0' : 'x'.repeat(2 << 20)).catch(ignore);
+    await announce(task, 'second').catch(ignore);
+  }
+}
+
+const branches = (task) => Promise.all([
+  task.steps.awaitSignal('paid', HOUR),
+  (async () => {
+    await task.steps.run('pick', () => wait(task));
+    await announce(task, 'pack');
+    if (task.payload === 'failing') await task.steps.run('label', () => Promise.reject(new Error('no paper')));
+  })(),
+]).then(([paid]) => paid);
+
+const careless = {
+  replace: (task) => task.steps.awaitSignal('paid', HOUR).catch(() => Promise.reject(new Discard('no payment'))),
+  complete: (task) => task.steps.sleep('nap', HOUR).catch(() => write(task)),
+  async loop(task) {
+    for (;;) await task.steps.sleep('nap', HOUR).catch(ignore);
+  },
+  inside: (task) => task.steps.run('outer', () => task.steps.sleep('nap', HOUR).catch(ignore)),
+  locked: (task) => task.transaction(() => task.steps.sleep('nap', HOUR)).catch(ignore),
+  progress: (task) => task.transaction(async (client) => {
+    await task.setProgress('committed');
+    await task.complete(client, await task.getProgress());
+  }),
+  interrupted: (task) => task.steps.run('wait', () => wait(task)).catch(ignore),
+  'unawaited sleep': (task) => void task.steps.sleep('nap', HOUR),
+  'unawaited step': (task) => void task.steps.run('late', () => Promise.reject(new Error('too late'))),
+  async unlisted({ steps }) {
+    const error = await steps.run('card', () => Promise.reject(new Declined({ code: 51 }))).catch((thrown) => thrown);
+    const seen = `${error instanceof Declined} ${error.name} ${error.code}`;
+    const first = await steps.run('first', () => seen);
+    await steps.sleep('nap', HOUR);
+    return `${first}, ${seen}`;
+  },
+};
 
 const worker = new Worker(configFromEnv(['default']), {
   echo: ({ payload }) => payload,
@@ -9,28 +124,32 @@ const worker = new Worker(configFromEnv(['default']), {
     switch (payload) {
       case 'oversized': return 'x'.repeat(2 << 20);
       case 'snooze': throw new Snooze(3600);
+      case 'retry': throw new RetryAfter(HOUR, 'busy');
       case 'discard': throw new Discard('boom');
       case 'panic': throw 'boom';
       default: throw new Error("boom '\\\0");
     }
   },
-  async wait({ payload, signal }) {
-    console.log('started', payload);
-    try {
-      while (!existsSync(`${process.env.GATES}/${payload}`)) await sleep(20, undefined, { signal });
-    } finally {
-      console.log('ended', payload);
-    }
-  },
-  write: (task) => task.transaction(async (client) => {
-    await client.query('insert into shop_invoice values (1, 1)');
-    await task.complete(client);
+  wait, write, order, pay, misuse, branches,
+  careless: (task) => careless[task.payload](task),
+  fields: (task) => ({
+    id: task.id, name: task.name, queue: task.queue, payload: task.payload, metadata: task.metadata, resource_keys: task.resourceKeys,
+    priority: task.priority, attempt: task.attempt, max_attempts: task.maxAttempts, lease_number: task.leaseNumber,
+    fence: Number(task.fence), timeout: task.timeout, run_after: task.runAfter.getTime(), scheduled_at: task.scheduledAt.getTime(),
+    created_at: task.createdAt.getTime(), claimed_at: task.claimedAt.getTime(),
   }),
+  async count(task) {
+    const n = (await task.getProgress() ?? 0) + 1;
+    await task.setProgress(n);
+    if (n !== 2) throw new Error('again');
+    return n;
+  },
   async hang({ payload }) {
     console.log('started', payload);
     await sleep(3_600_000);
   },
 });
+const server = createServer(worker.healthHandler).listen(0, '127.0.0.1', () => console.log(`health 127.0.0.1:${server.address().port}`));
 process.on('SIGTERM', () => {
   worker.stop();
   console.log('stopping');

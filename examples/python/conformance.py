@@ -1,29 +1,42 @@
 #!/usr/bin/python3
-"""The handlers of the conformance test, specified in integration/conformance/main.go."""
+"""The handlers of the conformance test, specified in integration/conformance."""
 
 import os
 import signal
 import time
+from contextlib import suppress
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
-from worker import Config, Discard, Snooze, Task, Worker
+from worker import Config, Discard, RetryAfter, SignalTimeout, Snooze, Task, Worker
+
+HOUR = 3600
 
 
 def say(line: str) -> None:
     os.write(1, f"{line}\n".encode())
 
 
+def is_open(task: Task) -> bool:
+    return Path(os.environ["GATES"], task.payload).exists()
+
+
 def end(task: Task) -> str:
     if task.payload == "oversized":
         return "x" * (2 << 20)
-    errors = {"snooze": Snooze(3600), "discard": Discard("boom"), "panic": SystemExit("boom")}
+    errors = {
+        "snooze": Snooze(HOUR),
+        "retry": RetryAfter(HOUR, "busy"),
+        "discard": Discard("boom"),
+        "panic": SystemExit("boom"),
+    }
     raise errors.get(task.payload, ValueError("boom '\\\0"))
 
 
 def wait(task: Task) -> None:
     say(f"started {task.payload}")
     try:
-        while not Path(os.environ["GATES"], task.payload).exists():
+        while not is_open(task):
             task.sleep(0.02)
     finally:
         say(f"ended {task.payload}")
@@ -40,14 +53,147 @@ def hang(task: Task) -> None:
     time.sleep(3600)
 
 
+def fields(task: Task) -> object:
+    plain = "id name queue payload metadata resource_keys priority attempt max_attempts lease_number fence timeout"
+    result = {name: getattr(task, name) for name in plain.split()}
+    for name in "run_after", "scheduled_at", "created_at", "claimed_at":
+        result[name] = (getattr(task, name) - datetime.fromtimestamp(0, timezone.utc)) // timedelta(milliseconds=1)
+    return result
+
+
+def count(task: Task) -> int:
+    n = (task.get_progress() or 0) + 1
+    task.set_progress(n)
+    if n != 2:
+        raise ValueError("again")
+    return n
+
+
+def announce(task: Task, step: str, result: object = None) -> object:
+    def function(key: str) -> object:
+        say(f"{step} {task.payload}")
+        return result or key
+
+    return task.steps.run(step, function)
+
+
+def reserve(task: Task, fail: bool = False) -> None:
+    def function(cursor) -> int:
+        cursor.execute("insert into shop_reservation (order_id) values (1)")
+        if fail:
+            raise ValueError("out of stock")
+        return cursor.rowcount
+
+    task.steps.transaction("reserve", function)
+
+
+def order(task: Task) -> str:
+    reserve(task)
+    announce(task, "charge")
+    try:
+        task.steps.sleep("cool off", timedelta(days=30))
+    except BaseException:
+        with suppress(BaseException):
+            announce(task, "refund")
+        return "refunded"
+    try:
+        paid = task.steps.await_signal("paid", HOUR)
+    except SignalTimeout:
+        paid = "unpaid"
+    decision, by = task.steps.await_any_signal("decision", HOUR, ["approved", "rejected"])
+    return f"{paid} {decision} {by}"
+
+
+class Declined(Exception):
+    def __init__(self, *, code: int) -> None:
+        super().__init__("declined")
+        self.code = code
+
+
+def pay(task: Task) -> object:
+    def card(_: str) -> None:
+        say(f"card {task.payload}")
+        if not is_open(task):
+            raise Declined(code=51)
+
+    def ship(_: str) -> None:
+        raise ValueError("no courier")
+
+    try:
+        task.steps.run("card", card)
+        return "card"
+    except Exception as error:
+        code = error.code if isinstance(error, Declined) else 0
+        announce(task, "invoice")
+        task.steps.sleep("due", HOUR)
+        if task.payload == "rethrow":
+            raise
+        if task.payload == "later":
+            task.steps.run("ship", ship)
+    if task.payload == "own":
+        raise ValueError("not paid")
+    if task.payload == "quoted":
+        try:
+            task.steps.run("ship", ship)
+        except ValueError as error:
+            raise RuntimeError(f"shipping: {error}") from None
+    return code
+
+
+def misuse(task: Task) -> None:
+    if task.payload == "twice":
+        announce(task, "first")
+        announce(task, "first")
+    elif task.payload == "rollback":
+        reserve(task, fail=True)
+    else:
+        with suppress(BaseException):
+            announce(task, "first", "\0" if task.payload == "nul" else "x" * (2 << 20))
+        with suppress(BaseException):
+            announce(task, "second")
+
+
+def careless(task: Task) -> None:
+    match task.payload:
+        case "replace":
+            try:
+                task.steps.await_signal("paid", HOUR)
+            except BaseException as error:
+                raise Discard("no payment") from error
+        case "complete":
+            with suppress(BaseException):
+                task.steps.sleep("nap", HOUR)
+            write(task)
+        case "loop":
+            while True:
+                with suppress(Exception):
+                    task.steps.sleep("nap", HOUR)
+        case "inside":
+
+            def outer(_: str) -> None:
+                with suppress(BaseException):
+                    task.steps.sleep("nap", HOUR)
+
+            task.steps.run("outer", outer)
+        case "locked":
+            with suppress(Exception), task.transaction():
+                task.steps.sleep("nap", HOUR)
+        case "progress":
+            with task.transaction() as cursor:
+                task.set_progress("committed")
+                task.complete(cursor, task.get_progress())
+        case "interrupted":
+            with suppress(BaseException):
+                task.steps.run("wait", lambda _: wait(task))
+
+
 def stop(*_: object) -> None:
     worker.stop()
     say("stopping")
 
 
-worker = Worker(
-    Config.from_env(["default"]),
-    {"echo": lambda task: task.payload, "end": end, "wait": wait, "write": write, "hang": hang},
-)
+handlers = {f.__name__: f for f in (end, wait, write, hang, fields, count, order, pay, misuse, careless)}
+worker = Worker(Config.from_env(["default"]), {"echo": lambda task: task.payload, **handlers})
+say("health {}:{}".format(*worker.serve_health("127.0.0.1", 0).server_address))
 signal.signal(signal.SIGTERM, stop)
 worker.run()

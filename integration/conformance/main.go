@@ -1,18 +1,24 @@
 // Command conformance is the Go worker of TestExampleConformance. To be tested, a worker in another language serves queue "default",
-// reads the same environment variables, prints "stopping" on SIGTERM and has these handlers. Every payload is a JSON string.
+// reads the same environment variables, prints "health ADDRESS" for its health endpoint and "stopping" on SIGTERM, and has the handlers
+// below and those of steps.go. Every payload is a JSON string.
 //
 //   - echo returns its payload.
-//   - end ends as its payload says: oversized (result), snooze, discard, panic or error.
+//   - end ends as its payload says: oversized (result), snooze, retry (after an hour), discard, panic or error.
 //   - wait prints "started PAYLOAD", waits until it is stopped or the file $GATES/PAYLOAD exists, and prints "ended PAYLOAD".
 //   - write inserts an invoice and completes the task in one guarded transaction.
 //   - hang prints "started PAYLOAD" and ignores requests to stop.
+//   - fields returns the fields of its task under their SQL names, with times in Unix milliseconds.
+//   - count adds 1 to its progress, and fails unless that makes 2, which it returns.
 package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
+	"net"
+	"net/http"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -54,10 +60,17 @@ func run() error {
 		DrainTimeout: time.Duration(setting("SHUTDOWN_SECONDS")) * time.Second,
 	})
 	for name, handler := range map[string]func(context.Context, *task) error{
-		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang,
+		"echo": echo, "end": end, "wait": wait, "write": write(pool), "hang": hang, "fields": fields, "count": count,
+		"order": order, "pay": pay, "misuse": misuse, "branches": branches,
 	} {
 		pgqueue.Handle(worker, pgqueue.Define(name, pgqueue.TaskOptions[string]{}), handler)
 	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	go func() { log.Fatal(http.Serve(listener, worker.HealthHandler())) }()
+	fmt.Println("health", listener.Addr())
 	return worker.Run(ctx)
 }
 
@@ -77,6 +90,8 @@ func end(_ context.Context, t *task) error {
 		return t.SetResult(strings.Repeat("x", 2<<20))
 	case "snooze":
 		return pgqueue.Snooze(time.Hour)
+	case "retry":
+		return pgqueue.RetryAfter(time.Hour, errors.New("busy"))
 	case "discard":
 		return pgqueue.Discard(errors.New("boom"))
 	case "panic":
@@ -85,11 +100,16 @@ func end(_ context.Context, t *task) error {
 	return errors.New("boom '\\\x00")
 }
 
+func isOpen(t *task) bool {
+	_, err := os.Stat(filepath.Join(os.Getenv("GATES"), t.Args))
+	return err == nil
+}
+
 func wait(ctx context.Context, t *task) error {
 	fmt.Println("started", t.Args)
 	defer fmt.Println("ended", t.Args)
 	for ctx.Err() == nil {
-		if _, err := os.Stat(filepath.Join(os.Getenv("GATES"), t.Args)); err == nil {
+		if isOpen(t) {
 			return nil
 		}
 		time.Sleep(20 * time.Millisecond)
@@ -109,6 +129,30 @@ func write(pool *pgxpool.Pool) func(context.Context, *task) error {
 			return t.CompleteTx(ctx, tx)
 		})
 	}
+}
+
+func fields(_ context.Context, t *task) error {
+	return t.SetResult(map[string]any{
+		"id": t.ID, "name": t.Name, "queue": t.Queue, "payload": t.Payload, "metadata": t.Metadata, "resource_keys": t.ResourceKeys,
+		"priority": t.Priority, "attempt": t.Attempt, "max_attempts": t.MaxAttempts, "lease_number": t.LeaseNumber, "fence": t.Fence,
+		"created_at": t.CreatedAt.UnixMilli(), "scheduled_at": t.ScheduledAt.UnixMilli(),
+	})
+}
+
+func count(ctx context.Context, t *task) error {
+	var n int
+	if progress := t.Progress(); progress != nil {
+		if err := json.Unmarshal(progress, &n); err != nil {
+			return err
+		}
+	}
+	if err := t.SetProgress(ctx, n+1); err != nil {
+		return err
+	}
+	if n+1 != 2 {
+		return errors.New("again")
+	}
+	return t.SetResult(n + 1)
 }
 
 func hang(_ context.Context, t *task) error {

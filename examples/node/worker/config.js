@@ -1,15 +1,15 @@
-// Worker settings. Durations are in seconds.
+// Worker settings, which api.d.ts describes.
 const defaults = {
   namespace: 'default',
   concurrency: 10,
-  lease: 30, // without a heartbeat for this long, other workers reclaim the tasks
-  poll: 2, // between claims when no notification arrives
-  shutdown: 20, // for running tasks to finish after stop()
-  grace: 5, // for a handler to return after it was told to stop
+  lease: 30,
+  poll: 2,
+  shutdown: 20,
+  grace: 5,
   exitWhenEmpty: false,
 };
 
-/** @typedef {{url: string, queues: string[]} & Partial<typeof defaults>} Options */
+/** @typedef {import('./api.js').Options} Options */
 /** @typedef {Required<Options>} Config */
 
 /** @param {Options} options @returns {Config} */

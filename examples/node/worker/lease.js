@@ -4,10 +4,14 @@ import { interval, now } from './time.js';
 
 /** @import { Database } from './database.js' */
 /**
- * @typedef {{id: string, name: string, payload: any, metadata: any, attempt: number, lease_number: number,
- *   fence: string | null, timeout: number | null}} Claimed
+ * @typedef {{id: string, name: string, queue: string, payload: any, metadata: any, resource_keys: string[] | null, priority: number,
+ *   attempt: number, max_attempts: number, lease_number: number, fence: string | null, timeout: number | null,
+ *   run_after: number, scheduled_at: number | null, created_at: number, claimed_at: number}} Claimed
  */
-const COLUMNS = 'id, name, payload, metadata, attempt, lease_number, fence, extract(epoch from timeout)::float8 as timeout';
+const COLUMNS = [
+  'id, name, queue, payload, metadata, resource_keys, priority, attempt, max_attempts, lease_number, fence',
+  ...['timeout', 'run_after', 'scheduled_at', 'created_at', 'claimed_at'].map((name) => `extract(epoch from ${name})::float8 as ${name}`),
+].join(', ');
 const LATENCY = 0.02; // allowance for a call to reach the server
 
 export class Lease {

@@ -1,36 +1,31 @@
 // One attempt of a task: the handler's API, and recording the outcome.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { inspect } from 'node:util';
-import pg from 'pg';
-import { literal } from './database.js';
-import { interval, now, pause } from './time.js';
+import { asJson } from './arguments.js';
+import { literal, query } from './database.js';
+import { storable } from './error-copy.js';
+import { Discard, isBadValue, isTransient, LeaseLost, RetryAfter, Shutdown, Snooze, translate } from './errors.js';
+import { Steps } from './steps.js';
+import { fromEpoch, interval, now, pause } from './time.js';
 
+// Applications import the errors from this module too.
+export { Cancelled, Discard, LeaseLost, Shutdown, Snooze, Timeout } from './errors.js';
+
+/** @import pg from 'pg' */
 /** @import { Args, Database } from './database.js' */
 /** @import { Claimed, Lease } from './lease.js' */
 /** @typedef {(task: Task) => unknown} Handler */
 /** @typedef {[name: string, args: Args]} Outcome A SQL function and its arguments. */
 
-/** Throw it to end the task without retries. */
-export class Discard extends Error {}
-
-/** Throw it to run the task later without using an attempt. */
-export class Snooze extends Error {
-  /** @param {number} seconds */
-  constructor(seconds) {
-    super('snoozed');
-    this.delay = interval(seconds);
-  }
-}
-
-// The values of task.signal.reason.
-export class Timeout extends Error {}
-export class Cancelled extends Error {}
-export class LeaseLost extends Error {}
-export class Shutdown extends Error {}
+/** @type {AsyncLocalStorage<{task: Task, client?: pg.Client}>} the transaction that encloses the current code, while it is open */
+const enclosing = new AsyncLocalStorage();
 
 export class Task {
   #db;
   #key;
   #completed = false;
+  #calls = 0;
+  #callEnded = -Infinity;
   #controller = new AbortController();
   /** Aborted when the handler must stop. Pass it to everything that the handler awaits. */
   signal = this.#controller.signal;
@@ -43,12 +38,47 @@ export class Task {
     this.#key = { task_id: row.id, lease_number: row.lease_number };
     this.id = row.id;
     this.name = row.name;
+    this.namespace = db.config.namespace;
+    this.queue = row.queue;
     this.payload = row.payload;
     this.metadata = row.metadata;
+    this.resourceKeys = row.resource_keys ?? [];
+    this.priority = row.priority;
     this.attempt = row.attempt;
+    this.maxAttempts = row.max_attempts;
+    this.leaseNumber = row.lease_number;
     this.fence = row.fence;
+    this.timeout = row.timeout;
+    this.runAfter = fromEpoch(row.run_after);
+    this.scheduledAt = row.scheduled_at === null ? null : fromEpoch(row.scheduled_at);
+    this.createdAt = fromEpoch(row.created_at);
+    this.claimedAt = fromEpoch(row.claimed_at);
+    this.steps = new Steps({
+      id: this.id,
+      signal: this.signal,
+      call: (name, args, columns) => this.#call(name, args, columns),
+      transaction: (work) => this.#transaction(work),
+      inTransaction: () => Boolean(this.#client()),
+    });
     this.lease = lease;
     this.deadline = now() + (row.timeout ?? Infinity);
+  }
+
+  /** Reads the last value that any attempt passed to setProgress(), or null. */
+  async getProgress() {
+    this.signal.throwIfAborted();
+    return (await this.#call('get_checkpoint', {}, 'progress')).progress;
+  }
+
+  /**
+   * Stores any JSON value. Inside a transaction of this task, it commits with that transaction.
+   * @param {unknown} value
+   */
+  async setProgress(value) {
+    this.signal.throwIfAborted();
+    await this.steps.check();
+    const { r } = await this.#call('set_progress', { progress: asJson('progress', value) });
+    if (r !== 'OK') throw new LeaseLost('the attempt has already ended');
   }
 
   /**
@@ -57,6 +87,17 @@ export class Task {
    * @param {(client: pg.Client) => Promise<T>} work @returns {Promise<T>}
    */
   async transaction(work) {
+    await this.steps.check();
+    return this.#transaction(async (client) => {
+      await client.query(this.#db.statement('guard', this.#key));
+      const result = await work(client);
+      this.steps.checkHalted();
+      return result;
+    });
+  }
+
+  /** @template T @param {(client: pg.Client) => Promise<T>} work @returns {Promise<T>} */
+  async #transaction(work) {
     const { client, rows: [backend] } = await this.#begin();
     const abort = () => {
       void client.end();
@@ -66,10 +107,11 @@ export class Task {
         .catch((error) => console.warn(`task ${this.id}: abort transaction: ${error}`));
     };
     this.signal.addEventListener('abort', abort);
+    /** @type {{task: Task, client?: pg.Client}} */
+    const scope = { task: this, client };
     try {
       this.signal.throwIfAborted();
-      await client.query(this.#db.statement('guard', this.#key));
-      const result = await work(client);
+      const result = await enclosing.run(scope, work, client);
       const { command } = await client.query('commit');
       if (command !== 'COMMIT') throw new Error('the transaction was rolled back after an earlier error');
       if (!this.signal.aborted) this.#db.release(client);
@@ -79,6 +121,7 @@ export class Task {
       void client.end(); // rolls back
       throw error;
     } finally {
+      delete scope.client;
       this.signal.removeEventListener('abort', abort);
     }
   }
@@ -88,8 +131,51 @@ export class Task {
    * @param {pg.Client} client @param {unknown} [result]
    */
   async complete(client, result) {
+    await this.steps.check();
     await client.query(this.#db.statement('complete', { ...this.#key, result: JSON.stringify(result) }));
     this.#completed = true;
+  }
+
+  #client() {
+    const scope = enclosing.getStore();
+    return scope?.task === this ? scope.client : undefined;
+  }
+
+  /**
+   * Makes an idempotent call for this task, in the enclosing transaction if there is one.
+   * @param {string} name @param {Args} args
+   */
+  async #call(name, args, columns = 'r') {
+    const sql = this.#db.statement(name, { ...this.#key, ...args }, columns);
+    const client = this.#client();
+    this.#calls++;
+    try {
+      const [row] = await (client ? query(client, sql, this.#db.timeout) : this.#persist(sql));
+      return row;
+    } catch (error) {
+      throw translate(error);
+    } finally {
+      this.#calls--;
+      this.#callEnded = now();
+    }
+  }
+
+  /**
+   * Outlasts a short outage. A stop ends the repeats but not a call, so a step that has run is still saved.
+   * @param {string} sql
+   */
+  async #persist(sql) {
+    const giveUpAt = now() + this.#db.config.lease;
+    for (let delay = 0.05; ; delay = Math.min(2 * delay, 1)) {
+      try {
+        return await this.#db.query(sql);
+      } catch (error) {
+        if (!isTransient(error) || now() >= giveUpAt) throw error;
+        await pause(delay, this.signal);
+        if (this.signal.aborted) throw error;
+        console.warn(`task ${this.id}: retrying: ${error}`);
+      }
+    }
   }
 
   async #begin() {
@@ -116,26 +202,39 @@ export class Task {
   }
 
   /**
+   * Called by the worker. Waiting for the queue's own calls does not count, because they have deadlines.
+   * @param {number} grace
+   */
+  ignoresStop(grace) {
+    return !this.returned && !this.#calls && now() >= Math.max(this.stoppedAt, this.#callEnded) + grace;
+  }
+
+  /**
    * Called by the worker. Runs the handler and records the outcome.
    * @param {Handler} handler
    */
   async run(handler) {
+    let result, ending;
+    try {
+      result = JSON.stringify(await Promise.race([handler(this), this.steps.abandoned]));
+    } catch (error) {
+      ending = { error };
+    }
+    // Inspecting the handler's error can run its getters, which may throw.
+    if (!this.#completed) ending = await this.steps.finish(ending).catch((error) => ({ error }));
+    this.returned = true;
+    const { reason } = this.signal;
     /** @type {Outcome} */
     let outcome;
-    try {
-      outcome = ['complete', { result: JSON.stringify(await handler(this)) }];
-    } catch (error) {
-      const { reason } = this.signal;
-      if (error instanceof Snooze) {
-        outcome = ['snooze', { delay: error.delay }];
-      } else if (reason instanceof Shutdown || reason instanceof LeaseLost) {
-        return; // close_lease or reap_lost takes the task back
-      } else {
-        outcome = failure(reason ?? error);
-        console.warn(`task ${this.id} (${this.name}) failed: ${outcome[1].error}`);
-      }
-    } finally {
-      this.returned = true;
+    if (!ending) {
+      outcome = ['complete', { result }];
+    } else if (ending.error instanceof Snooze) {
+      outcome = ['snooze', { delay: ending.error.delay }];
+    } else if (reason instanceof Shutdown || reason instanceof LeaseLost) {
+      return; // close_lease or reap_lost takes the task back
+    } else {
+      outcome = failure(reason ?? ending.error);
+      console.warn(`task ${this.id} (${this.name}) failed: ${outcome[1].error}`);
     }
     if (!this.#completed) await this.#record(outcome);
   }
@@ -152,8 +251,7 @@ export class Task {
         return;
       } catch (error) {
         console.warn(`task ${this.id}: ${name}: ${error}`);
-        // The value was rejected, such as an oversized result.
-        if (error instanceof pg.DatabaseError && /^(22|54)/.test(error.code ?? '')) [name, args] = failure(error);
+        if (isBadValue(error)) [name, args] = failure(error); // such as an oversized result
       }
       await pause(0.5);
     } while (this.lease.held());
@@ -169,16 +267,9 @@ function failure(thrown) {
       error_type: storable(error.constructor.name),
       error_trace: storable(error.stack ?? ''),
       discard: error instanceof Discard,
+      retry_after: error instanceof RetryAfter ? error.delay : undefined,
     }];
   } catch {
     return ['fail', { error: 'the handler threw a value that cannot be printed' }];
   }
-}
-
-/**
- * PostgreSQL text cannot hold NUL.
- * @param {string} text
- */
-function storable(text) {
-  return String(text).slice(0, 65536).replaceAll('\0', '\\0');
 }

@@ -3,8 +3,14 @@ import { setTimeout } from 'node:timers/promises';
 
 export const now = () => performance.now() / 1000;
 
-/** @param {number} seconds */
-export const interval = (seconds) => `${Math.ceil(1000 * seconds)} ms`;
+/**
+ * Rounds up to milliseconds. The unit is seconds, because PostgreSQL 14 rejects a field above 2^31.
+ * @param {number} seconds
+ */
+export const interval = (seconds) => `${(Math.ceil(Math.round(1e6 * seconds) / 1000) / 1000).toFixed(3)} s`;
+
+/** @param {number} seconds since 1970 */
+export const fromEpoch = (seconds) => new Date(Math.floor(Math.round(1e6 * seconds) / 1000));
 
 /**
  * Waits, returning early if the signal is aborted.

@@ -3,14 +3,18 @@
 import { listen, maintain, MAINTENANCE } from './background.js';
 import { configure } from './config.js';
 import { Database } from './database.js';
+import { Cancelled, LeaseLost, Shutdown, sqlstate, Timeout } from './errors.js';
+import { Vitals } from './health.js';
 import { Lease } from './lease.js';
-import { Cancelled, LeaseLost, Shutdown, Task, Timeout } from './task.js';
+import { Task } from './task.js';
 import { now, pause } from './time.js';
 
 export class Worker {
   #config;
   #handlers;
   #db;
+  #vitals;
+  #active = false;
   /** @type {Lease | undefined} */
   #lease;
   /** @type {Set<Task>} until their outcome is recorded */
@@ -28,7 +32,21 @@ export class Worker {
     this.#config = configure(options);
     this.#handlers = { ...handlers };
     this.#db = new Database(this.#config);
+    this.#vitals = new Vitals(this.#config);
   }
+
+  /** Reports the worker's state without calling the database. */
+  health() {
+    const stuck = [...this.#tasks].filter((task) => this.#stuck.has(task.id) && !task.returned).length;
+    return this.#vitals.health(this.#active, this.#shutdownAt < Infinity, stuck);
+  }
+
+  /** @param {unknown} _request @param {import('./api.js').HealthResponse} response */
+  healthHandler = (_request, response) => {
+    const health = this.health();
+    response.writeHead(health.healthy ? 200 : 503, { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' });
+    response.end(JSON.stringify(health));
+  };
 
   /** Starts a graceful shutdown. */
   stop() {
@@ -37,17 +55,24 @@ export class Worker {
 
   /** Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler. */
   async run() {
-    this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers)); // fails fast on bad settings
+    await this.#openLease(); // fails fast on bad settings
+    this.#active = true;
     void this.#dispatch();
     void listen(this.#db, () => this.#wake.abort(), this.#done.signal);
     for (const name of Object.keys(MAINTENANCE)) void maintain(this.#db, name, this.#done.signal);
     while (this.#supervise()) await pause(0.05);
+    this.#active = false;
     this.#done.abort();
     this.#wake.abort();
     // A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
     if (this.#lease?.held()) await this.#lease.close([...this.#stuck]);
     this.#db.closeIdle();
     if (this.#stuck.size) throw new Error(`stuck handlers: tasks ${[...this.#stuck].join(', ')}`);
+  }
+
+  async #openLease() {
+    this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers));
+    this.#vitals.heartbeat();
   }
 
   /** Enforces deadlines without touching the database. Returns false when the worker is done. */
@@ -59,7 +84,7 @@ export class Worker {
       else if (now() >= task.deadline) task.stop(new Timeout('the attempt timed out'));
       else if (now() >= this.#shutdownAt) task.stop(new Shutdown('the worker is shutting down'));
 
-      if (task.returned || now() < task.stoppedAt + grace) busy = true;
+      if (!task.ignoresStop(grace)) busy = true;
       else if (!(task.signal.reason instanceof Shutdown)) this.#giveUp(task);
     }
     return this.#shutdownAt === Infinity || (busy && now() < this.#shutdownAt + grace);
@@ -98,7 +123,7 @@ export class Worker {
     const stopping = this.#shutdownAt < Infinity;
     if (!lease) {
       if (stopping) return now() + this.#config.poll;
-      this.#lease = await Lease.open(this.#db, Object.keys(this.#handlers));
+      await this.#openLease();
       this.#wake.abort();
     } else if (!lease.held()) {
       console.error(`lease ${lease.id} is lost`);
@@ -118,6 +143,7 @@ export class Worker {
   /** @param {Lease} lease */
   async #heartbeat(lease) {
     const cancelled = await lease.renew();
+    if (lease.held()) this.#vitals.heartbeat();
     const tasks = [...this.#tasks].filter((task) => task.lease === lease);
     for (const task of tasks) {
       if (cancelled.includes(task.id)) task.stop(new Cancelled('the task was cancelled'));
@@ -132,7 +158,12 @@ export class Worker {
   async #claim(lease) {
     const running = this.#tasks.size;
     const sent = now();
-    const rows = await lease.claim(this.#config.concurrency - running);
+    this.#vitals.claimStarted();
+    const rows = await lease.claim(this.#config.concurrency - running).catch((error) => {
+      this.#vitals.claimFailed(sqlstate(error));
+      throw error;
+    });
+    this.#vitals.claimSucceeded();
     if (this.#done.signal.aborted || !lease.held()) return;
     for (const row of rows) void this.#execute(new Task(this.#db, lease, row));
     // The first empty claim turns notifications on; the second finds what was enqueued before that.

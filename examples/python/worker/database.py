@@ -11,10 +11,7 @@ import psycopg2
 from psycopg2.extras import NamedTupleCursor
 
 from .config import Config
-
-
-def interval(seconds: float) -> str:
-    return f"{math.ceil(1000 * seconds)} ms"
+from .times import interval
 
 
 class Connection:

@@ -5,11 +5,15 @@ import socket
 from time import monotonic
 from typing import Any
 
-from .database import Database, interval
+from .database import Database
+from .times import interval
 
-# JSON arrives as text, so that a payload Python cannot parse fails its own task instead of the claim.
-COLUMNS = """id::text, name, payload::text, metadata::text, attempt, lease_number, fence,
-    extract(epoch from timeout)::float8 as timeout"""
+# JSON arrives as text and times as numbers, so that a value Python cannot parse fails its task instead of the claim.
+COLUMNS = """id::text, name, queue, payload::text, metadata::text, resource_keys, priority, attempt, max_attempts,
+    lease_number, fence, """ + ", ".join(
+    f"extract(epoch from {name})::float8 as {name}"
+    for name in ("timeout", "run_after", "scheduled_at", "created_at", "claimed_at")
+)
 LATENCY = 0.02  # allowance for a call to reach the server
 
 

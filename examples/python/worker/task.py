@@ -7,6 +7,7 @@ import threading
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from datetime import datetime
 from functools import cached_property
 from time import monotonic, sleep
 from typing import Any
@@ -14,44 +15,32 @@ from typing import Any
 import psycopg2
 from psycopg2.extensions import cursor as Cursor
 
-from .database import Connection, Database, interval
+from .arguments import as_json
+from .database import Connection, Database
+from .error_copy import message_of, storable
+from .errors import (
+    Cancelled,
+    Discard,
+    LeaseLost,
+    RetryAfter,
+    Shutdown,
+    Snooze,
+    Stopped,
+    Timeout,
+    is_bad_value,
+    is_transient,
+    translate,
+)
 from .lease import Lease
+from .steps import Steps
+from .times import from_epoch, interval
+
+# Applications import the exceptions from this module too.
+__all__ = ["Cancelled", "Discard", "Handler", "LeaseLost", "Shutdown", "Snooze", "Stopped", "Task", "Timeout"]
 
 log = logging.getLogger("pgqueue")
 Handler = Callable[["Task"], object]
 Outcome = tuple[str, dict[str, object]]  # a SQL function and its arguments
-
-
-class Discard(Exception):
-    """Raise it to end the task without retries."""
-
-
-class Snooze(Exception):
-    """Raise it to run the task later without using an attempt."""
-
-    def __init__(self, seconds: float) -> None:
-        super().__init__(seconds)
-        self.delay = interval(seconds)
-
-
-class Stopped(BaseException):
-    """Why a handler must stop. Like KeyboardInterrupt, it passes through `except Exception`."""
-
-
-class Timeout(Stopped):
-    """The attempt exceeded the task's timeout."""
-
-
-class Cancelled(Stopped):
-    """pgqueue.cancel was called."""
-
-
-class LeaseLost(Stopped):
-    """Another worker may be running the task."""
-
-
-class Shutdown(Stopped):
-    """The shutdown deadline has passed."""
 
 
 class Task:
@@ -60,10 +49,16 @@ class Task:
     def __init__(self, db: Database, lease: Lease, row: Any) -> None:
         self.id: str = row.id
         self.name: str = row.name
+        self.queue: str = row.queue
+        self.resource_keys: list[str] = row.resource_keys or []
+        self.priority: int = row.priority
         self.attempt: int = row.attempt
+        self.max_attempts: int = row.max_attempts
+        self.timeout: float | None = row.timeout  # in seconds
         self.lease_number: int = row.lease_number
         self.namespace = db.config.namespace
         self.fence: int | None = row.fence
+        self.steps = Steps(self)
         self.lease = lease
         self.deadline: float = math.inf if row.timeout is None else monotonic() + row.timeout
         self.reason: Stopped | None = None
@@ -74,7 +69,8 @@ class Task:
         self._completed = False
         self._stopped = threading.Event()
         self._lock = threading.Lock()
-        self._connections: set[Connection] = set()
+        self._connections: dict[Connection, int] = {}  # open transactions, and the ID of each one's thread
+        self._calls, self._call_ended = 0, -math.inf
 
     @cached_property
     def payload(self) -> Any:
@@ -84,22 +80,59 @@ class Task:
     def metadata(self) -> Any:
         return json.loads(self._row.metadata or "null")
 
+    @property
+    def run_after(self) -> datetime:
+        return from_epoch(self._row.run_after)
+
+    @property
+    def scheduled_at(self) -> datetime | None:
+        """The task's logical time, or None if it was enqueued to start immediately."""
+        return None if self._row.scheduled_at is None else from_epoch(self._row.scheduled_at)
+
+    @property
+    def created_at(self) -> datetime:
+        return from_epoch(self._row.created_at)
+
+    @property
+    def claimed_at(self) -> datetime:
+        return from_epoch(self._row.claimed_at)
+
     def check(self) -> None:
         """Raises Stopped if the handler must stop."""
         if self.reason:
             raise self.reason
 
     def sleep(self, seconds: float) -> None:
+        """Pauses the thread, which keeps its slot. steps.sleep() suspends the task instead."""
         self._stopped.wait(seconds)
         self.check()
+
+    def get_progress(self) -> Any:
+        """Reads the last value that any attempt passed to set_progress(), or None."""
+        self.check()
+        return json.loads(self._call("get_checkpoint", {}, "progress::text").progress or "null")
+
+    def set_progress(self, value: object) -> None:
+        """Stores any JSON value. Inside a transaction of this task, it commits with that transaction."""
+        self.check()
+        self.steps._check()
+        if self._call("set_progress", {"progress": as_json("progress", value)}).r != "OK":
+            raise LeaseLost("the attempt has already ended")
 
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
         """A transaction that commits only while this worker owns the task. Stopping the task aborts it."""
+        self.steps._check()
+        with self._transaction() as cursor:
+            cursor.execute(*self._db.statement("guard", self._key))
+            yield cursor
+            self.steps._check_halted()
+
+    @contextmanager
+    def _transaction(self) -> Iterator[Cursor]:
         connection, backend = self._begin()
         try:
             with self._interruptible(connection), connection.raw.cursor() as cursor:
-                cursor.execute(*self._db.statement("guard", self._key))
                 yield cursor
                 cursor.execute("commit")
                 if cursor.statusmessage != "COMMIT":
@@ -114,8 +147,42 @@ class Task:
 
     def complete(self, cursor: Cursor, result: object = None) -> None:
         """Completes the task atomically with the other writes of transaction()."""
+        self.steps._check()
         cursor.execute(*self._db.statement("complete", {**self._key, "result": encode(result)}))
         self._completed = True
+
+    def _connection(self) -> Connection | None:
+        """Returns the current thread's open transaction."""
+        with self._lock:
+            return next(
+                (c for c, thread in reversed(self._connections.items()) if thread == threading.get_ident()), None
+            )
+
+    def _call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
+        """Makes an idempotent call for this task, in the current thread's transaction if it has one."""
+        sql, params = self._db.statement(function, self._key | args, columns)
+        connection = self._connection()
+        with self._lock:
+            self._calls += 1
+        try:
+            return (connection.query(sql, params, self._db.timeout) if connection else self._persist(sql, params))[0]
+        except psycopg2.Error as error:
+            raise translate(error)  # noqa: B904 (translate sets the cause)
+        finally:
+            with self._lock:
+                self._calls, self._call_ended = self._calls - 1, monotonic()
+
+    def _persist(self, sql: str, params: list[object]) -> list[Any]:
+        """Outlasts a short outage. A stop ends the repeats but not a call, so a step that has run is still saved."""
+        give_up_at, pause = monotonic() + self._db.config.lease, 0.05
+        while True:
+            try:
+                return self._db.query(sql, params)
+            except (psycopg2.Error, OSError) as error:
+                if not is_transient(error) or monotonic() >= give_up_at or self._stopped.wait(pause):
+                    raise
+                log.warning("task %s: retrying: %s", self.id, error)
+                pause = min(2 * pause, 1)
 
     def _begin(self) -> tuple[Connection, Any]:
         # The timeout releases guard's lock if this host disappears.
@@ -134,12 +201,12 @@ class Task:
     def _interruptible(self, connection: Connection) -> Iterator[None]:
         with self._lock:
             self.check()
-            self._connections.add(connection)
+            self._connections[connection] = threading.get_ident()
         try:
             yield
         finally:
             with self._lock:
-                self._connections.remove(connection)
+                del self._connections[connection]
 
     def _terminate(self, backend: Any) -> None:
         """A busy backend does not notice a disconnect, and would keep the task locked."""
@@ -162,21 +229,33 @@ class Task:
                 for connection in self._connections:
                     connection.interrupt()
 
+    def ignores_stop(self, grace: float) -> bool:
+        """Called by the worker. Waiting for the queue's own calls does not count, because they have deadlines."""
+        with self._lock:
+            waiting = self._calls > 0
+            return not self.returned and not waiting and monotonic() >= max(self.stopped_at, self._call_ended) + grace
+
     def run(self, handler: Handler) -> None:
         """Called by the worker. Runs the handler and records the outcome."""
-        outcome: Outcome
+        result, error = None, None
         try:
             self.check()
-            outcome = "complete", {"result": encode(handler(self))}
-        except Snooze as snooze:
-            outcome = "snooze", {"delay": snooze.delay}
-        except BaseException as error:  # including sys.exit() in a handler
-            if isinstance(self.reason, Shutdown | LeaseLost):
-                return  # close_lease or reap_lost takes the task back
+            result = encode(handler(self))
+        except BaseException as raised:  # including sys.exit() in a handler
+            error = raised
+        self.returned = True
+        if not self._completed:
+            error = self.steps._finish(error)
+        outcome: Outcome
+        if error is None:
+            outcome = "complete", {"result": result}
+        elif isinstance(error, Snooze):
+            outcome = "snooze", {"delay": error.delay}
+        elif isinstance(self.reason, Shutdown | LeaseLost):
+            return  # close_lease or reap_lost takes the task back
+        else:
             outcome = failure(self.reason or error)
             log.warning("task %s (%s) failed: %s", self.id, self.name, outcome[1]["error"])
-        finally:
-            self.returned = True
         if not self._completed:
             self._record(*outcome)
 
@@ -190,8 +269,8 @@ class Task:
                 return
             except (psycopg2.Error, OSError, UnicodeError) as error:
                 log.warning("task %s: %s: %s", self.id, function, error)
-                if isinstance(error, UnicodeError) or str(getattr(error, "pgcode", "")).startswith(("22", "54")):
-                    function, args = failure(error)  # the value was rejected, such as an oversized result
+                if is_bad_value(error):  # such as an oversized result
+                    function, args = failure(error)
             if not self.lease.held():
                 return
             sleep(0.5)
@@ -202,15 +281,14 @@ def encode(result: object) -> str | None:
 
 
 def failure(error: BaseException) -> Outcome:
-    details = traceback.TracebackException.from_exception(error)  # tolerates a broken __str__
+    try:
+        trace = traceback.format_exception(error)
+    except Exception:  # it reads attributes of the error, whose __getattr__ may raise anything
+        trace = traceback.format_tb(error.__traceback__)
     return "fail", {
-        "error": storable(str(details) or type(error).__name__),
+        "error": storable(message_of(error) or type(error).__name__),
         "error_type": type(error).__name__,
-        "error_trace": storable("".join(details.format())),
+        "error_trace": storable("".join(trace)),
         "discard": isinstance(error, Discard),
+        "retry_after": error.delay if isinstance(error, RetryAfter) else None,
     }
-
-
-def storable(text: str) -> str:
-    """PostgreSQL text cannot hold NUL or lone surrogates."""
-    return text[:65536].replace("\0", "\\0").encode(errors="backslashreplace").decode()

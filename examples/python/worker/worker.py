@@ -3,6 +3,7 @@
 import logging
 import math
 import random
+import socketserver
 import threading
 from collections.abc import Callable, Mapping
 from time import monotonic, sleep
@@ -10,8 +11,10 @@ from time import monotonic, sleep
 from .background import MAINTENANCE, listen, maintain
 from .config import Config
 from .database import Database
+from .errors import Cancelled, LeaseLost, Shutdown, Timeout, sqlstate
+from .health import Health, Vitals, serve
 from .lease import Lease
-from .task import Cancelled, Handler, LeaseLost, Shutdown, Task, Timeout
+from .task import Handler, Task
 
 log = logging.getLogger("pgqueue")
 
@@ -32,6 +35,17 @@ class Worker:
         self._claim_at = -math.inf
         self._empty_claims = 0
         self._stuck: set[str] = set()
+        self._vitals = Vitals(config)
+        self._active = False
+
+    def health(self) -> Health:
+        """Reports the worker's state without calling the database. Any thread may call it."""
+        stuck = sum(task.id in self._stuck and not task.returned for task in self._running())
+        return self._vitals.health(self._active, self._shutdown_at < math.inf, stuck)
+
+    def serve_health(self, host: str, port: int) -> socketserver.TCPServer:
+        """Serves health() as JSON on every path, with status 200 or 503, from a daemon thread."""
+        return serve(self.health, host, port)
 
     def stop(self) -> None:
         """Starts a graceful shutdown. Takes no lock, so a signal handler may call it."""
@@ -39,7 +53,8 @@ class Worker:
 
     def run(self) -> None:
         """Runs until stop(). Exit the process afterwards, even on an error: only that ends a stuck handler."""
-        self._lease = Lease(self._db, list(self._handlers))  # fails fast on bad settings
+        self._open_lease()  # fails fast on bad settings
+        self._active = True
         try:
             spawn(self._dispatch)
             spawn(listen, self._db, self._wake, self._done)
@@ -51,11 +66,16 @@ class Worker:
                 # A stuck task expires with the lease. That counts the attempt, so it cannot repeat forever.
                 lease.close(keep=list(self._stuck))
         finally:
+            self._active = False
             self._done.set()
             self._wake.set()
             self._db.close_idle()
         if self._stuck:
             raise RuntimeError(f"stuck handlers: tasks {', '.join(self._stuck)}")
+
+    def _open_lease(self) -> None:
+        self._lease = Lease(self._db, list(self._handlers))
+        self._vitals.heartbeat()
 
     def _running(self) -> list[Task]:
         with self._lock:
@@ -72,7 +92,7 @@ class Worker:
                     task.stop(Timeout("the attempt timed out"))
                 elif now >= self._shutdown_at:
                     task.stop(Shutdown("the worker is shutting down"))
-                if task.returned or now < task.stopped_at + self._config.grace:
+                if not task.ignores_stop(self._config.grace):
                     busy = True
                 elif not isinstance(task.reason, Shutdown):
                     self._give_up(task)
@@ -107,7 +127,7 @@ class Worker:
         if lease is None:
             if stopping:
                 return monotonic() + self._config.poll
-            self._lease = Lease(self._db, list(self._handlers))
+            self._open_lease()
             self._wake.set()
         elif not lease.held():
             log.error("lease %s is lost", lease.id)
@@ -124,6 +144,8 @@ class Worker:
 
     def _heartbeat(self, lease: Lease) -> None:
         cancelled = lease.renew()
+        if lease.held():
+            self._vitals.heartbeat()
         tasks = [task for task in self._running() if task.lease is lease]
         for task in tasks:
             if task.id in cancelled:
@@ -135,7 +157,13 @@ class Worker:
 
     def _claim(self, lease: Lease) -> None:
         running, sent = len(self._running()), monotonic()
-        rows = lease.claim(self._config.concurrency - running)
+        self._vitals.claim_started()
+        try:
+            rows = lease.claim(self._config.concurrency - running)
+        except Exception as error:
+            self._vitals.claim_failed(sqlstate(error))
+            raise
+        self._vitals.claim_succeeded()
         with self._lock:
             if self._done.is_set() or not lease.held():
                 return

@@ -1,0 +1,123 @@
+// Tests enqueue and sendSignal. TestPackages in integration/ runs them on a new database with shop.sql.
+import assert from 'node:assert/strict';
+import { after, beforeEach, test } from 'node:test';
+import knex from 'knex';
+import pg from 'pg';
+import * as pgqueue from './worker/index.js';
+
+const { enqueue, sendSignal } = pgqueue;
+const connection = { connectionString: process.env.DATABASE_URL };
+const pool = new pg.Pool(connection);
+const builder = knex({ client: 'pg', connection });
+const rows = async (text, ...values) => (await pool.query({ text, values, rowMode: 'array' })).rows;
+
+beforeEach(() => pool.query("delete from shop_order; select pgqueue.delete_namespace(namespace => 'default', force => true)"));
+after(() => Promise.all([pool.end(), builder.destroy()]));
+
+// Each calls work with the db argument and a function that runs SQL, and commits unless work throws.
+const transactions = {
+  async pg(work) {
+    const client = await pool.connect();
+    try {
+      await client.query('begin');
+      await work(client, (sql) => client.query(sql));
+      await client.query('commit');
+    } finally {
+      client.release(true); // rolls back
+    }
+  },
+  knex: (work) => builder.transaction((trx) => work(trx, (sql) => trx.raw(sql))),
+};
+
+for (const [name, transaction] of Object.entries(transactions)) {
+  test(`a task commits with a transaction of ${name}`, async () => {
+    const place = 'insert into shop_order (id) values (1)';
+    const committed = async () => (await rows('select (select count(*) from shop_order), (select count(*) from pgqueue.task)')).join();
+
+    await assert.rejects(transaction(async (db, execute) => {
+      await execute(place);
+      await enqueue(db, 'mail');
+      throw new RangeError('undo');
+    }), RangeError);
+    assert.equal(await committed(), '0,0');
+
+    const payload = ["'); \\u0000 é 😀 $1 ? :a"];
+    const window = { windowKey: 'why?', windowLength: 30 * 86400, resourceKeys: ['a"', 'b,'] };
+    let receipt;
+    await transaction(async (db, execute) => {
+      receipt = await enqueue(db, 'mail', payload, window);
+      const conflict = await enqueue(db, 'mail', 'another', window).catch((error) => error);
+      assert.ok(conflict instanceof pgqueue.ConflictError);
+      assert.deepEqual([conflict.code, conflict.detail.task_id], ['PQ001', receipt.taskId]);
+      await assert.rejects(sendSignal(db, 'paid', 1, { taskName: 'mail', activeKey: 'none' }), pgqueue.UnknownTaskError);
+      assert.equal((await sendSignal(db, 'paid', [1], { taskId: receipt.taskId })).disposition, 'SENT');
+      await execute(place); // the errors have left the transaction usable
+      assert.equal(await committed(), '0,0');
+    });
+    assert.equal(await committed(), '1,1');
+    assert.deepEqual(await rows("select id, payload, resource_keys, date_trunc('milliseconds', created_at) from pgqueue.task"),
+      [[receipt.taskId, payload, ['a"', 'b,'], receipt.createdAt]]);
+
+    await assert.rejects(transaction(async (db, execute) => { // raised by the server
+      await execute('set transaction read only');
+      await enqueue(db, 'mail');
+    }), pgqueue.StandbyError);
+  });
+}
+
+test('every SQL argument is an option', async () => {
+  const [[names]] = await rows("select proargnames[3:] from pg_proc where oid = 'pgqueue.enqueue'::regproc");
+  const error = await enqueue(pool, 'mail', null, { active_key: 'k' }).catch((thrown) => thrown);
+  const [, options] = error.message.match(/^unknown option active_key, there are: (.*)/);
+  assert.deepEqual(options.split(', ').sort(), names.map((name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())).sort());
+});
+
+test('options', async () => {
+  const start = new Date('2100-01-02T03:04:05.678Z');
+  const [[groupId]] = await rows('select task_id from pgqueue.open_group($1)', { task_name: 'report' });
+  const receipt = await enqueue(pool, 'mail', false, {
+    queue: 'q', priority: -3, runAfter: start, scheduledAt: start, expiresAt: new Date('2101-01-01'), maxAttempts: 2,
+    backoff: 1.1, maxBackoff: 2, timeout: 3, lease: 40, metadata: 0, fairnessKey: 'f', groupId, wait: false, delay: undefined,
+  });
+  await enqueue(pool, 'a', null, { delay: 1, delayAtMost: 9, onDuplicate: 'LATEST', activeKey: 'k' });
+  await enqueue(pool, 'b', null, { sequenceKey: 's', continueSequence: true, expiresAfter: 60 });
+  await enqueue(pool, 'c', null, { windowKey: 'w', windowLength: 60, windowKeyOnly: true });
+  await enqueue(pool, 'd', null, { namespace: 'other' });
+  assert.deepEqual([receipt.queue, receipt.priority, receipt.runAfter], ['q', -3, start]);
+  assert.deepEqual(await rows('select payload, metadata, policy, scheduled_at from pgqueue.task where id = $1', receipt.taskId),
+    [[false, 0, { backoff: 1100, max_backoff: 2000, timeout: 3000, lease: 40000, expires_at: Date.parse('2101-01-01') }, start]]);
+  assert.deepEqual(await rows("select name from pgqueue.task where namespace = 'other'"), [['d']]);
+  await rows("select pgqueue.delete_namespace(namespace => 'other')");
+});
+
+test('unique', async () => {
+  const dispositions = [];
+  for (const unique of [true, true, false]) dispositions.push((await enqueue(pool, 'mail', 1, { unique })).disposition);
+  assert.deepEqual(dispositions, ['CREATED', 'REUSED', 'CREATED']);
+});
+
+test('rejections leave the transaction usable', () => transactions.pg(async (db) => {
+  await rows("select pgqueue.declare_task('keyed', active_key_selector => '$.id')");
+  const invalid = pgqueue.InvalidArgumentError;
+  for (const [kind, { name = 'mail', payload, ...options }] of [
+    [pgqueue.InvalidKeyError, { activeKey: '' }],
+    [pgqueue.InvalidWindowError, { windowKey: 'w' }],
+    [pgqueue.KeyRequiredError, { name: 'keyed', payload: {} }],
+    [pgqueue.KeyMismatchError, { name: 'keyed', payload: { id: 1 }, activeKey: '2' }],
+    ...['\0', '\\\0', '\ud800', 1n, () => {}, Promise.resolve(), { '\0': 1 }].map((payload) => [invalid, { payload }]),
+    ...[101, 2 ** 31, 1.5, '1'].map((priority) => [invalid, { priority }]),
+    ...[-1, Infinity, NaN, '1 hour', Date.now()].map((delay) => [invalid, { delay }]),
+    ...[{ name: null }, { activeKey: 42 }, { queue: 'a\0' }, { resourceKeys: 'tenant' }, { runAfter: new Date(NaN) }, { groupId: '7' },
+      { wait: 'no' }, { toString: 1 }].map((options) => [invalid, options]),
+  ]) {
+    await assert.rejects(enqueue(db, name, payload, options), kind);
+    assert.equal((await enqueue(db, 'mail')).disposition, 'CREATED');
+  }
+}));
+
+test('race', () => transactions.pg(async (db) => {
+  await enqueue(db, 'mail', null, { activeKey: 'k' });
+  const error = await enqueue(pool, 'mail', null, { activeKey: 'k', wait: false }).catch((thrown) => thrown);
+  assert.ok(error instanceof pgqueue.RaceError);
+  assert.equal(error.detail.cause, 'busy');
+}));

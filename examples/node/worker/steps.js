@@ -1,0 +1,385 @@
+// Steps, sleeps and waits for signals, which survive the end of a run.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { asInterval, asJson, asStepName, asTexts } from './arguments.js';
+import { dump, KNOWN_CLASSES, load, messageOf } from './error-copy.js';
+import { Discard, InvalidArgumentError, isBadValue, isTransient, SignalTimeout, Snooze, Suspended } from './errors.js';
+
+/** @import pg from 'pg' */
+/** @import { StepOptions } from './api.js' */
+/** @import { Args } from './database.js' */
+/**
+ * @typedef {object} Host The task that the steps belong to.
+ * @property {string} id
+ * @property {AbortSignal} signal
+ * @property {(name: string, args: Args, columns?: string) => Promise<any>} call
+ * @property {<T>(work: (client: pg.Client) => Promise<T>) => Promise<T>} transaction
+ * @property {() => boolean} inTransaction
+ */
+/**
+ * @typedef {object} Failure The error of a step. It is stored before the next step or wait, and deleted if the handler ends with it.
+ * @property {string} name
+ * @property {unknown} error what the handler received
+ * @property {unknown} [original] what the function threw
+ * @property {string} [json] absent if an earlier run stored it
+ * @property {Promise<unknown>} [saved]
+ */
+/** @typedef {{error: unknown} | undefined} Ending Any value can be thrown, undefined included. */
+
+const MAX_STEPS = 1000; // the database's limit, checked before a step has any effect
+const MAX_REFUSALS = 100; // calls after the end of a run, before the handler counts as being in an endless loop
+
+/** @type {AsyncLocalStorage<{steps: Steps, suspended: boolean}[]>} the steps whose functions enclose the current code */
+const enclosing = new AsyncLocalStorage();
+
+export class Steps {
+  #host;
+  /** @type {Promise<{generation: string, steps: object}> | undefined} */
+  #checkpoint;
+  #generation = '';
+  /** @type {Map<string, any>} */
+  #saved = new Map();
+  /** @type {Set<string>} */
+  #used = new Set();
+  /** @type {Set<Promise<unknown>>} */
+  #running = new Set();
+  /** @type {Failure[]} */
+  #failures = [];
+  /** @type {Error[]} what steps and waits have thrown besides failures */
+  #notices = [];
+  #delay = Infinity; // until the first open wait ends
+  /** @type {Suspended | undefined} */
+  #suspension;
+  /** @type {Ending} */
+  #halted;
+  #refusals = 0;
+  #abandon = () => {};
+  /** @type {Promise<void>} resolves if the handler will never return */
+  abandoned = new Promise((resolve) => { this.#abandon = resolve; });
+
+  /** @param {Host} host */
+  constructor(host) {
+    this.#host = host;
+  }
+
+  /** @param {string} name @param {(idempotencyKey: string) => unknown} work @param {StepOptions} [options] */
+  run(name, work, options) {
+    return this.#step(name, work, options, async (fail) => {
+      const frame = { steps: this, suspended: false };
+      let result;
+      try {
+        result = await enclosing.run([...this.#enclosing(), frame], () => work(uuid5(this.#generation, name)));
+      } catch (error) {
+        if (!frame.suspended) throw fail(error);
+      }
+      if (frame.suspended) throw this.#suspension; // even if work has caught it
+      return this.#save(name, result).then((row) => row.result, (error) => Promise.reject(this.#haltUnsaved(name, error)));
+    });
+  }
+
+  /** @param {string} name @param {(client: pg.Client) => unknown} work @param {StepOptions} [options] */
+  transaction(name, work, options) {
+    return this.#step(name, work, options, async (fail) => {
+      let phase = 'begin';
+      try {
+        return await this.#host.transaction(async (client) => {
+          phase = 'work';
+          const result = await work(client);
+          phase = 'save';
+          this.checkHalted();
+          const row = await this.#save(name, result);
+          if (!row.created) await client.query('rollback and chain');
+          phase = 'commit';
+          return row.result;
+        });
+      } catch (error) {
+        // A commit can be rejected because of the function's writes, as by a deferred constraint.
+        throw phase === 'work' || (phase === 'commit' && !isTransient(error)) ? fail(error) : this.#haltUnsaved(name, error);
+      }
+    });
+  }
+
+  /** @param {string} name @param {number} seconds */
+  sleep(name, seconds) {
+    return handled(this.#wait('sleep', name, seconds).then(() => {}));
+  }
+
+  /** @param {string} name @param {number} timeout */
+  awaitSignal(name, timeout) {
+    return handled(this.#wait('await_signal', name, timeout).then(({ value }) => value));
+  }
+
+  /** @param {string} name @param {number} timeout @param {readonly string[]} signals */
+  awaitAnySignal(name, timeout, signals) {
+    return handled(this.#wait('await_any_signal', name, timeout, signals));
+  }
+
+  /**
+   * @param {string} name @param {unknown} work @param {StepOptions | undefined} options
+   * @param {(fail: (error: unknown) => unknown) => Promise<unknown>} execute @returns {Promise<any>}
+   */
+  #step(name, work, options, execute) {
+    const known = [...options?.errors ?? [], ...KNOWN_CLASSES];
+    return this.#track(async () => {
+      if (typeof work !== 'function') throw this.#halt(new InvalidArgumentError(`step "${name}" needs a function`));
+      const saved = await this.#begin(name, 'STEP', false);
+      if (!saved) return execute((error) => this.#fail(name, error, known));
+      if (saved.state !== 'FAILED') return saved.result;
+      const error = load(saved.result, known);
+      this.#failures.push({ name, error, saved: Promise.resolve() });
+      throw error;
+    });
+  }
+
+  /**
+   * @param {string} call @param {string} name @param {number} seconds @param {readonly string[]} [signals]
+   * @returns {Promise<{signal: string, value: any}>}
+   */
+  async #wait(call, name, seconds, signals) {
+    const [kind, length] = call === 'sleep' ? ['SLEEP', 'duration'] : ['SIGNAL', 'timeout'];
+    const any = call === 'await_any_signal';
+    const wait = await this.#track(async () => {
+      const saved = await this.#begin(name, kind, any);
+      if (saved && saved.state !== 'WAITING') return { state: saved.state, value: saved.result, signal: saved.signals?.[0] };
+      try {
+        const args = { name, [length]: asInterval(length, seconds < 0 ? 0 : seconds), ...any && { signals: asTexts('signals', signals) } };
+        const row = await this.#host.call(call, args, '*, extract(epoch from delay)::float8 as seconds');
+        if (row.state === 'WAITING') this.#delay = Math.min(this.#delay, row.seconds);
+        return row;
+      } catch (error) {
+        throw this.#halt(error);
+      }
+    });
+    if (wait.state === 'WAITING') {
+      const frames = this.#enclosing();
+      for (const frame of frames) frame.suspended = true;
+      if (!frames.length) await this.idle(); // other branches of the handler continue until they have to wait too
+      throw this.#suspension ??= new Suspended(`suspended at "${name}"`);
+    }
+    if (wait.state === 'TIMED_OUT') {
+      const timeout = new SignalTimeout(`timed out waiting for a signal: "${name}"`);
+      this.#notices.push(timeout);
+      throw timeout;
+    }
+    return { signal: wait.signal ?? name, value: wait.value };
+  }
+
+  /**
+   * Reserves a name, and returns what earlier runs stored under it.
+   * @param {string} name @param {string} kind @param {boolean} anySignal
+   */
+  async #begin(name, kind, anySignal) {
+    try {
+      asStepName('name', name);
+      if (this.#host.inTransaction()) throw new InvalidArgumentError(`"${name}" cannot start inside a transaction of this task`);
+      if (this.#used.has(name)) throw new InvalidArgumentError(`name "${name}" is used twice in one attempt; in a loop, add the index`);
+      this.#used.add(name);
+      this.#host.signal.throwIfAborted();
+      await (this.#checkpoint ??= this.#load());
+      let saved = this.#saved.get(name);
+      if (!saved) {
+        if (this.#saved.set(name, null).size > MAX_STEPS) throw new InvalidArgumentError(`a task can have at most ${MAX_STEPS} steps`);
+      } else if (saved.state === 'FAILED' && kind !== 'STEP') { // new code uses the name for a wait
+        saved = null;
+      } else if (saved.kind !== kind || 'signals' in saved !== anySignal) {
+        throw new InvalidArgumentError(`name "${name}" is already used by another kind of step or wait`);
+      }
+      await this.#saveFailures();
+      this.#host.signal.throwIfAborted();
+      this.checkHalted();
+      return saved;
+    } catch (error) {
+      throw this.#halt(error);
+    }
+  }
+
+  async #load() {
+    const checkpoint = await this.#host.call('get_checkpoint', { errors: true }, 'generation, steps');
+    this.#generation = checkpoint.generation;
+    this.#saved = new Map(Object.entries(checkpoint.steps));
+    return checkpoint;
+  }
+
+  /** @param {string} name @param {unknown} result */
+  async #save(name, result) {
+    return this.#host.call('save_step', { name, result: asJson('result', result) }, 'created, result');
+  }
+
+  #saveFailures() {
+    return Promise.all(this.#failures.map((f) => f.saved ??= this.#host.call('save_step_error', { name: f.name, error: f.json })));
+  }
+
+  /**
+   * Notes the error of a step's function, unless that was only interrupted or asks to run again. Returns what to throw.
+   * @param {string} name @param {unknown} original @param {import('./api.js').ErrorClass[]} known
+   */
+  #fail(name, original, known) {
+    if (this.#host.signal.aborted) return this.#halt(this.#host.signal.reason);
+    if (original instanceof Suspended) return original;
+    if (original instanceof Snooze) {
+      this.#notices.push(original);
+      return original;
+    }
+    try {
+      const json = asJson('error', dump(original));
+      let error = original;
+      // A class that later runs cannot restore must not match in this one either, or they would take different branches.
+      if (!(original instanceof Error && known.some((kind) => kind === original.constructor))) {
+        error = Object.assign(load(JSON.parse(json), known), original instanceof Error && { stack: original.stack });
+      }
+      this.#failures.push({ name, error, original, json });
+      return error;
+    } catch (error) { // such as a getter that throws
+      return this.#halt(error);
+    }
+  }
+
+  /**
+   * Makes an error end the run even if it is caught: the handler could mistake it for the step's own.
+   * @param {unknown} error
+   */
+  #halt(error) {
+    this.#halted ??= { error };
+    return error;
+  }
+
+  /** @param {string} name @param {unknown} error */
+  #haltUnsaved(name, error) {
+    if (!isBadValue(error) || error === this.#halted?.error) return this.#halt(error);
+    const advice = 'return a smaller or plainer value, such as an ID';
+    this.#halted = { error: new Discard(`step "${name}" ran, but its result cannot be stored; ${advice}: ${messageOf(error)}`, { cause: error }) };
+    return this.#halted.error;
+  }
+
+  #enclosing() {
+    return enclosing.getStore()?.filter((frame) => frame.steps === this) ?? [];
+  }
+
+  /** @template T @param {() => Promise<T>} operation @returns {Promise<T>} */
+  #track(operation) {
+    if (this.#halted || this.#suspension) return handled(this.#refuse());
+    const promise = operation().finally(() => this.#running.delete(promise));
+    this.#running.add(promise);
+    return handled(promise);
+  }
+
+  /** Waits until no step or call is running, and no branch of the handler is about to start one. */
+  async idle() {
+    do {
+      await Promise.allSettled(this.#running);
+      await setImmediate();
+    } while (this.#running.size);
+  }
+
+  checkHalted() {
+    if (this.#halted) throw this.#halted.error;
+  }
+
+  /** Keeps a handler that has caught the end of its run from having further effects. */
+  async check() {
+    if (this.#halted || this.#suspension) await this.#refuse();
+  }
+
+  /** @returns {Promise<never>} */
+  async #refuse() {
+    // A loop that catches everything would never end. Where it holds no step or transaction, it is left to the garbage collector.
+    if (++this.#refusals > MAX_REFUSALS && !this.#enclosing().length && !this.#host.inTransaction()) {
+      this.#abandon();
+      await new Promise(() => {});
+    }
+    await setImmediate(); // such a loop must not block heartbeats
+    this.checkHalted();
+    throw this.#suspension;
+  }
+
+  /**
+   * Called when the handler has ended. Waits for steps that are still running, and returns the outcome of the run.
+   * @param {Ending} ending @returns {Promise<Ending>}
+   */
+  async finish(ending) {
+    if (!this.#used.size) return this.#halted ?? ending;
+    // An error that follows a suspension is a reaction to it, unless it comes from a step.
+    const reaction = Boolean(this.#suspension) && !this.#failures.some((f) => causes(ending?.error).has(f.error));
+    const seen = this.#failures.length;
+    await this.idle();
+    if (this.#halted) return this.#halted;
+    if (!ending && this.#failures.length > seen) ending = { error: this.#failures[seen].error }; // the handler did not await that step
+    else if (reaction) ending = undefined;
+    this.#halt(new Error('the handler has ended'));
+    if (ending) return { error: this.#host.signal.aborted ? ending.error : await this.#afterError(ending.error) };
+    if (this.#delay === Infinity) return undefined;
+    return this.#saveFailures().then(() => ({ error: new Snooze(this.#delay) }), (error) => ({ error }));
+  }
+
+  /**
+   * Decides which failed steps run again, and returns the error to record.
+   * @param {unknown} error
+   */
+  async #afterError(error) {
+    const thrown = causes(error);
+    let reported = this.#failures.filter((f) => thrown.has(f.error));
+    if (!reported.length && !this.#notices.some((notice) => thrown.has(notice))) {
+      reported = this.#failures.filter((f) => quotes(error, f.error));
+      if (!reported.length && !this.#notices.some((notice) => quotes(error, notice))) {
+        // An error of the handler's own, such as "3 of 10 uploads failed", may stand for any failure.
+        if (this.#failures.length || [...this.#saved.values()].some((step) => step?.state === 'FAILED')) await this.#deleteErrors();
+        return error;
+      }
+    }
+    const names = reported.filter((f) => f.saved).map((f) => f.name);
+    // If no step has failed in this run, the stored error has already cost an attempt or been handled.
+    const onlyReplayed = this.#failures.every((f) => !f.json);
+    if (names.length && await this.#deleteErrors(names) && onlyReplayed && !(error instanceof Discard || error instanceof Snooze)) {
+      return new Snooze(0);
+    }
+    return reported.findLast((f) => f.error === error)?.original ?? error;
+  }
+
+  /** @param {string[]} [names] all, if omitted */
+  async #deleteErrors(names) {
+    try {
+      await this.#host.call('delete_step_errors', { names });
+      return true;
+    } catch (error) { // the next run gets the errors again, and deletes them then
+      console.warn(`task ${this.#host.id}: delete_step_errors: ${error}`);
+      return false;
+    }
+  }
+}
+
+/**
+ * A handler may await a promise only after it has been rejected, which must not end the process.
+ * @template T @param {Promise<T>} promise
+ */
+function handled(promise) {
+  promise.catch(() => {});
+  return promise;
+}
+
+/**
+ * Returns error and those that it wraps.
+ * @param {unknown} error
+ */
+function causes(error) {
+  const found = new Set([error]);
+  for (const known of found) {
+    if (known instanceof Error) found.add(known.cause);
+    if (known instanceof AggregateError) for (const member of known.errors ?? []) found.add(member);
+  }
+  return found;
+}
+
+/**
+ * Whether error includes the message of cause, as after a template string.
+ * @param {unknown} error @param {unknown} cause
+ */
+const quotes = (error, cause) => messageOf(cause) !== '' && messageOf(error).includes(messageOf(cause));
+
+/** @param {string} namespace a UUID @param {string} name */
+function uuid5(namespace, name) {
+  const hash = createHash('sha1').update(namespace.replaceAll('-', ''), 'hex').update(name).digest();
+  hash[6] = (hash[6] & 0x0f) | 0x50;
+  hash[8] = (hash[8] & 0x3f) | 0x80;
+  return hash.toString('hex', 0, 16).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}

@@ -1,0 +1,90 @@
+"""Checks and encodes arguments. A value that the server cannot parse would abort the caller's transaction."""
+
+import json
+import re
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from uuid import UUID
+
+from .errors import InvalidArgumentError
+from .times import interval, to_seconds
+
+NOT_TEXT = re.compile(r"[\x00\ud800-\udfff]")
+NOT_JSON = re.compile(r"(?<!\\)(?:\\\\)*\\u0000|[\ud800-\udfff]")
+CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+
+
+def invalid(name: str, value: object, expected: str) -> InvalidArgumentError:
+    return InvalidArgumentError(f"{name} is {value!r:.100}, it must be {expected}")
+
+
+def as_json(name: str, value: object) -> str:
+    try:
+        text = json.dumps(value, allow_nan=False, ensure_ascii=False)
+    except (TypeError, ValueError, RecursionError) as error:
+        raise InvalidArgumentError(f"{name} cannot be encoded as JSON: {error}") from error
+    if NOT_JSON.search(text):
+        raise InvalidArgumentError(f"{name} contains NUL or a lone surrogate, which PostgreSQL cannot store")
+    return text
+
+
+def as_text(name: str, value: object) -> str:
+    if not isinstance(value, str) or NOT_TEXT.search(value):
+        raise invalid(name, value, "a string without NUL or lone surrogates")
+    return value
+
+
+def as_texts(name: str, value: object) -> list[str]:
+    if not isinstance(value, list | tuple):
+        raise invalid(name, value, "a list of strings")
+    return [as_text(f"an item of {name}", item) for item in value]
+
+
+def as_step_name(name: str, value: object) -> str:
+    text = as_text(name, value)
+    if not 1 <= len(text.encode()) <= 200 or CONTROL.search(text):
+        raise invalid(name, value, "1 to 200 bytes without control characters")
+    return text
+
+
+def as_integer(name: str, value: object) -> int:
+    if not isinstance(value, int) or isinstance(value, bool) or abs(value) >= 2**31:
+        raise invalid(name, value, "a 32-bit integer")
+    return int(value)
+
+
+def as_boolean(name: str, value: object) -> bool:
+    if not isinstance(value, bool):
+        raise invalid(name, value, "True or False")
+    return value
+
+
+def as_interval(name: str, value: object) -> str:
+    if not isinstance(value, int | float | timedelta) or isinstance(value, bool) or not abs(to_seconds(value)) < 2e9:
+        raise invalid(name, value, "a timedelta or a number of seconds, below 2e9 seconds")
+    return interval(value)
+
+
+def as_time(name: str, value: object) -> datetime:
+    if not isinstance(value, datetime) or value.utcoffset() is None:
+        raise invalid(name, value, "a datetime with a time zone")
+    return value
+
+
+def as_uuid(name: str, value: object) -> str:
+    try:
+        return str(UUID(str(value)))
+    except ValueError:
+        raise invalid(name, value, "a UUID") from None
+
+
+ENCODERS: dict[str, Callable[[str, object], object]] = {
+    "boolean": as_boolean,
+    "integer": as_integer,
+    "interval": as_interval,
+    "jsonb": as_json,
+    "text": as_text,
+    "text[]": as_texts,
+    "timestamptz": as_time,
+    "uuid": as_uuid,
+}

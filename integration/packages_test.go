@@ -1,0 +1,239 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"io/fs"
+	"maps"
+	"os"
+	osexec "os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// debianPython has Debian's psycopg2, Django and SQLAlchemy.
+const debianPython = "/usr/bin/python3"
+
+// TestPackages covers docs/packages.md, apart from what TestExampleConformance does.
+func TestPackages(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	if os.Getenv(languagesEnv) != "all" {
+		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
+	}
+	source := commitCheckout(t)
+	for name, test := range map[string]func(*testing.T){
+		"install python": func(t *testing.T) { installPython(t, source) },
+		"install node":   func(t *testing.T) { installNode(t, source) },
+		"copied files":   copiedFiles,
+		"python library": func(t *testing.T) {
+			libraryTests(t, "python", debianPython, "-m", "unittest", "test_producer", "test_error_copy")
+		},
+		"node library": func(t *testing.T) { libraryTests(t, "node", "node", "producer.test.js") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+}
+
+// outputIn runs a command that must succeed, and returns its standard output.
+func outputIn(t *testing.T, dir, name string, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := osexec.CommandContext(t.Context(), name, args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func readText(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func writeText(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// commitCheckout returns a new git repository with the working tree's files, uncommitted changes included.
+func commitCheckout(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	outputIn(t, dir, "git", "init", "--quiet")
+	outputIn(t, "..", "git", "--git-dir", filepath.Join(dir, ".git"), "--work-tree", ".", "add", "--all")
+	outputIn(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet", "-m", "Snapshot")
+	outputIn(t, dir, "git", "reset", "--quiet", "--hard")
+	return dir
+}
+
+// projectVersion is that of the root package.json, which must be the release's if HEAD is tagged.
+func projectVersion(t *testing.T) string {
+	t.Helper()
+	var manifest struct{ Version string }
+	if err := json.Unmarshal([]byte(readText(t, "../package.json")), &manifest); err != nil {
+		t.Fatal(err)
+	}
+	tags := strings.Fields(outputIn(t, "..", "git", "tag", "--points-at", "HEAD", "v*"))
+	if len(tags) > 0 && !slices.Contains(tags, "v"+manifest.Version) {
+		t.Errorf("the packages have version %s, but the commit is tagged %v", manifest.Version, tags)
+	}
+	return manifest.Version
+}
+
+// wantInstalled checks that dir has the files of a folder of the checkout, and no others.
+func wantInstalled(t *testing.T, dir, folder string) {
+	t.Helper()
+	files := func(root string) map[string]string {
+		found := map[string]string{}
+		names, err := fs.Glob(os.DirFS(root), "*.*")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range names {
+			found[name] = readText(t, root, name)
+		}
+		return found
+	}
+	if got, want := files(dir), files(folder); !maps.Equal(got, want) {
+		t.Errorf("%s has %v, which differ from %v", dir, slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)))
+	}
+}
+
+func installPython(t *testing.T, source string) {
+	app := t.TempDir()
+	// pip builds with Debian's setuptools, and uses no index.
+	pip := func(args ...string) {
+		outputIn(t, app, debianPython, append([]string{"-m", "pip", "--quiet", "--no-cache-dir"}, append(args, "--no-index")...)...)
+	}
+	pip("wheel", "--no-build-isolation", "--no-deps", "git+file://"+source+"#subdirectory=examples/python")
+	wheels, err := filepath.Glob(filepath.Join(app, "pgqueue-*-py3-none-any.whl"))
+	if err != nil || len(wheels) != 1 {
+		t.Fatalf("pip built %v, error %v", wheels, err)
+	}
+
+	// The environment has nothing but the driver.
+	outputIn(t, app, debianPython, "-m", "venv", "--without-pip", "venv")
+	python := filepath.Join(app, "venv/bin/python")
+	site := outputIn(t, app, python, "-c", "import site; print(site.getsitepackages()[0])")
+	outputIn(t, app, "sh", "-c", `cp -r /usr/lib/python3/dist-packages/psycopg2 /usr/lib/python3/dist-packages/psycopg2-*-info "$0"`, site)
+	pip("--python", python, "install", wheels[0])
+
+	wantInstalled(t, filepath.Join(site, "pgqueue"), "../examples/python/worker")
+	got := outputIn(t, app, python, "-c", `import importlib.metadata as m, importlib.resources as r, pgqueue
+print(pgqueue.__version__, m.requires("pgqueue"), r.files("pgqueue").joinpath("py.typed").is_file())
+print(*(f.read_text() for f in m.files("pgqueue") if f.name == "LICENSE"))`)
+	if want := projectVersion(t) + " ['psycopg2 (>=2.9)'] True\n" + strings.TrimSpace(readText(t, "../LICENSE")); got != want {
+		t.Errorf("the package has\n%s\nwant\n%s", got, want)
+	}
+	documentedOrder(t, python, "python", app, ".py")
+}
+
+func installNode(t *testing.T, source string) {
+	install := func(spec string) string {
+		app := t.TempDir()
+		writeText(t, app, "package.json", "{}")
+		outputIn(t, app, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund", spec)
+		installed := filepath.Join(app, "node_modules/pgqueue")
+		wantInstalled(t, filepath.Join(installed, "examples/node/worker"), "../examples/node/worker")
+		var manifest struct {
+			Types        string
+			Dependencies map[string]string
+		}
+		if err := json.Unmarshal([]byte(readText(t, installed, "package.json")), &manifest); err != nil {
+			t.Fatal(err)
+		}
+		if len(manifest.Dependencies) != 1 || readText(t, installed, "LICENSE") != readText(t, "../LICENSE") ||
+			!strings.Contains(readText(t, installed, manifest.Types), "export function enqueue") {
+			t.Errorf("want one dependency, the license and types: %+v", manifest)
+		}
+		if got := outputIn(t, app, "node", "-e", "import('pgqueue').then((p) => console.log(p.version))"); got != projectVersion(t) {
+			t.Errorf("the package exports version %s, want %s", got, projectVersion(t))
+		}
+		return app
+	}
+	install("git+file://" + source)
+	archives := t.TempDir()
+	app := install(filepath.Join(archives, outputIn(t, archives, "npm", "pack", "--silent", source)))
+	documentedOrder(t, "node", "js", app, ".mjs")
+}
+
+// documentedOrder runs the first two programs of docs/packages.md in a language: a worker, and a producer that places an order and pays it.
+func documentedOrder(t *testing.T, interpreter, language, app, extension string) {
+	t.Helper()
+	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/packages.md"), 2)
+	if len(blocks) != 2 || strings.Count(blocks[0][1], "\n") > 20 {
+		t.Fatalf("want a worker of at most 20 lines and a producer: %q", blocks)
+	}
+	s := newShop(t, "")
+	worker := s.example(t, interpreter, writeText(t, app, "worker"+extension, blocks[0][1]))
+	s.succeeds(t, interpreter, writeText(t, app, "producer"+extension, blocks[1][1]))
+	s.await(t, worker, "ship the order", "pgqueue.task, public.shop_reservation where status = 'SUCCESSFUL' and state = 'shipped'")
+
+	exec(t, s.pool, `select pgqueue.enqueue('fulfill_order', '{"order_id": 2}', queue => 'orders', active_key => '2')`)
+	s.await(t, worker, "wait for the payment", "pgqueue.task t, pgqueue.list_steps(t.id) s where t.status = 'READY' and s.state = 'WAITING'")
+	exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', task_name => 'fulfill_order', active_key => '2')")
+	s.await(t, worker, "ship the second order", "public.shop_reservation where order_id = 2 and state = 'shipped'")
+	worker.signal(t, syscall.SIGTERM)
+	s.stopped(t, worker, languages[0], syscall.SIGTERM)
+	if n := strings.Count(worker.stdout.String(), "charging"); n != 2 {
+		t.Errorf("%d charges for two orders", n)
+	}
+}
+
+// copiedFiles runs the programs of schema 13 beside a copy of today's worker folders. The behavior check runs that release's folders.
+func copiedFiles(t *testing.T) {
+	s := newShop(t, "")
+	released := func(language, name string) string {
+		app := t.TempDir()
+		if err := os.CopyFS(filepath.Join(app, "worker"), os.DirFS("../examples/"+language+"/worker")); err != nil {
+			t.Fatal(err)
+		}
+		modules, err := filepath.Abs("../examples/node/node_modules")
+		if err == nil {
+			err = os.Symlink(modules, filepath.Join(app, "node_modules"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeText(t, app, "package.json", `{"type": "module"}`)
+		return writeText(t, app, name, outputIn(t, "..", "git", "show", "025e465:examples/"+language+"/"+name))
+	}
+	exampleOrder(t, s, debianPython+" "+released("python", "order.py"))
+	for order, command := range []string{debianPython + " " + released("python", "consume.py"), "node " + released("node", "consume.js")} {
+		exec(t, s.pool, "insert into public.shop_order (id) values ($1)", order)
+		wantCreated(t, enqueue(t, s.pool, invoiceOf(order)))
+		s.succeeds(t, command, "--drain")
+		if s.rows(t, "public.shop_invoice where order_id = $1", order) != 1 {
+			t.Errorf("%s wrote no invoice", command)
+		}
+	}
+}
+
+// libraryTests runs the tests that are written in a package's own language.
+func libraryTests(t *testing.T, language, name string, args ...string) {
+	cmd := osexec.CommandContext(t.Context(), name, args...)
+	cmd.Dir, cmd.Env = "../examples/"+language, newShop(t, "").env
+	out, err := cmd.CombinedOutput()
+	if err != nil || !regexp.MustCompile(`(?m)^(Ran|\S+ pass) [1-9]`).Match(out) {
+		t.Errorf("%s: %v\n%s", cmd, err, out)
+	}
+}
