@@ -186,6 +186,11 @@ func (c *candidate) carelessHandlers(t *testing.T) {
 		c.add(t, "careless", "unlisted") // tests for a class that its step does not list, in two runs
 		c.skipWait(t, "unlisted", "nap")
 		c.reaches(t, "unlisted", "SUCCESSFUL 1 false Declined 51, false Declined 51")
+	} else {
+		for payload, want := range map[string]string{"commit": "must leave open", "async step": "not supported", "async handler": "not supported"} {
+			c.add(t, "careless", payload, "max_attempts => 1")
+			c.reaches(t, payload, "FAILED 1 %"+want)
+		}
 	}
 	c.begin(t, "careless", "interrupted") // returns normally after the shutdown has interrupted its step
 	c.p.signal(t, syscall.SIGTERM)

@@ -102,9 +102,9 @@ const careless = {
   },
   inside: (task) => task.steps.run('outer', () => task.steps.sleep('nap', HOUR).catch(ignore)),
   locked: (task) => task.transaction(() => task.steps.sleep('nap', HOUR)).catch(ignore),
-  progress: (task) => task.transaction(async (client) => {
-    await task.setProgress('committed');
-    await task.complete(client, await task.getProgress());
+  progress: ({ transaction, setProgress, getProgress, complete }) => transaction(async (client) => {
+    await setProgress('committed');
+    await complete(client, await getProgress());
   }),
   interrupted: (task) => task.steps.run('wait', () => wait(task)).catch(ignore),
   'unawaited sleep': (task) => void task.steps.sleep('nap', HOUR),

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The handlers of the conformance test, specified in integration/conformance."""
 
+import asyncio
 import os
 import signal
 import time
@@ -153,7 +154,7 @@ def misuse(task: Task) -> None:
             announce(task, "second")
 
 
-def careless(task: Task) -> None:
+def careless(task: Task) -> object:
     match task.payload:
         case "replace":
             try:
@@ -182,9 +183,16 @@ def careless(task: Task) -> None:
             with task.transaction() as cursor:
                 task.set_progress("committed")
                 task.complete(cursor, task.get_progress())
+        case "commit":
+            task.steps.transaction("commit", lambda cursor: cursor.execute("commit"))
+        case "async step":
+            task.steps.run("async", lambda _: asyncio.sleep(0))
+        case "async handler":
+            return asyncio.sleep(0)
         case "interrupted":
             with suppress(BaseException):
                 task.steps.run("wait", lambda _: wait(task))
+    return None
 
 
 def stop(*_: object) -> None:

@@ -60,6 +60,13 @@ export class Task {
       transaction: (work) => this.#transaction(work),
       inTransaction: () => Boolean(this.#client()),
     });
+    // Handlers can destructure their task.
+    Object.assign(this, {
+      getProgress: this.getProgress.bind(this),
+      setProgress: this.setProgress.bind(this),
+      transaction: this.transaction.bind(this),
+      complete: this.complete.bind(this),
+    });
     this.lease = lease;
     this.deadline = now() + (row.timeout ?? Infinity);
   }

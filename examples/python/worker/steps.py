@@ -1,6 +1,7 @@
 """Steps, sleeps and waits for signals, which survive the end of a run."""
 
 import builtins
+import inspect
 import json
 import logging
 import threading
@@ -10,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 from uuid import UUID, uuid5
 
+from psycopg2.extensions import TRANSACTION_STATUS_IDLE
 from psycopg2.extensions import cursor as Cursor
 
 from . import error_copy
@@ -77,6 +79,8 @@ class Steps:
                 result = function(cursor)
                 phase = "save"
                 self._check_halted()
+                if cursor.connection.get_transaction_status() == TRANSACTION_STATUS_IDLE:
+                    raise RuntimeError(f"step {name!r} has ended its transaction, which it must leave open")
                 row = self._save(name, result)
                 if not row.created:
                     cursor.execute("rollback and chain")
@@ -164,6 +168,9 @@ class Steps:
         raise error
 
     def _save(self, name: str, result: object) -> Any:
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError(f"step {name!r} did not run: async functions are not supported")
         args: dict[str, object] = {"name": name, "result": as_json("result", result)}
         return self._task._call("save_step", args, "created, result::text")
 

@@ -1,5 +1,6 @@
 """One attempt of a task: the handler's API, and recording the outcome."""
 
+import inspect
 import json
 import logging
 import math
@@ -277,6 +278,9 @@ class Task:
 
 
 def encode(result: object) -> str | None:
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("the handler did not run: async functions are not supported")
     return None if result is None else json.dumps(result, allow_nan=False)
 
 
