@@ -1612,8 +1612,9 @@ create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], na
 -- Lists the namespaces that have tasks, keys, schedules or workers, in byte order. It omits those that the caller may not read.
 create function pgqueue.list_namespaces() returns setof text;
 
--- Lists a namespace's queues in byte order: those with tasks that are not running or blocked, with statistics, or named by a declared type,
--- a due schedule or an open lease. Unlike queue_stats, it does not read the backlog. namespace: default 'default'.
+-- Lists a namespace's queues in byte order: those with tasks or statistics, or named by a declared type, a due schedule or an open lease. A
+-- new queue whose tasks are all running or blocked is found by sampling, so it can be missing. Unlike queue_stats, it does not read the
+-- backlog. namespace: default 'default'.
 create function pgqueue.list_queues(namespace text default null) returns setof text;
 
 -- Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace: default

@@ -1,10 +1,10 @@
 -- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open.
 -- p_receipts has a null for each request that has none yet, and is null if none has.
--- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished. p_policies gets the holder's
--- policy hash for that window, because the holder may be deleted before the batch has locked its keys.
+-- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished. The holder's policy hash
+-- is added to p_policies for that window, because the holder may be deleted before the batch has locked its keys.
 create or replace function pgqueue._batch_duplicates(
-	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], inout p_receipts pgqueue.receipt[],
-	inout p_policies bytea[])
+	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
+	out receipts pgqueue.receipt[], out policies bytea[])
 returns record
 language plpgsql
 volatile
@@ -20,6 +20,7 @@ declare
 	v_policy_hash bytea;
 	k pgqueue._key_state;
 begin
+	policies := p_policies;
 	if p_receipts is not null then
 		select array_agg(i.lock_key), array_agg(i.window_hash) into v_lock_keys, v_windows
 		from (
@@ -39,7 +40,7 @@ begin
 				select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
 				from pgqueue.task t where t.namespace = p_namespace and t.id = k.holder_id;
 				continue when not found;
-				p_policies[k.ordinal] := v_policy_hash;
+				policies[k.ordinal] := v_policy_hash;
 			end if;
 			v_receipt := k.holder;
 		end if;
@@ -54,6 +55,6 @@ begin
 				i (ordinal, lock_key, reads, receipt)
 			order by i.ordinal);
 	end if;
-	p_receipts := v_receipts;
+	receipts := v_receipts;
 end
 $$;

@@ -61,4 +61,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_queues is
-'Lists a namespace''s queues in byte order: those with tasks that are not running or blocked, with statistics, or named by a declared type, a due schedule or an open lease. Unlike queue_stats, it does not read the backlog. namespace: default ''default''.';
+'Lists a namespace''s queues in byte order: those with tasks or statistics, or named by a declared type, a due schedule or an open lease. A new queue whose tasks are all running or blocked is found by sampling, so it can be missing. Unlike queue_stats, it does not read the backlog. namespace: default ''default''.';
