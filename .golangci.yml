@@ -79,6 +79,7 @@ linters:
           list-mode: lax
           files:
             - "!$test"
+            - "!**/integration/chaos/**.go" # its proxy library needs a registry
             - "!${base-path}/pgqueue/pgqueueprom/**.go"
           deny:
             - pkg: github.com/prometheus
