@@ -134,8 +134,8 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.sweep(t)
 			q.clock.forward(t, time.Minute)
 			if got := value[string](t, q.pool, `select string_agg(f.status || ' ' || f.error, ', ')
-				from unnest($1::uuid[]) id, pgqueue.get_failure(id, namespace => $2::text) f`,
-				slices.Collect(maps.Keys(q.due(t))), q.ns); got != "DISCARDED expired, DISCARDED expired" {
+				from unnest($1::text[]::uuid[]) id, pgqueue.get_failure(id, namespace => $2::text) f`,
+				uuid.UUIDs(slices.Collect(maps.Keys(q.due(t)))).Strings(), q.ns); got != "DISCARDED expired, DISCARDED expired" {
 				t.Errorf("the failure tasks report %s", got)
 			}
 			for range 2 {

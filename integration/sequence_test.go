@@ -203,10 +203,11 @@ func TestZ5_Places(t *testing.T) {
 		},
 		"maintenance skips a long run of cancelled tasks, and those deleted by hand": func(t *testing.T, e *env) {
 			ids := e.sequence(t, 106)
-			exec(t, e.pool, "select pgqueue.discard(i, $2) from unnest($1::uuid[]) i", ids[1:103], e.ns)
+			exec(t, e.pool, "select pgqueue.discard(i, $2) from unnest($1::text[]::uuid[]) i", uuid.UUIDs(ids[1:103]).Strings(), e.ns)
 			e.runInOrder(t, ids[0])
 			e.wake(t)
-			exec(t, e.pool, "delete from pgqueue.task where namespace = $2::text and id = any ($1::uuid[])", ids[103:105], e.ns)
+			exec(t, e.pool, "delete from pgqueue.task where namespace = $2::text and id = any ($1::text[]::uuid[])",
+				uuid.UUIDs(ids[103:105]).Strings(), e.ns)
 			e.wake(t)
 			e.runInOrder(t, ids[105])
 		},
