@@ -52,6 +52,16 @@
 {{ template "common/_take_chore.sql" . }}
 {{ template "common/_snapshot_before.sql" . }}
 {{ template "common/_cleanup_deferred.sql" . }}
+{{ template "common/_retention_error.sql" . }}
+{{ template "common/_same_interval.sql" . }}
+{{ template "common/_audit_setting.sql" . }}
+{{ template "common/_by_operator.sql" . }}
+{{ template "common/_audit_span.sql" . }}
+{{ template "common/_audit_key.sql" . }}
+{{ template "common/_open_audit_key.sql" . }}
+{{ template "common/_add_audit_part.sql" . }}
+{{ template "common/_audit_tasks.sql" . }}
+{{ template "common/_audit.sql" . }}
 
 -- role
 {{ template "role/_refuse_maintenance.sql" . }}
@@ -70,6 +80,18 @@
 {{ template "role/grant_admin.sql" . }}
 {{ template "role/revoke_grants.sql" . }}
 {{ template "role/renew_grants.sql" . }}
+
+-- audit
+{{ template "audit/set_audit_context.sql" . }}
+{{ template "audit/_audit_parts.sql" . }}
+{{ template "audit/_find_audit_parts.sql" . }}
+{{ template "audit/list_audit.sql" . }}
+{{ template "audit/list_audit_tasks.sql" . }}
+{{ template "audit/list_task_actions.sql" . }}
+{{ template "audit/_audit_retention.sql" . }}
+{{ template "audit/get_audit_retention.sql" . }}
+{{ template "audit/set_audit_retention.sql" . }}
+{{ template "audit/_audit_namespaces.sql" . }}
 
 -- wait
 {{ template "wait/_first_waiters.sql" . }}
@@ -458,7 +480,6 @@
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
-{{ template "maintenance/_retention_error.sql" . }}
 {{ template "maintenance/_expired_before.sql" . }}
 {{ template "maintenance/_expired.sql" . }}
 {{ template "maintenance/_override.sql" . }}
@@ -467,6 +488,7 @@
 {{ template "maintenance/_delete_archived.sql" . }}
 {{ template "maintenance/_prune_history.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
+{{ template "maintenance/_prune_audit.sql" . }}
 {{ template "maintenance/_archive_step.sql" . }}
 {{ template "maintenance/_defer_cleanup.sql" . }}
 {{ template "maintenance/archive_step.sql" . }}

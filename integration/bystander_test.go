@@ -90,6 +90,9 @@ var bystanderCalls = map[string][]string{
 	"save_step":        {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
 	"await_signal": {`'{run 1}', 1, 'c', '0'`}, "send_signal": {`'d', task_id => '{run 1}'`, `'d', task_name => '{type}', active_key => '{held}'`},
 
+	"set_audit_context": {`'{type}', bulk_id => '00000000-0000-0000-0000-000000000001'`}, "set_audit_retention": {`'1 day', namespace => '{type}'`},
+	"list_audit": {``}, "list_audit_tasks": {`'{ready}'`}, "list_task_actions": {`'{ready}'`}, "get_audit_retention": {``},
+
 	"grant_producer": {`'{role}'`, `'{role}', namespace => null`}, "grant_worker": {`'{role}'`}, "grant_reader": {`'{role}'`}, "grant_admin": {`'{role}'`},
 	"revoke_grants": {`'{role}'`}, "renew_grants": {``}, "distribute": {``},
 }

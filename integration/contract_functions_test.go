@@ -113,7 +113,7 @@ var functionRules = map[string]string{
 		select format('%s: %s', signature, a) from function, unnest(parameters) a where not public and a !~ '^p_[a-z_]*[a-z]$'`,
 	"a public function takes an optional namespace": functionsSQL + `
 		select signature from function
-		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute')
+		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute', 'set_audit_context')
 			and coalesce(array_position(parameters, 'namespace'), 0) <= pronargs - pronargdefaults`,
 	"an enqueue function needs its first argument only": functionsSQL + `
 		select signature from function where name ~ '^(try_)?enqueue' and pronargdefaults <> pronargs - 1`,
@@ -158,6 +158,15 @@ var bodyRules = map[string]string{
 		select f.signature from function f, regexp_matches(f.prosrc, 'update pgqueue\.task_live t\s+?(set .*?)\s+where t\.namespace', 'g') m
 		where m[1] ~ '(set|,)\s+(claimable|queue|priority|lane|run_after) = (?!false)' and m[1] !~ '\mrequeued_at = '
 			and f.name <> '_revive' -- it calls _set_waits`,
+	"a function that writes and is only for operators records itself in the audit log": functionsSQL + `
+		select f.signature from function f
+		where f.public and f.provolatile = 'v'
+			and not exists (select from unnest('{PRODUCER,WORKER,READER}'::pgqueue.role_kind[]) k where pgqueue._grant_covers(k, f.name))
+			and f.prosrc !~ format('pgqueue\._audit\(\w+, ''%s''|pgqueue\._grant\(', f.name)
+			and f.name not in ('renew_grants', 'distribute') -- they change no task, setting or grant`,
+	"the audit log is only added to, and pruned": functionsSQL + `
+		select f.signature from function f
+		where f.prosrc ~ 'update pgqueue\.audit_' or f.prosrc ~ 'delete from pgqueue\.audit_(part|task)' and f.name <> '_clean_up'`,
 	"only _revive revives a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
 	"deleted tasks are passed to _deleted": functionsSQL + `

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// delete_namespace leaves no row of the namespace in any table, but what roles were granted, and touches no other.
+// delete_namespace leaves no row of the namespace in any table, except grants and the audit log, and touches no other.
 func TestDeleteNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -29,6 +30,7 @@ func TestDeleteNamespace(t *testing.T) {
 			pgqueue.declare_task('order', on_failure => 'refund', on_failure_discarded => true, namespace => $1)`, ns)
 		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1) from pgqueue.enqueue('order', namespace => $1) r", ns)
 		exec(t, e.pool, "select pgqueue.enqueue('t', queue => 'ordered', sequence_key => 's', namespace => $1)", ns)
+		exec(t, e.pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
 		for range 9 { // enough for a row in resource_state
 			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
@@ -66,7 +68,7 @@ func TestDeleteNamespace(t *testing.T) {
 		if before[table] == 0 {
 			t.Errorf("the test puts no row into %s", table)
 		}
-		if kept := table == "pgqueue.role_grant"; (n != 0) != kept {
+		if kept := table == "pgqueue.role_grant" || strings.HasPrefix(table, "pgqueue.audit_"); (n != 0) != kept {
 			t.Errorf("%s has %d rows of the namespace, of %d", table, n, before[table])
 		}
 	}

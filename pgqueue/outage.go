@@ -125,9 +125,10 @@ func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions
 	share := func(tasks int) *time.Duration {
 		return new((options.Spread / time.Duration(len(ids)) * time.Duration(tasks)).Round(time.Microsecond))
 	}
+	ctx = asOneAction(ctx)
 	for first := 0; first < len(ids); first += batchSize {
 		batch := ids[first:min(first+batchSize, len(ids))]
-		rows, err := call(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
+		rows, err := operate(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
 			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: share(len(batch)), Delay: share(first), Namespace: &c.namespace})
 		})
 		for _, row := range rows {

@@ -59,7 +59,7 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	if err != nil {
 		return time.Time{}, err
 	}
-	next, err = call(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
+	next, err = operate(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
 	if err == nil {
 		c.logCronWarnings(ctx, s)
 	}
@@ -70,6 +70,9 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.Time, err error) {
 	p, err := c.scheduleParams(s)
 	if err != nil {
+		return time.Time{}, err
+	}
+	if err := c.passAudit(ctx, tx); err != nil {
 		return time.Time{}, err
 	}
 	if next, err = gen.DeclareSchedule(ctx, tx, p); err != nil || p.Cron == nil && p.Zone == nil {
@@ -140,7 +143,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 	if err != nil {
 		return err
 	}
-	_, err = call(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err = operate(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.DeclareSchedules(ctx, db, gen.DeclareSchedulesParams{Owner: owner, Schedules: text, Namespace: &c.namespace})
 	})
 	if err == nil {
@@ -151,7 +154,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 
 // EndSchedule ends a schedule. Tasks it has already enqueued are kept.
 func (c *Client) EndSchedule(ctx context.Context, name string) error {
-	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.EndSchedule(ctx, db, gen.EndScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 	return err
@@ -166,7 +169,7 @@ func (c *Client) ListSchedules(ctx context.Context) ([]ScheduleState, error) {
 
 // PauseSchedule pauses a schedule until ResumeSchedule. Storing it again does not resume it.
 func (c *Client) PauseSchedule(ctx context.Context, name string) error {
-	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.PauseSchedule(ctx, db, gen.PauseScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 	return err
@@ -174,14 +177,14 @@ func (c *Client) PauseSchedule(ctx context.Context, name string) error {
 
 // ResumeSchedule resumes a schedule and returns its next run time. Runs missed during the pause are skipped.
 func (c *Client) ResumeSchedule(ctx context.Context, name string) (next time.Time, err error) {
-	return call(ctx, c, func(db gen.DB) (time.Time, error) {
+	return operate(ctx, c, func(db gen.DB) (time.Time, error) {
 		return gen.ResumeSchedule(ctx, db, gen.ResumeScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 }
 
 // RunScheduleNow enqueues a schedule's task immediately, without changing its next run.
 func (c *Client) RunScheduleNow(ctx context.Context, name string) (Receipt, error) {
-	return finish(call(ctx, c, func(db gen.DB) (gen.Receipt, error) {
+	return finish(operate(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 		return gen.RunScheduleNow(ctx, db, gen.RunScheduleNowParams{Name: name, Namespace: &c.namespace})
 	}))
 }

@@ -18,7 +18,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
 	}
-	_, err = call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
+	_, err = operate(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
 	return err
 }
 
@@ -26,7 +26,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 // Across calls the latest end time wins, except that 0 reopens the key. Handlers can close keys with Snooze and
 // RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
-	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
 	})
 	return err

@@ -41,13 +41,16 @@ type SignalReceipt struct {
 // Signal sends a signal, which is kept until the task waits for it; see pgqueue.send_signal. It returns ErrUnknownTask if no task has the ID or holds the key.
 func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
-		return call(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
+		return operate(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
 	})
 }
 
 // SignalTx is Signal in the caller's transaction, which remains usable after ErrUnknownTask. The wait cannot time out until the transaction ends.
 func (c *Client) SignalTx(ctx context.Context, tx DB, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
+		if err := c.passAudit(ctx, tx); err != nil {
+			return gen.SignalReceipt{}, err
+		}
 		receipt, err := gen.SendSignal(ctx, tx, p)
 		return receipt, c.txError(ctx, err)
 	})

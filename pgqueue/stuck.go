@@ -41,7 +41,7 @@ func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 // handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState if the task has
 // finished or a guarded transaction stays open.
 func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
-	_, err := call(ctx, c, func(db gen.DB) (TaskStatus, error) {
+	_, err := operate(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})
 	})
 	return err

@@ -42,7 +42,7 @@ begin
 			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
 		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then
 			v_text := regexp_replace(v_text, 'v_namespace text := (pgqueue\._authorized\([^;]*\));', 'v_namespace text := pgqueue._pin_shard(\1);');
-			v_text := replace(v_text, 'select n from pgqueue._namespaces(', 'select pgqueue._pin_shard(n) from pgqueue._namespaces(');
+			v_text := regexp_replace(v_text, 'select n (from pgqueue\._(audit_)?namespaces\()', 'select pgqueue._pin_shard(n) \1', 'g');
 		end if;
 		if v_text <> v_routine.definition or v_routine.oid <> all (v_copied) then
 			execute v_text;

@@ -19,7 +19,10 @@ begin
 	end if;
 	insert into pgqueue.queue as q (namespace, name, paused_at)
 	values (v_namespace, pause_queue.queue, v_now)
-	on conflict on constraint queue_pkey do update set paused_at = coalesce(q.paused_at, excluded.paused_at);
+	on conflict on constraint queue_pkey do update set paused_at = excluded.paused_at where q.paused_at is null;
+	if found then
+		perform pgqueue._audit(v_namespace, 'pause_queue', jsonb_build_object('queue', pause_queue.queue));
+	end if;
 end
 $$;
 comment on function pgqueue.pause_queue is

@@ -17,6 +17,7 @@ begin
 	where q.namespace = v_namespace and q.name = resume_queue.queue and q.paused_at is not null;
 	if found then
 		perform pgqueue._notify(v_namespace, q) from unnest(array[resume_queue.queue, '*']) q;
+		perform pgqueue._audit(v_namespace, 'resume_queue', jsonb_build_object('queue', resume_queue.queue));
 	end if;
 end
 $$;

@@ -20,9 +20,13 @@ begin
 	elsif set_fairness_weight.weight is null then
 		delete from pgqueue.fairness_weight w where w.namespace = v_namespace and w.key = set_fairness_weight.key;
 	else
-		insert into pgqueue.fairness_weight (namespace, key, weight)
+		insert into pgqueue.fairness_weight as w (namespace, key, weight)
 		values (v_namespace, set_fairness_weight.key, set_fairness_weight.weight)
-		on conflict on constraint fairness_weight_pkey do update set weight = excluded.weight;
+		on conflict on constraint fairness_weight_pkey do update set weight = excluded.weight where w.weight <> excluded.weight;
+	end if;
+	if found then
+		perform pgqueue._audit(v_namespace, 'set_fairness_weight',
+			jsonb_build_object('key', set_fairness_weight.key, 'weight', set_fairness_weight.weight));
 	end if;
 end
 $$;

@@ -16,7 +16,12 @@ begin
 	delete from pgqueue.unique_window w
 	where w.namespace = v_namespace
 		and w.key = pgqueue._window_key(forget_window.task_name, forget_window.window_key);
-	return found;
+	if not found then
+		return false;
+	end if;
+	perform pgqueue._audit(v_namespace, 'forget_window',
+		jsonb_build_object('task_name', forget_window.task_name, 'window_key', forget_window.window_key));
+	return true;
 end
 $$;
 comment on function pgqueue.forget_window is

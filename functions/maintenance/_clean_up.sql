@@ -54,6 +54,10 @@ begin
 		delete from pgqueue.statistic s where s.namespace = p_namespace and s.ctid = any (p_places);
 	elsif p_job = 'delete totals' then
 		delete from pgqueue.task_count c where c.namespace = p_namespace and c.ctid = any (p_places);
+	elsif p_job = 'delete audit tasks' then
+		delete from pgqueue.audit_task t where t.namespace = p_namespace and t.ctid = any (p_places);
+	elsif p_job = 'delete audit parts' then
+		delete from pgqueue.audit_part p where p.namespace = p_namespace and p.ctid = any (p_places);
 	else
 		raise exception using errcode = '42704', message = format('unknown maintenance job %s', p_job);
 	end if;

@@ -32,7 +32,7 @@ begin
 	-- Wake idle workers, so that they claim again and recreate the queue rows that register them for notifications.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
-	-- Delete the rows of every table that has a namespace, except role_grant. The tables in the lock order come first.
+	-- Delete the rows of every table that has a namespace, except grants and the audit log. The tables in the lock order come first.
 	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;
@@ -66,10 +66,11 @@ begin
 	delete from pgqueue.count_log l where l.namespace = v_namespace;
 	delete from pgqueue.task_count c where c.namespace = v_namespace;
 	delete from pgqueue.statistic s where s.namespace = v_namespace;
+	perform pgqueue._audit(v_namespace, 'delete_namespace', jsonb_build_object('force', delete_namespace.force), p_count => v_tasks);
 	return v_tasks;
 end
 $$;
 comment on function pgqueue.delete_namespace is
-'Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
+'Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits, weights, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
 force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
 Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';

@@ -18,6 +18,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_chore pgqueue.chore := pgqueue._take_chore(v_namespace, 'prune', v_now, '30 seconds');
 	v_part record;
+	v_more_audit boolean;
 	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
 begin
 	if v_chore.name is null then
@@ -31,7 +32,8 @@ begin
 	if not pgqueue._defer_cleanup(v_namespace) then
 		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false);
 		v_pruned := (v_part.tasks, v_part.windows, pgqueue.release_stale(1000, v_namespace), v_part.last_id);
-		if v_part.unfinished then
+		v_more_audit := pgqueue._prune_audit(v_namespace, v_now, 10000);
+		if v_part.unfinished or v_more_audit then
 			v_chore.due_at := v_now;
 		end if;
 	end if;

@@ -26,11 +26,17 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	insert into pgqueue.retention (namespace, task_name, queue, retention, failed_retention)
+	insert into pgqueue.retention as r (namespace, task_name, queue, retention, failed_retention)
 	values (v_namespace, coalesce(set_retention.task_name, ''), coalesce(set_retention.queue, ''), set_retention.retention,
 		set_retention.failed_retention)
 	on conflict on constraint retention_pkey do update
-	set retention = excluded.retention, failed_retention = excluded.failed_retention;
+	set retention = excluded.retention, failed_retention = excluded.failed_retention
+	where not (pgqueue._same_interval(r.retention, excluded.retention)
+		and pgqueue._same_interval(r.failed_retention, excluded.failed_retention));
+	if found then
+		perform pgqueue._audit(v_namespace, 'set_retention', jsonb_build_object('retention', set_retention.retention,
+			'failed_retention', set_retention.failed_retention, 'task_name', set_retention.task_name, 'queue', set_retention.queue));
+	end if;
 end
 $$;
 comment on function pgqueue.set_retention is

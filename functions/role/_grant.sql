@@ -1,4 +1,5 @@
--- Records a grant in role_grant and applies its privileges. The role name comes from the caller, so it is quoted in every dynamic command.
+-- Records a grant in role_grant and the audit log, and applies its privileges. The role name comes from the caller, so it is quoted in every
+-- dynamic command.
 create or replace function pgqueue._grant(p_role_name text, p_kind pgqueue.role_kind, p_namespace text)
 returns void
 language plpgsql
@@ -18,6 +19,9 @@ begin
 	insert into pgqueue.role_grant (namespace, role_name, kind)
 	values (coalesce(p_namespace, ''), p_role_name, p_kind)
 	on conflict do nothing;
+	if found then
+		perform pgqueue._audit(coalesce(p_namespace, ''), 'grant_' || lower(p_kind::text), jsonb_build_object('role_name', p_role_name));
+	end if;
 	perform pgqueue._apply_grants(p_role_name);
 end
 $$;

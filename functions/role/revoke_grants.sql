@@ -24,6 +24,7 @@ begin
 		delete from pgqueue.role_grant g where g.namespace = v_namespace and g.role_name = revoke_grants.role_name;
 		get diagnostics v_deleted = row_count;
 		v_revoked := v_revoked + v_deleted;
+		perform pgqueue._audit(v_namespace, 'revoke_grants', jsonb_build_object('role_name', revoke_grants.role_name));
 	end loop;
 	if exists (select from pg_roles r where r.rolname = revoke_grants.role_name) then
 		execute format('revoke all on all routines in schema pgqueue from %I', revoke_grants.role_name);

@@ -1,7 +1,8 @@
 -- Creates or updates a schedule, and returns its next tick. An update keeps the next tick unless it changes the cron expression, zone or
--- interval.
-create or replace function pgqueue._declare_schedule(p_schedule pgqueue.schedule, p_now timestamptz)
-returns timestamptz
+-- interval. changed: false if the schedule was already declared like this.
+create or replace function pgqueue._declare_schedule(
+	p_schedule pgqueue.schedule, p_now timestamptz, out next_tick timestamptz, out changed boolean)
+returns record
 language plpgsql
 volatile
 as $$
@@ -35,7 +36,16 @@ begin
 			or k.due_at is null then k.due_at
 			else excluded.due_at end
 	where (k.owner <> excluded.owner) is not true
-	returning k.next_at into s.next_at;
+		and ((k.owner, k.task::text, k.cron, k.zone)
+				is distinct from (coalesce(excluded.owner, k.owner), excluded.task::text, excluded.cron, excluded.zone)
+			or not (pgqueue._same_interval(k.every, excluded.every) and pgqueue._same_interval(k.catch_up, excluded.catch_up)))
+	returning k.next_at into next_tick;
+	changed := found;
+	if not changed then
+		select k.next_at into next_tick
+		from pgqueue.schedule k
+		where k.namespace = s.namespace and k.name = s.name and (k.owner <> s.owner) is not true;
+	end if;
 	if not found then
 		raise exception using errcode = 'PQ009',
 			message = format('schedule %s belongs to an owner other than %s', to_jsonb(s.name), to_jsonb(s.owner)),
@@ -45,6 +55,5 @@ begin
 	if v_warning is not null then
 		raise warning 'schedule %: %', to_jsonb(s.name), v_warning;
 	end if;
-	return s.next_at;
 end
 $$;

@@ -18,6 +18,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_schedule', declare_schedule.namespace);
 	s pgqueue.schedule;
+	v_declared record;
 begin
 	s.namespace := v_namespace;
 	s.name := declare_schedule.name;
@@ -27,7 +28,12 @@ begin
 	s.zone := declare_schedule.zone;
 	s.every := declare_schedule.every;
 	s.catch_up := declare_schedule.catch_up;
-	return pgqueue._declare_schedule(s, pgqueue._now());
+	v_declared := pgqueue._declare_schedule(s, pgqueue._now());
+	if v_declared.changed then
+		perform pgqueue._audit(v_namespace, 'declare_schedule', jsonb_build_object('name', s.name, 'task_name', s.task -> 'task_name',
+			'cron', s.cron, 'every', s.every, 'zone', s.zone, 'catch_up', s.catch_up, 'owner', s.owner));
+	end if;
+	return v_declared.next_tick;
 end
 $$;
 comment on function pgqueue.declare_schedule is

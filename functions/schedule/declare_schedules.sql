@@ -17,6 +17,8 @@ declare
 	v_repeated jsonb;
 	v_now timestamptz := pgqueue._now();
 	v_hint text;
+	v_declared text[];
+	v_ended text[];
 	s pgqueue.schedule;
 begin
 	if jsonb_typeof(declare_schedules.schedules) is distinct from 'array' then
@@ -48,7 +50,9 @@ begin
 		for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r order by r.name collate "C" loop
 			s.namespace := v_namespace;
 			s.owner := declare_schedules.owner;
-			perform pgqueue._declare_schedule(s, v_now);
+			if (pgqueue._declare_schedule(s, v_now)).changed then
+				v_declared := v_declared || s.name;
+			end if;
 		end loop;
 	exception when invalid_parameter_value then
 		get stacked diagnostics v_hint = pg_exception_hint;
@@ -61,9 +65,17 @@ begin
 		end if;
 		raise exception using errcode = '22023', message = v_error;
 	end;
-	delete from pgqueue.schedule k
-	where k.namespace = v_namespace and k.owner = declare_schedules.owner
-		and k.name not in (select coalesce(i ->> 'name', '') from jsonb_array_elements(declare_schedules.schedules) i);
+	with ended as (
+		delete from pgqueue.schedule k
+		where k.namespace = v_namespace and k.owner = declare_schedules.owner
+			and k.name not in (select coalesce(i ->> 'name', '') from jsonb_array_elements(declare_schedules.schedules) i)
+		returning k.name
+	)
+	select array_agg(e.name order by e.name) into v_ended from ended e;
+	if v_declared is not null or v_ended is not null then
+		perform pgqueue._audit(v_namespace, 'declare_schedules',
+			jsonb_build_object('owner', declare_schedules.owner, 'declared', v_declared, 'ended', v_ended));
+	end if;
 end
 $$;
 comment on function pgqueue.declare_schedules is

@@ -16,6 +16,7 @@ begin
 	if not found then
 		perform pgqueue._unknown_schedule(end_schedule.name);
 	end if;
+	perform pgqueue._audit(v_namespace, 'end_schedule', jsonb_build_object('name', end_schedule.name));
 end
 $$;
 comment on function pgqueue.end_schedule is

@@ -20,6 +20,7 @@ begin
 		s.next_at := pgqueue._next_at(s, pgqueue._now());
 		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0
 		where k.namespace = v_namespace and k.name = s.name;
+		perform pgqueue._audit(v_namespace, 'resume_schedule', jsonb_build_object('name', s.name));
 	end if;
 	return s.next_at;
 end

@@ -37,6 +37,9 @@ begin
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
+	if pgqueue._by_operator() then
+		perform pgqueue._audit(v_namespace, 'close_scope', jsonb_build_object('key', close_scope.key, 'until', v_until));
+	end if;
 end
 $$;
 comment on function pgqueue.close_scope is

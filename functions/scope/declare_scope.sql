@@ -26,16 +26,30 @@ declare
 				then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
 		end,
 		pgqueue._length_error('per', declare_scope.per));
+	v_changed boolean;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	elsif num_nonnulls(declare_scope.capacity, declare_scope.rate) > 0 then
+		insert into pgqueue.scope as s (namespace, key, capacity, rate, per)
+		values (v_namespace, declare_scope.key, declare_scope.capacity, declare_scope.rate, declare_scope.per)
+		on conflict on constraint scope_pkey do update
+		set capacity = excluded.capacity, rate = excluded.rate, per = excluded.per
+		where (s.capacity, s.rate) is distinct from (excluded.capacity, excluded.rate) or not pgqueue._same_interval(s.per, excluded.per);
+		v_changed := found;
+	else
+		update pgqueue.scope s
+		set capacity = null, rate = null, per = null
+		where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate) > 0;
+		v_changed := found;
+		delete from pgqueue.scope s
+		where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+		v_changed := v_changed or found;
 	end if;
-	insert into pgqueue.scope as s (namespace, key, capacity, rate, per)
-	values (v_namespace, declare_scope.key, declare_scope.capacity, declare_scope.rate, declare_scope.per)
-	on conflict on constraint scope_pkey do update
-	set capacity = excluded.capacity, rate = excluded.rate, per = excluded.per;
-	delete from pgqueue.scope s
-	where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+	if v_changed then
+		perform pgqueue._audit(v_namespace, 'declare_scope', jsonb_build_object('key', declare_scope.key, 'capacity', declare_scope.capacity,
+			'rate', declare_scope.rate, 'per', declare_scope.per));
+	end if;
 end
 $$;
 comment on function pgqueue.declare_scope is

@@ -70,6 +70,9 @@ begin
 	else
 		perform pgqueue._check_steps_later(v_namespace, v_id);
 	end if;
+	if pgqueue._by_operator() then
+		perform pgqueue._audit(v_namespace, 'send_signal', jsonb_build_object('name', send_signal.name), array[v_id]);
+	end if;
 	return row('SENT', v_id, v_task.status)::pgqueue.signal_receipt;
 end
 $$;

@@ -27,7 +27,9 @@ begin
 	returning t.status into v_status;
 	if not found then
 		perform pgqueue._invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
-	elsif v_status = 'RUNNING' and cancel.force is not true then
+	end if;
+	perform pgqueue._audit(v_namespace, 'cancel', jsonb_build_object('force', cancel.force), array[cancel.task_id]);
+	if v_status = 'RUNNING' and cancel.force is not true then
 		return v_status;
 	end if;
 	perform pgqueue._notify(v_namespace, q)

@@ -26,6 +26,7 @@ begin
 	end if;
 	perform pgqueue._notify(v_namespace, q)
 	from pgqueue._end_tasks(v_namespace, array[discard.task_id], '{DISCARDED}', v_now) e, pgqueue._ended(v_namespace, e.ended) q;
+	perform pgqueue._audit(v_namespace, 'discard', null, array[discard.task_id]);
 end
 $$;
 comment on function pgqueue.discard is

@@ -51,6 +51,8 @@ begin
 		perform pgqueue._move_deadline(v_namespace, reschedule.task_id, v_due);
 	end if;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_due) q; -- idle workers reset their timers
+	perform pgqueue._audit(v_namespace, 'reschedule', jsonb_build_object('run_after', reschedule.run_after, 'delay', reschedule.delay,
+		'priority', reschedule.priority, 'expires_at', reschedule.expires_at), array[reschedule.task_id]);
 	return v_due;
 end
 $$;

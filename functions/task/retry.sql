@@ -47,6 +47,8 @@ begin
 		select o.status, o.waits_for, o.also_waits_for from pgqueue.task_live o where o.namespace = v_namespace and o.id = m.group_id limit 1
 	) t
 	where t.status = 'READY' and pgqueue._find_wait(pgqueue._waits(t.waits_for, t.also_waits_for), 'group') is not null;
+	perform pgqueue._audit(v_namespace, 'retry', jsonb_build_object('ignore_members', retry.ignore_members, 'start_over', retry.start_over,
+		'ignore_failure_task', retry.ignore_failure_task, 'ignore_expiry', retry.ignore_expiry), array[retry.task_id]);
 	return v_retried;
 end
 $$;

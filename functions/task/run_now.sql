@@ -29,6 +29,7 @@ declare
 	v_paused jsonb := jsonb_build_object(); -- caches whether each queue is paused
 	v_queues text[] := array[]::text[];
 	v_queue text;
+	v_changed uuid[] := array[]::uuid[];
 	v_id uuid;
 	v_due timestamptz;
 	v_expires_at timestamptz;
@@ -67,6 +68,7 @@ begin
 				v_result.waits_for := null;
 			end if;
 			v_queues := array_remove(v_queues, v_queue) || v_queue;
+			v_changed := v_changed || v_id;
 		end if;
 		v_result.task_id := v_id;
 		if not v_paused ? v_queue then
@@ -79,6 +81,8 @@ begin
 	foreach v_queue in array v_queues loop
 		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
 	end loop;
+	perform pgqueue._audit(v_namespace, 'run_now',
+		jsonb_build_object('spread', nullif(v_spread, '0'), 'delay', nullif(v_delay, '0')), v_changed);
 end
 $$;
 comment on function pgqueue.run_now is

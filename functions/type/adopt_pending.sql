@@ -18,6 +18,7 @@ declare
 	v_lock_keys uuid[];
 	v_errors text[];
 	v_taken uuid[];
+	v_adopted uuid[];
 begin
 	select y.* into v_type
 	from pgqueue.task_type y
@@ -45,10 +46,15 @@ begin
 	cross join lateral (select coalesce((k.refusal).error_message, (pgqueue._key_error('active_key', k.key)).error_message) as error) e;
 	-- Among tasks with the same key, the oldest gets it.
 	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, null);
-	update pgqueue.task_live t
-	set lock_key = i.lock_key, active_key = case when v_type.active_selector::text <> '$' then i.key end
-	from unnest(v_ids, v_keys, v_lock_keys) i (id, key, lock_key)
-	where t.namespace = v_namespace and t.id = i.id and t.id = any (v_taken) and t.status in ('READY', 'RUNNING') and t.lock_key is null;
+	with adopted as (
+		update pgqueue.task_live t
+		set lock_key = i.lock_key, active_key = case when v_type.active_selector::text <> '$' then i.key end
+		from unnest(v_ids, v_keys, v_lock_keys) i (id, key, lock_key)
+		where t.namespace = v_namespace and t.id = i.id and t.id = any (v_taken) and t.status in ('READY', 'RUNNING') and t.lock_key is null
+		returning t.id
+	)
+	select coalesce(array_agg(a.id order by a.id), '{}') into v_adopted from adopted a;
+	perform pgqueue._audit(v_namespace, 'adopt_pending', jsonb_build_object('task_name', v_type.name), v_adopted);
 	-- A task that was settled meanwhile does not need its key.
 	delete from pgqueue.unique_lock l
 	where l.namespace = v_namespace and l.key = any (v_lock_keys) and l.task_id = any (v_taken)

@@ -42,6 +42,8 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_policy jsonb := pgqueue._policy(declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease);
 	v_template text;
+	v_old pgqueue.task_type;
+	v_new pgqueue.task_type;
 begin
 	v_refusal := pgqueue._argument_error(v_namespace, pgqueue._new_request(declare_task.task_name, p_queue => declare_task.queue,
 		p_priority => declare_task.priority, p_max_attempts => declare_task.max_attempts, p_backoff => declare_task.backoff,
@@ -89,6 +91,7 @@ begin
 	elsif declare_task.on_failure_discarded then
 		raise exception using errcode = '22023', message = 'on_failure_discarded needs on_failure';
 	end if;
+	select y.* into v_old from pgqueue.task_type y where y.namespace = v_namespace and y.name = declare_task.task_name for no key update;
 	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
 		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy,
 		on_failure, on_failure_discarded, sequence_key, continue_sequence,
@@ -116,7 +119,13 @@ begin
 		on_failure = case when declare_task.on_failure is null then y.on_failure else excluded.on_failure end,
 		on_failure_discarded = case when declare_task.on_failure is null then y.on_failure_discarded else excluded.on_failure_discarded end,
 		expires_after = excluded.expires_after, window_key_only = excluded.window_key_only,
-		policy = excluded.policy, declared_at = excluded.declared_at;
+		policy = excluded.policy, declared_at = excluded.declared_at
+	returning y.* into v_new;
+	v_old.declared_at := v_now;
+	if v_old *<> v_new then -- compares bytes, because jsonpath has no equality operator
+		perform pgqueue._audit(v_namespace, 'declare_task',
+			(to_jsonb(v_new) - '{namespace,name,policy,declared_at}'::text[]) || jsonb_build_object('task_name', v_new.name));
+	end if;
 end
 $$;
 comment on function pgqueue.declare_task is

@@ -117,6 +117,13 @@ var arguments = map[string][]string{
 	"resume_schedule":   {`'due'`},
 	"run_schedule_now":  {`'due'`},
 
+	"set_audit_context":   {`'ada', 'incident'`},
+	"set_audit_retention": {`'1 day'`},
+	"get_audit_retention": {``},
+	"list_audit":          {`max_entries => 5`, `'pause_queue'`, `actor => 'unknown'`, `id => '{ready}'`},
+	"list_audit_tasks":    {`(select a.id from pgqueue.list_audit('run_now', max_entries => 1, namespace => '{ns}') a), 300, 5`},
+	"list_task_actions":   {`'{ready}'`},
+
 	"grant_producer": {`'pg_monitor'`},
 	"grant_worker":   {`'pg_monitor'`},
 	"grant_reader":   {`'pg_monitor'`},

@@ -44,6 +44,9 @@ begin
 	perform scenario.add_many(ns, n, '{"queue": "expiring", "expires_after": "30 days"}');
 	perform scenario.add_many(ns, n, '{"queue": "fair", "fairness_key": "bulk#", "sequence_key": "bulk#", "delay": "1 day"}');
 
+	-- A bulk action. The limits above have an audit entry each.
+	perform pgqueue._audit(ns, 'run_now', null, ids);
+
 	-- Settings, and the leases of past workers. Copies of a row are much quicker to make than calls.
 	insert into pgqueue.lease (namespace, id, worker, length, opened_at, renewed_at, closed_at)
 	select ns, gen_random_uuid(), 'past', '1 minute', pgqueue._now(), pgqueue._now(), pgqueue._now() from generate_series(1, n);

@@ -1,0 +1,7 @@
+-- One of the settings of set_audit_context, or null. A session can also SET them, so they are cut to length here.
+create or replace function pgqueue._audit_setting(p_name text, p_max_length integer)
+returns text
+language sql
+stable
+parallel safe
+as $$ select left(nullif(current_setting('pgqueue.' || p_name, true), ''), p_max_length) $$;

@@ -1,0 +1,76 @@
+-- Appends tasks to the audit entry that p_call describes; see "Audit log" in README.md. It waits for no lock and updates no row.
+--
+-- The setting pgqueue.audit_ACTION carries three values from one call to the next in a transaction: a random ID that stands in for a
+-- missing bulk_id, and the ctids of the part and of its last task. Reading its own rows by ctid takes no predicate lock, so SERIALIZABLE
+-- transactions do not conflict over the log. The caller can change the setting, so the rows are checked. If they belong to the entry but
+-- the task is not the last, the insert violates the primary key.
+create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
+returns void
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace constant text := p_call.namespace;
+	v_now constant timestamptz := p_call.started_at;
+	v_tasks constant integer := cardinality(p_task_ids);
+	v_last_task_id constant uuid := p_task_ids[array_upper(p_task_ids, 1)];
+	v_previous constant text[] := string_to_array(pgqueue._audit_setting('audit_' || p_call.action, 100), ' ');
+	v_bulk_id constant text := pgqueue._audit_setting('bulk_id', 100);
+	v_transaction_id constant text := coalesce(v_previous[1], gen_random_uuid()::text);
+	v_part_place tid := v_previous[2]::tid;
+	v_task_place tid := v_previous[3]::tid;
+	v_key uuid := pgqueue._audit_key(p_call, coalesce(v_bulk_id, v_transaction_id));
+	v_open_since timestamptz;
+	v_part_id uuid;
+	v_number bigint;
+	v_arguments jsonb;
+begin
+	if v_task_place is not null then
+		v_open_since := v_now - pgqueue._audit_span();
+		select p.id, p.arguments, t.number into v_part_id, v_arguments, v_number
+		from pgqueue.audit_part p, pgqueue.audit_task t
+		where p.namespace = v_namespace and p.ctid = v_part_place and t.namespace = v_namespace and t.ctid = v_task_place
+			and (p.key = v_key and t.part_id = p.id and p.started_at > v_open_since) is true;
+	end if;
+	if v_part_id is null and (v_bulk_id is not null or v_previous is not null) then
+		v_key := pgqueue._open_audit_key(v_namespace, v_key, v_now);
+		-- A transaction with one snapshot might not see the last task of a part that others have used.
+		if current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
+			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_place
+			from pgqueue.audit_part p
+			where p.namespace = v_namespace and p.key between v_key and v_key
+			order by p.key, p.id
+			limit 1
+			for no key update skip locked;
+		end if;
+		if v_part_id is not null then
+			select t.number into v_number
+			from pgqueue.audit_task t
+			where t.namespace = v_namespace and t.part_id = v_part_id
+			order by t.number desc
+			limit 1;
+		end if;
+	end if;
+	if v_part_id is null then
+		p_call.key := v_key;
+		select a.id, a.place into v_part_id, v_part_place from pgqueue._add_audit_part(p_call) a;
+		v_arguments := p_call.arguments;
+	end if;
+	v_number := coalesce(v_number, 0);
+	v_arguments := nullif(p_call.arguments, v_arguments);
+	if v_tasks > 1 then
+		insert into pgqueue.audit_task (namespace, part_id, number, task_id, acted_at, arguments)
+		select v_namespace, v_part_id, v_number + i.ordinal, i.id, v_now, v_arguments
+		from unnest(p_task_ids) with ordinality i (id, ordinal)
+		where i.ordinal < v_tasks;
+	end if;
+	insert into pgqueue.audit_task as t (namespace, part_id, number, task_id, acted_at, arguments)
+	values (v_namespace, v_part_id, v_number + v_tasks, v_last_task_id, v_now, v_arguments)
+	returning t.ctid into v_task_place;
+	perform set_config('pgqueue.audit_' || p_call.action, concat_ws(' ', v_transaction_id, v_part_place, v_task_place), true);
+end
+$$;

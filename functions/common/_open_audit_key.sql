@@ -1,0 +1,23 @@
+-- Returns p_key, unless that entry is too old to continue. A bulk action then goes on in a new entry, whose key derives from the old one.
+create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
+returns uuid
+language plpgsql
+volatile
+as $$
+declare
+	v_key uuid := p_key;
+	v_started_at timestamptz;
+begin
+	loop
+		select p.started_at into v_started_at
+		from pgqueue.audit_part p
+		where p.namespace = p_namespace and p.key between v_key and v_key
+		order by p.key, p.id
+		limit 1;
+		if not found or v_started_at > p_now - pgqueue._audit_span() then
+			return v_key;
+		end if;
+		v_key := encode(substring(sha256(uuid_send(v_key)) for 16), 'hex')::uuid;
+	end loop;
+end
+$$;

@@ -1,0 +1,69 @@
+-- Deletes up to p_max expired rows from each table of the audit log, and returns whether more may be left.
+--
+-- A pass runs every hour. It deletes tasks before their parts, and saves the last row that it read, so it reads each row only once even if
+-- the row cannot be deleted or an old snapshot keeps it. The job's row in chore is created when the first entry expires.
+create or replace function pgqueue._prune_audit(p_namespace text, p_now timestamptz, p_max integer)
+returns boolean
+language plpgsql
+volatile
+as $$
+declare
+	v_no_id constant uuid := uuid '00000000-0000-0000-0000-000000000000';
+	-- An entry's last call can be _audit_span after its start.
+	v_before constant uuid := pgqueue._first_id(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_span());
+	v_chore pgqueue.chore;
+	v_after jsonb; -- task_part and number: the last row of audit_task; part: that of audit_part
+	v_task_part uuid;
+	v_number bigint;
+	v_part uuid;
+	v_places tid[];
+	v_more boolean;
+begin
+	perform from pgqueue.chore c where c.namespace = p_namespace and c.name between 'audit' and 'audit' order by c.name desc limit 1;
+	if not found then
+		perform from pgqueue.audit_part p where p.namespace = p_namespace and p.id < v_before order by p.id limit 1;
+	end if;
+	if found then
+		v_chore := pgqueue._take_chore(p_namespace, 'audit', p_now);
+	end if;
+	if v_chore.name is null then
+		return false;
+	end if;
+	v_after := v_chore.position::jsonb;
+	v_task_part := coalesce((v_after ->> 'task_part')::uuid, v_no_id);
+	v_number := coalesce((v_after ->> 'number')::bigint, 0);
+	v_part := coalesce((v_after ->> 'part')::uuid, v_no_id);
+
+	select array_agg(t.place), coalesce((array_agg(t.part_id order by t.part_id desc, t.number desc))[1], v_task_part),
+		coalesce((array_agg(t.number order by t.part_id desc, t.number desc))[1], v_number)
+	into v_places, v_task_part, v_number
+	from (
+		select o.ctid as place, o.part_id, o.number
+		from pgqueue.audit_task o
+		where o.namespace = p_namespace and (o.part_id, o.number) > (v_task_part, v_number) and o.part_id < v_before
+		order by o.part_id, o.number
+		limit p_max
+	) t;
+	perform pgqueue._run_batch(p_namespace, 'delete audit tasks', v_places::text[], p_now);
+	v_more := coalesce(cardinality(v_places), 0) = p_max;
+	if not v_more then
+		select array_agg(p.place), coalesce((array_agg(p.id order by p.id desc))[1], v_part) into v_places, v_part
+		from (
+			select o.ctid as place, o.id
+			from pgqueue.audit_part o
+			where o.namespace = p_namespace and o.id > v_part and o.id < v_before
+			order by o.id
+			limit p_max
+		) p;
+		perform pgqueue._run_batch(p_namespace, 'delete audit parts', v_places::text[], p_now);
+		v_more := coalesce(cardinality(v_places), 0) = p_max;
+	end if;
+
+	v_chore.position := case when v_more then jsonb_build_object('task_part', v_task_part, 'number', v_number, 'part', v_part)::text end;
+	v_chore.due_at := case when v_more then p_now else p_now + interval '1 hour' end;
+	update pgqueue.chore c
+	set position = v_chore.position, due_at = v_chore.due_at
+	where c.namespace = p_namespace and c.name = v_chore.name;
+	return v_more;
+end
+$$;

@@ -1,0 +1,103 @@
+package conn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings. The statements that prefix executes are sent before
+// each statement of f, in the same round trip and transaction, so a transaction pooler keeps them on one session. prefix gets no results.
+func (d *DB) DoPrefixed(ctx context.Context, prefix, f func(gen.DB) error) error {
+	var first recorder
+	if err := prefix(&first); err != nil {
+		return err
+	}
+	return d.Do(ctx, Statement, func(db gen.DB) error {
+		sender, ok := db.(batchSender)
+		if !ok {
+			return errors.New("pgqueue: the connection cannot send a batch")
+		}
+		p := &prefixed{sender: sender, prefix: first.statements}
+		err := f(p)
+		return cmp.Or(err, p.finish())
+	})
+}
+
+type batchSender interface {
+	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
+}
+
+type statement struct {
+	sql  string
+	args []any
+}
+
+// recorder collects statements instead of running them.
+type recorder struct{ statements []statement }
+
+func (r *recorder) Exec(_ context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	r.statements = append(r.statements, statement{sql, args})
+	return pgconn.CommandTag{}, nil
+}
+
+func (r *recorder) Query(context.Context, string, ...any) (pgx.Rows, error) {
+	return failedRows(errors.New("pgqueue: a prefix cannot return rows"))
+}
+
+// prefixed sends each statement in a batch after its prefix.
+type prefixed struct {
+	sender batchSender
+	prefix []statement
+	open   pgx.BatchResults // of the last statement, whose rows the caller may still read
+}
+
+func (p *prefixed) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
+	if err := p.send(ctx, sql, args); err != nil {
+		return pgconn.CommandTag{}, err
+	}
+	return p.open.Exec()
+}
+
+func (p *prefixed) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	if err := p.send(ctx, sql, args); err != nil {
+		return failedRows(err)
+	}
+	return p.open.Query()
+}
+
+// send sends a batch, and reads the results of its prefix.
+func (p *prefixed) send(ctx context.Context, sql string, args []any) error {
+	if err := p.finish(); err != nil {
+		return err
+	}
+	batch := &pgx.Batch{}
+	for _, s := range p.prefix {
+		batch.Queue(s.sql, s.args...)
+	}
+	batch.Queue(sql, args...)
+	p.open = p.sender.SendBatch(ctx, batch)
+	for range p.prefix {
+		if _, err := p.open.Exec(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish ends the last batch. An error from its commit arrives only here.
+func (p *prefixed) finish() error {
+	open := p.open
+	if p.open = nil; open == nil {
+		return nil
+	}
+	return open.Close()
+}
+
+// failedRows returns rows that report err, as Query must.
+func failedRows(err error) (pgx.Rows, error) { return &heldRows{err: err, closed: true}, err }

@@ -1,0 +1,171 @@
+package pgqueue
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// Audit says who is acting and why. The database adds the time and the role.
+type Audit struct {
+	// Actor is the person or program, up to 200 bytes. Defaults to the session's pgqueue.actor.
+	Actor string
+	// Reason has up to 1,000 bytes.
+	Reason string
+}
+
+// auditContext is what WithAudit and WithBulkAction store.
+type auditContext struct {
+	Audit
+
+	bulkID    uuid.UUID
+	selection string
+}
+
+type auditKey struct{}
+
+func auditOf(ctx context.Context) auditContext {
+	a, _ := ctx.Value(auditKey{}).(auditContext)
+	return a
+}
+
+// WithAudit returns a context that puts an actor and a reason into the audit entries of operator methods, such as [Client.Cancel] and
+// [Client.PauseQueue]. Those are recorded without it too, except for signals and [Client.CloseScope]. If a field is too long or is not
+// valid text, the methods return ErrInvalidArgument. With a method that takes a transaction, it applies until that transaction ends.
+func WithAudit(ctx context.Context, audit Audit) context.Context {
+	a := auditOf(ctx)
+	a.Audit = audit
+	return context.WithValue(ctx, auditKey{}, a)
+}
+
+// WithBulkAction returns a context whose calls of an operator method share one audit entry, whose count grows as they commit. The calls may
+// be concurrent. selection describes how the tasks were chosen, such as a filter, and is cut to 2,000 bytes.
+func WithBulkAction(ctx context.Context, selection string) context.Context {
+	const maxSelection = 2000
+	a := auditOf(ctx)
+	selection = cleanText(selection)
+	a.bulkID, a.selection = uuid.New(), strings.ToValidUTF8(selection[:min(len(selection), maxSelection)], "")
+	return context.WithValue(ctx, auditKey{}, a)
+}
+
+// asOneAction makes the batches of a method one audit entry, if ctx is from WithAudit. Other callers need no privilege on set_audit_context.
+func asOneAction(ctx context.Context) context.Context {
+	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
+		return WithBulkAction(ctx, "")
+	}
+	return ctx
+}
+
+// set passes the context to the transaction of db.
+func (a auditContext) set(ctx context.Context, db gen.DB) error {
+	if a.Actor != cleanText(a.Actor) || a.Reason != cleanText(a.Reason) {
+		return invalidArgument("the audit's actor and reason must be valid UTF-8 without NUL")
+	}
+	return gen.SetAuditContext(ctx, db, gen.SetAuditContextParams{
+		Actor: optional(a.Actor), Reason: optional(a.Reason), BulkID: optional(a.bulkID), Selection: optional(a.selection),
+	})
+}
+
+// operate is call for functions that write to the audit log.
+func operate[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
+	a := auditOf(ctx)
+	if a == (auditContext{}) {
+		return call(ctx, c, f)
+	}
+	var result T
+	err := c.db.DoPrefixed(ctx, func(db gen.DB) error { return a.set(ctx, db) }, func(db gen.DB) (err error) {
+		result, err = f(db)
+		return err
+	})
+	if err != nil {
+		return *new(T), wrap(err)
+	}
+	return result, nil
+}
+
+// passAudit passes the audit context of ctx, if it has one, to the caller's transaction.
+func (c *Client) passAudit(ctx context.Context, tx DB) error {
+	if a := auditOf(ctx); a != (auditContext{}) {
+		return c.txError(ctx, a.set(ctx, tx))
+	}
+	return nil
+}
+
+// AuditEntry is one action of an operator, however many tasks it changed.
+// Fields of [gen.AuditEntry]: ID, StartedAt, EndedAt, RoleName, LoginName, Actor, Action, Reason, Selection, Arguments, Count, TaskID.
+type AuditEntry = gen.AuditEntry
+
+// AuditFilter selects audit entries. Zero fields select all.
+type AuditFilter struct {
+	// Action is the name of an SQL function, such as "discard".
+	Action string
+	Actor  string
+	// Since selects entries that started at or after this time.
+	Since time.Time
+	// Before is the ID of the last entry of the previous page.
+	Before uuid.UUID
+	// ID selects one entry.
+	ID uuid.UUID
+	// Limit defaults to 100, and can be up to 1,000.
+	Limit int
+	// Database selects the actions on the whole database instead of the client's namespace. Those are the grants for all namespaces.
+	Database bool
+}
+
+// AuditLog lists what operators have done, newest first; see pgqueue.list_audit.
+func (c *Client) AuditLog(ctx context.Context, filter AuditFilter) ([]AuditEntry, error) {
+	if filter.Action != cleanText(filter.Action) || filter.Actor != cleanText(filter.Actor) {
+		return nil, invalidArgument("Action and Actor must be valid UTF-8 without NUL")
+	}
+	namespace := c.namespace
+	if filter.Database {
+		namespace = ""
+	}
+	return call(ctx, c, func(db gen.DB) ([]AuditEntry, error) {
+		return gen.ListAudit(ctx, db, gen.ListAuditParams{
+			Action: optional(filter.Action), Actor: optional(filter.Actor), Since: optional(filter.Since), Before: optional(filter.Before),
+			ID: optional(filter.ID), MaxEntries: optional(filter.Limit), Namespace: &namespace,
+		})
+	})
+}
+
+// TaskAction is an operator's action on one task.
+// Fields of [gen.TaskAction]: EntryID, ActedAt, RoleName, LoginName, Actor, Action, Reason, Selection, Arguments.
+type TaskAction = gen.TaskAction
+
+// TaskActions lists the latest 100 actions of operators on a task, newest first. It also works after the task has been deleted.
+func (c *Client) TaskActions(ctx context.Context, id TaskID) ([]TaskAction, error) {
+	return call(ctx, c, func(db gen.DB) ([]TaskAction, error) {
+		return gen.ListTaskActions(ctx, db, gen.ListTaskActionsParams{TaskID: id, Namespace: &c.namespace})
+	})
+}
+
+// AuditedTask is a task that an audit entry changed.
+// Fields of [gen.AuditedTask]: TaskID, ActedAt, Arguments.
+type AuditedTask = gen.AuditedTask
+
+// AuditedTasks lists the tasks of an audit entry, after the first skip. limit defaults to 100, and can be up to 10,000.
+func (c *Client) AuditedTasks(ctx context.Context, entryID uuid.UUID, skip int64, limit int) ([]AuditedTask, error) {
+	return call(ctx, c, func(db gen.DB) ([]AuditedTask, error) {
+		return gen.ListAuditTasks(ctx, db, gen.ListAuditTasksParams{EntryID: entryID, Skip: &skip, MaxTasks: optional(limit), Namespace: &c.namespace})
+	})
+}
+
+// AuditRetention returns how long the namespace's audit entries are kept.
+func (c *Client) AuditRetention(ctx context.Context) (time.Duration, error) {
+	return call(ctx, c, func(db gen.DB) (time.Duration, error) {
+		return gen.GetAuditRetention(ctx, db, gen.GetAuditRetentionParams{Namespace: &c.namespace})
+	})
+}
+
+// SetAuditRetention sets how long the namespace's audit entries are kept; the default is 90 days. Only the schema's owner can call it.
+func (c *Client) SetAuditRetention(ctx context.Context, retention time.Duration) error {
+	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+		return struct{}{}, gen.SetAuditRetention(ctx, db, gen.SetAuditRetentionParams{Retention: &retention, Namespace: &c.namespace})
+	})
+	return err
+}
