@@ -62,6 +62,10 @@ func TestContractsFindBreaches(t *testing.T) {
 		"an update that makes a task claimable, or moves it in the claim index, sets requeued_at": body(
 			"update pgqueue.task_live t set attempt = 0, priority = 1 where t.namespace = v_namespace;"),
 
+		"a function that writes and is only for operators records itself in the audit log": body("perform pgqueue._audit(v_namespace, 'cancel');"),
+
+		"the audit log is only added to, and pruned": body("delete from pgqueue.audit_part p where p.namespace = v_namespace;"),
+
 		"every relation has a comment":      "comment on table pgqueue.lease is null",
 		"every type has a comment":          "comment on type pgqueue.task_status is null",
 		"the schema has a comment":          "comment on schema pgqueue is null",

@@ -1,0 +1,1 @@
+select pgqueue.get_audit_retention();

@@ -1,0 +1,1 @@
+select pgqueue.set_audit_retention('1 year');

@@ -1,0 +1,250 @@
+package integration_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// O1, O2: what the log records.
+func TestO1_Recording(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	newEnv(t).inScopes(t, map[string]func(*testing.T, *env){
+		"every action":        auditEveryAction,
+		"rollback":            auditRollback,
+		"application traffic": auditApplicationTraffic,
+		"context":             auditContextRules,
+		"paging":              auditPaging,
+	})
+}
+
+func auditEveryAction(t *testing.T, e *env) {
+	id, role := e.delayedTasks(t, 1)[0].String(), e.role(t, "audited")
+	conn := e.session(t, readCommitted)
+	exec(t, conn, "set pgqueue.actor = 'ada'; set pgqueue.reason = 'incident'")
+	const schedule = `'s', '{"task_name": "t", "payload": "secret", "window_key": "w", "window_length": "1 hour"}'`
+	for _, step := range []struct {
+		call, arguments string // without arguments, the call must record nothing
+		count           int64
+		once            bool // a repeated call fails, or acts again
+	}{
+		{call: "run_now('{ID}')", arguments: `{}`, count: 1},
+		{call: "reschedule('ID', priority => 3)", arguments: `{"priority": 3}`, count: 1, once: true},
+		{call: `send_signal('go', '"secret"', 'ID')`, arguments: `{"name": "go"}`, count: 1},
+		{call: "declare_task('t', active_key_selector => '$')", arguments: `{"active_selector": "$", "task_name": "t"}`},
+		{call: "adopt_pending('t')", arguments: `{"task_name": "t"}`, count: 1},
+		{call: "declare_task('t', priority => 1, backoff => '1 second')", arguments: `{"priority": 1}`},
+		{call: "cancel('ID', force => true)", arguments: `{"force": true}`, count: 1, once: true},
+		{call: "retry('ID', start_over => true)", arguments: `{"start_over": true}`, count: 1, once: true},
+		{call: "discard('ID')", arguments: `{}`, count: 1, once: true},
+		{call: "prune(failed_retention => '0')", arguments: `{"failed_retention": "00:00:00"}`, count: 1},
+		{call: "recount_tasks()"},
+		{call: "pause_queue('q')", arguments: `{"queue": "q"}`},
+		{call: "resume_queue('q')", arguments: `{"queue": "q"}`},
+		{call: "declare_scope('k', 2)", arguments: `{"key": "k", "capacity": 2}`},
+		{call: "declare_scope('k', 2, 1, '1 day')", arguments: `{"rate": 1, "per": "1 day"}`},
+		{call: "declare_scope('k', 2, 1, '2 days')", arguments: `{"per": "2 days"}`},
+		{call: "close_scope('k', delay => '1 hour')", arguments: `{"key": "k"}`, once: true},
+		{call: "declare_scope('k')", arguments: `{"key": "k"}`},
+		{call: "set_fairness_weight('k', 2)", arguments: `{"key": "k", "weight": 2}`},
+		{call: "set_fairness_weight('k')", arguments: `{"key": "k"}`},
+		{call: "set_retention('30 days')", arguments: `{"retention": "30 days"}`},
+		{call: "set_retention('1 month')", arguments: `{"retention": "1 mon"}`},
+		{call: "set_audit_retention('1 year')", arguments: `{"retention": "1 year"}`},
+		{call: "declare_schedule(" + schedule + ", '@daily')", arguments: `{"name": "s", "cron": "@daily", "task_name": "t"}`},
+		{call: "declare_schedule(" + schedule + ", '@daily', catch_up => '1 day')", arguments: `{"catch_up": "1 day"}`},
+		{call: "pause_schedule('s')", arguments: `{"name": "s"}`},
+		{call: "resume_schedule('s')", arguments: `{"name": "s"}`},
+		{call: "run_schedule_now('s')", arguments: `{"name": "s"}`, count: 1},
+		{call: "forget_window('t', 'w')", arguments: `{"window_key": "w"}`},
+		{call: "end_schedule('s')", arguments: `{"name": "s"}`, once: true},
+		{call: `declare_schedules('o', '[{"name": "a", "task": {"task_name": "t"}, "every": "1 day"}]')`, arguments: `{"declared": ["a"]}`},
+		{call: "declare_schedules('o', '[]')", arguments: `{"owner": "o", "ended": ["a"]}`},
+		{call: "grant_reader('" + role + "')", arguments: `{"role_name": "` + role + `"}`},
+		{call: "revoke_grants('" + role + "')", arguments: `{"role_name": "` + role + `"}`},
+		{call: "delete_namespace()", arguments: `{}`, count: 1, once: true},
+	} {
+		before := len(e.auditLog(t))
+		query := e.inNamespace(strings.Replace(step.call, "ID", id, 1))
+		if exec(t, conn, query); !step.once {
+			exec(t, conn, query)
+		}
+		added := e.auditLog(t)[before:]
+		if step.arguments == "" && len(added) == 0 {
+			continue
+		}
+		if action, _, _ := strings.Cut(step.call, "("); len(added) != 1 || added[0].Action != action || added[0].Count != step.count ||
+			show([]*string{added[0].Actor, added[0].Reason}) != show([]string{"ada", "incident"}) || strings.Contains(show(added), "secret") ||
+			!value[bool](t, e.pool, "select $1::jsonb @> $2::jsonb", string(added[0].Arguments), step.arguments) {
+			t.Errorf("%s recorded %s, want one entry with count %d and %s", step.call, show(added), step.count, step.arguments)
+		}
+	}
+	const want = "discard retry cancel adopt_pending send_signal reschedule run_now"
+	if got := value[string](t, e.pool, `select string_agg(a.action, ' ' order by a.ordinality)
+		from pgqueue.list_task_actions($1::uuid, namespace => $2::text) with ordinality a`, id, e.ns); got != want {
+		t.Errorf("the deleted task's actions are %q, want %q", got, want)
+	}
+}
+
+func auditRollback(t *testing.T, e *env) {
+	ids := e.delayedTasks(t, 3)
+	conn := e.session(t, readCommitted)
+	exec(t, conn, "begin")
+	e.discard(t, conn, ids[0])
+	exec(t, conn, "rollback; begin; savepoint first")
+	e.discard(t, conn, ids[0])
+	exec(t, conn, "rollback to first")
+	e.discard(t, conn, ids[1])
+	exec(t, conn, "savepoint second")
+	e.discard(t, conn, ids[0])
+	exec(t, conn, "rollback to second")
+	e.discard(t, conn, ids[2])
+	e.wantAudit(t)
+	exec(t, conn, "commit")
+	entry := e.wantAudit(t, "discard 2")[0]
+	e.wantAuditedTasks(t, entry.ID, ids[1:])
+	if login := value[string](t, conn, "select session_user::text"); entry.RoleName != login || entry.LoginName != login || *entry.TaskID != ids[1] {
+		t.Errorf("the entry is %s", show(entry))
+	}
+}
+
+// wantAuditedTasks pages through an entry's tasks.
+func (e *env) wantAuditedTasks(t *testing.T, entry uuid.UUID, want []uuid.UUID) {
+	t.Helper()
+	var got []string
+	for more, size := true, len(want)/3+1; more; {
+		page, err := gen.ListAuditTasks(t.Context(), e.pool, gen.ListAuditTasksParams{
+			EntryID: entry, Skip: ptr(int64(len(got))), MaxTasks: &size, Namespace: &e.ns,
+		})
+		if err != nil || len(page) > size {
+			t.Fatalf("list_audit_tasks: %d rows, %v", len(page), err)
+		}
+		for _, task := range page {
+			got = append(got, task.TaskID.String())
+		}
+		more = len(page) == size
+	}
+	if slices.Sort(got); !slices.Equal(got, uuid.UUIDs(want).Strings()) {
+		t.Errorf("the entry's tasks are %s, want %s", got, want)
+	}
+}
+
+func auditApplicationTraffic(t *testing.T, e *env) {
+	id := e.create(t, e.active("k"))
+	signal := func(name string) string {
+		return e.inNamespace("send_signal('" + name + "', task_id => '" + id.String() + "')")
+	}
+	closeScope := e.inNamespace("close_scope('api', delay => '1 second')")
+	exec(t, e.pool, signal("a")+";"+closeScope)
+	exec(t, e.session(t, readCommitted, pgtest.RuntimeParam("application_name", "psql")), signal("b")+";"+closeScope)
+	e.wantAudit(t, "send_signal 1", "close_scope 0")
+
+	conn := e.session(t, readCommitted)
+	exec(t, conn, "set pgqueue.actor = 'ada'")
+	enqueue(t, conn, e.active("k"))
+	e.complete(t, conn, e.claim(t, conn, e.lease(t, time.Minute), id))
+	exec(t, conn, e.inNamespace("prune()")+";"+e.inNamespace("maintain('0')"))
+	e.wantAudit(t, "send_signal 1", "close_scope 0")
+}
+
+func auditContextRules(t *testing.T, e *env) {
+	conn := e.session(t, readCommitted)
+	for _, arguments := range []string{"repeat('a', 201)", "reason => repeat('a', 1001)", "selection => repeat('a', 2001)"} {
+		_, err := conn.Exec(t.Context(), "select pgqueue.set_audit_context("+arguments+")")
+		wantError(t, err, "22023")
+	}
+	exec(t, conn, "select pgqueue.set_audit_context('ada');"+e.inNamespace("pause_queue('a')"))
+	exec(t, conn, e.inNamespace("pause_queue('b')"))
+	exec(t, conn, "set pgqueue.actor = '"+strings.Repeat("b", 5000)+"'")
+	exec(t, conn, "select pgqueue.set_audit_context(reason => 'why');"+e.inNamespace("pause_queue('c')"))
+	e.wantAudit(t, "pause_queue 0 ada", "pause_queue 0", "pause_queue 0 "+strings.Repeat("b", 200))
+}
+
+func auditPaging(t *testing.T, e *env) {
+	// Each transaction at this level adds a part, and pages must skip those.
+	conn, bulk := e.session(t, repeatableRead), uuid.New()
+	for i, id := range e.delayedTasks(t, 7) {
+		if i%3 == 0 {
+			exec(t, e.pool, e.inNamespace("pause_queue('"+id.String()+"')"))
+		}
+		e.cancelInBulk(t, conn, bulk, id)
+		exec(t, conn, "commit")
+	}
+	all := e.wantAudit(t, "pause_queue 0", "cancel 7 ada", "pause_queue 0", "pause_queue 0")
+	for _, c := range []struct {
+		filter gen.ListAuditParams
+		want   []int
+	}{
+		{gen.ListAuditParams{MaxEntries: ptr(2)}, []int{3, 2}},
+		{gen.ListAuditParams{MaxEntries: ptr(1), Before: &all[2].ID}, []int{1}},
+		{gen.ListAuditParams{Action: ptr("pause_queue"), Before: &all[3].ID}, []int{2, 0}},
+		{gen.ListAuditParams{Actor: ptr("ada"), MaxEntries: ptr(1)}, []int{1}},
+		{gen.ListAuditParams{Actor: ptr("ada"), Action: ptr("pause_queue")}, nil},
+		{gen.ListAuditParams{Since: &all[2].StartedAt}, []int{3, 2}},
+		{gen.ListAuditParams{ID: &all[1].ID}, []int{1}},
+		{gen.ListAuditParams{ID: &bulk}, nil},
+	} {
+		c.filter.Namespace = &e.ns
+		got, err := gen.ListAudit(t.Context(), e.pool, c.filter)
+		if err != nil || !slices.EqualFunc(got, c.want, func(entry gen.AuditEntry, i int) bool { return show(entry) == show(all[i]) }) {
+			t.Errorf("%s: %s, %v; want entries %d", show(c.filter), show(got), err, c.want)
+		}
+	}
+	for _, call := range []string{
+		"list_audit(max_entries => 0)", "list_task_actions(null, 1001)", "list_audit_tasks(null, -1)", "list_audit_tasks(null, 0, 0)",
+		"set_audit_retention('-1 day')",
+	} {
+		_, err := e.pool.Exec(t.Context(), e.inNamespace(call))
+		wantError(t, err, "22023")
+	}
+}
+
+// O6: entries expire, in bounded steps.
+func TestO6_Retention(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, clock := newClockEnv(t)
+	const day = 24 * time.Hour
+	deleted, database := e.scope(), e.scope()
+	database.ns = ""
+	exec(t, e.pool, "select pgqueue.run_now($1::uuid[], namespace => $2::text)", uuid.UUIDs(e.delayedTasks(t, 25)).Strings(), e.ns)
+	exec(t, e.pool, deleted.inNamespace("delete_namespace()"))
+	e.grant(t, gen.RoleKindReader, e.role(t, "reader"))
+
+	clock.forward(t, 90*day)
+	exec(t, e.pool, "call pgqueue.maintain_all()")
+	exec(t, e.pool, e.inNamespace("pause_queue('q')"))
+	e.wantAudit(t, "run_now 25", "pause_queue 0")
+	deleted.wantAudit(t, "delete_namespace 0")
+	database.wantAudit(t, "grant_reader 0")
+
+	clock.forward(t, day+time.Hour)
+	stalled := e.session(t, readCommitted)
+	exec(t, e.pool, e.inNamespace("maintain(max_tasks => 10)"))
+	exec(t, stalled, "begin;"+e.inNamespace("maintain(max_tasks => 10)"))
+	exec(t, e.pool, e.inNamespace("maintain(max_tasks => 10)"))
+	if n := e.auditRows(t, "audit_task"); n != 15 {
+		t.Errorf("%d of 25 rows are left after a step of 10", n)
+	}
+	exec(t, stalled, "rollback")
+	exec(t, e.pool, "call pgqueue.maintain_all(batch => 10)")
+	e.wantAudit(t, "pause_queue 0")
+	deleted.wantAudit(t)
+	database.wantAudit(t)
+	if n := e.auditRows(t, "audit_task"); n != 0 {
+		t.Errorf("%d rows are left", n)
+	}
+
+	clock.forward(t, 2*day)
+	exec(t, e.pool, e.inNamespace("set_audit_retention('0')"))
+	exec(t, e.pool, e.inNamespace("prune_step()"))
+	e.wantAudit(t, "set_audit_retention 0")
+}

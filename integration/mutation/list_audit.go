@@ -1,0 +1,15 @@
+package mutation
+
+// auditLog are the faults in the audit log.
+var auditLog = []Mutation{
+	{
+		Name:  "audit entry shared between roles",
+		Edits: []Edit{{"_audit_key", "p_part.role_name, p_part.login_name, ", ""}},
+		Tests: "TestO3_",
+	},
+	{
+		Name:  "audit part reused with an old snapshot",
+		Edits: []Edit{{"_audit_tasks", "not in ('repeatable read', 'serializable')", "is not null"}},
+		Tests: "TestO3_",
+	},
+}
