@@ -29,7 +29,7 @@ func bodies(t *testing.T) map[string]string {
 }
 
 func TestOnlyWaitKnowsTheFormatOfReasons(t *testing.T) {
-	literal := regexp.MustCompile(`'(key|task|group|member|sequence)( |!| %)'|'%? (open|success|end)'|waits_for (not )?like|(substring|split_part)\(\w+\.waits_for`)
+	literal := regexp.MustCompile(`'(key|task|group|member|sequence|pause)( |!| %)'|'%? (open|success|end)'|waits_for (not )?like|(substring|split_part)\(\w+\.waits_for`)
 	for file, code := range bodies(t) {
 		if found := literal.FindString(code); found != "" && path.Dir(file) != "wait" {
 			t.Errorf("%s has %s: use the functions in wait/", file, found)

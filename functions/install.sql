@@ -108,12 +108,15 @@
 {{ template "wait/_claimable.sql" . }}
 {{ template "wait/_waits.sql" . }}
 {{ template "wait/_is_wait.sql" . }}
+{{ template "wait/_checked_by_claims.sql" . }}
 {{ template "wait/_dependent_tasks.sql" . }}
 {{ template "wait/_discard_reason.sql" . }}
 {{ template "wait/_just_expired.sql" . }}
 {{ template "wait/_find_wait.sql" . }}
 {{ template "wait/_group_wait.sql" . }}
 {{ template "wait/_key_wait.sql" . }}
+{{ template "wait/_pause_wait.sql" . }}
+{{ template "wait/_pause_waits.sql" . }}
 {{ template "wait/_member_wait.sql" . }}
 {{ template "wait/_ordered_waits.sql" . }}
 {{ template "wait/_inherit_backoff.sql" . }}
@@ -141,6 +144,7 @@
 {{ template "scope/_admit.sql" . }}
 {{ template "scope/_scope_error.sql" . }}
 {{ template "scope/declare_scope.sql" . }}
+{{ template "scope/scope_warning.sql" . }}
 {{ template "scope/close_scope.sql" . }}
 {{ template "scope/_running.sql" . }}
 {{ template "scope/_scope_state.sql" . }}
@@ -477,6 +481,7 @@
 {{ template "maintenance/_sweep_groups.sql" . }}
 {{ template "maintenance/_sweep_sequences.sql" . }}
 {{ template "maintenance/_sweep_steps.sql" . }}
+{{ template "maintenance/_sweep_pauses.sql" . }}
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
@@ -536,6 +541,7 @@
 {{ template "diagnose/_diagnose_privileges.sql" . }}
 {{ template "diagnose/_diagnose_nodes.sql" . }}
 {{ template "diagnose/_diagnose_queues.sql" . }}
+{{ template "diagnose/_diagnose_pauses.sql" . }}
 {{ template "diagnose/_diagnose_scopes.sql" . }}
 {{ template "diagnose/_diagnose_schedules.sql" . }}
 {{ template "diagnose/_diagnose_server.sql" . }}
@@ -571,12 +577,41 @@
 {{ template "step/sleep.sql" . }}
 {{ template "step/await_signal.sql" . }}
 {{ template "step/await_any_signal.sql" . }}
+{{ template "step/_awaited_signals.sql" . }}
 {{ template "step/send_signal.sql" . }}
+{{ template "step/explain_signal.sql" . }}
 
 -- child
 {{ template "child/spawn_children.sql" . }}
 {{ template "child/await_children.sql" . }}
 {{ template "child/list_children.sql" . }}
+
+-- pause
+{{ template "pause/_apply_pauses.sql" . }}
+{{ template "pause/_hold_paused.sql" . }}
+{{ template "pause/_held_tasks.sql" . }}
+{{ template "pause/_pause_kind.sql" . }}
+{{ template "pause/pause_tasks.sql" . }}
+{{ template "pause/resume_tasks.sql" . }}
+{{ template "pause/list_pauses.sql" . }}
+
+-- repair
+{{ template "repair/_repair_ids.sql" . }}
+{{ template "repair/_lock_for_repair.sql" . }}
+{{ template "repair/change_tasks.sql" . }}
+{{ template "repair/_policy_interval.sql" . }}
+{{ template "repair/_task_requests.sql" . }}
+{{ template "repair/export_tasks.sql" . }}
+{{ template "repair/_copy_request.sql" . }}
+{{ template "repair/_replace_original.sql" . }}
+{{ template "repair/copy_task.sql" . }}
+{{ template "repair/list_copies.sql" . }}
+{{ template "repair/time_out_signals.sql" . }}
+{{ template "repair/_lock_steps.sql" . }}
+{{ template "repair/_delete_signal.sql" . }}
+{{ template "repair/delete_signal.sql" . }}
+{{ template "repair/replace_signal.sql" . }}
+{{ template "repair/delete_step.sql" . }}
 
 -- citus
 {{ template "citus/_spread.sql" . }}

@@ -13,7 +13,7 @@ import (
 )
 
 // schemaNeeded is the oldest schema version that has all functions which this package calls.
-const schemaNeeded = 25
+const schemaNeeded = 26
 
 // Config configures a [Client]. The zero value suits most applications.
 type Config struct {

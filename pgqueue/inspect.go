@@ -132,6 +132,10 @@ type TaskFilter struct {
 	FairnessKey string
 	// DiscardReason selects the tasks that the queue itself discarded for this reason.
 	DiscardReason DiscardReason
+	// AwaitedSignal selects the tasks that are suspended until this signal arrives, or any signal for "*".
+	AwaitedSignal string
+	// SequenceKey is the task's sequence key, or a class such as "customer:*".
+	SequenceKey string
 }
 
 // FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
@@ -144,6 +148,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		ErrorContains: optional(filter.ErrorContains), Cause: optional(filter.Cause), ResourceKey: optional(filter.ResourceKey),
 		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
 		DiscardReason: optional(string(filter.DiscardReason)),
+		AwaitedSignal: optional(filter.AwaitedSignal), SequenceKey: optional(filter.SequenceKey),
 		MaxTasks:      &most, Before: before, Namespace: &c.namespace,
 	}
 	for _, state := range filter.WaitStates {

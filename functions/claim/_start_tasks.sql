@@ -19,15 +19,16 @@ begin
 			)::pgqueue.claimed_task as task,
 			t.resource_keys is not null as limited, t.crash_limit is not null as suspect,
 			t.attempt >= t.max_attempts or pgqueue._expires_soon(t.expires_at, t.started_at) as last_attempt,
-			p.ordinal, pgqueue._mark_claim(t.xmin)
+			array[t.name, t.fairness_key] as names, p.ordinal, pgqueue._mark_claim(t.xmin)
 	)
-	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean
+	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean,
+		(select true from pgqueue.pause u where u.namespace = p_namespace and u.key = any (array_agg(s.names)) limit 1)
 	into c
 	from started s;
 	if p_claimed.tasks is null then
 		return c;
 	end if;
 	return row(p_claimed.tasks || c.tasks, p_claimed.limited or c.limited, p_claimed.suspects or c.suspects,
-		p_claimed.last_attempts or c.last_attempts, p_claimed.promoted)::pgqueue._claimed;
+		p_claimed.last_attempts or c.last_attempts, p_claimed.promoted, p_claimed.paused or c.paused)::pgqueue._claimed;
 end
 $$;

@@ -124,23 +124,29 @@ begin
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
-			if v_found.promoted then
-				perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
-			end if;
-			if v_found.suspects then
-				select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
-				if claim.batch_of is not null then
-					v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
-					v_tasks := v_batch.tasks;
-					if v_batch.complete then
-						v_enough := v_most - 1;
-						perform pgqueue._notify(v_namespace, v_queue);
+			if v_found.promoted or v_found.paused or v_found.suspects or v_found.limited then -- rare cases share one test
+				if v_found.promoted then
+					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+				end if;
+				if v_found.paused then
+					select h.tasks, h.woken into v_tasks, v_woken from pgqueue._hold_paused(v_namespace, v_tasks) h;
+					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+				end if;
+				if v_found.suspects then
+					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+					if claim.batch_of is not null then
+						v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
+						v_tasks := v_batch.tasks;
+						if v_batch.complete then
+							v_enough := v_most - 1;
+							perform pgqueue._notify(v_namespace, v_queue);
+						end if;
 					end if;
 				end if;
-			end if;
-			if v_found.limited then
-				select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
-				perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+				if v_found.limited then
+					select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
+					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
+				end if;
 			end if;
 			if cardinality(v_tasks) < 10 then -- for a few tasks, a loop costs less than starting a query
 				foreach v_task in array v_tasks loop
@@ -195,7 +201,7 @@ begin
 end
 $$;
 comment on function pgqueue.claim is
-'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues and task types that the lease does not list are skipped too.
+'Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues, types and fairness keys, and task types that the lease does not list are skipped too.
 lease_id: from open_lease. queues: default the lease''s queues, or {default}. * means all queues in rotation, after the named ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these queues notify channel ''pgqueue:<namespace>'' for this long, with the queue name (or *, if you claimed from *) as payload. A task that is due later is notified by the claim that extends the wait over its due time. Claim once more before waiting, to catch tasks enqueued in between. Pass 0 if you will claim again within milliseconds; if the claim finds tasks, this suppresses notifications until a claim returns max_tasks. The default leaves notifications unchanged. polling: with wait_for 0, also suppress them if the claim finds nothing, or returns max_tasks while the queues have no other worker; for a worker that keeps being notified of tasks that it cannot start. Default false. namespace: default ''default''.
 prefetch: how many of max_tasks the worker cannot start immediately; default 0. Last attempts, tasks with resource keys, tasks involved in a crash and tasks that expire within 5 seconds are never prefetched, so claim again if all free slots were filled. Start or hand back a prefetched task within that time. prefetch_bytes: the limit for the payloads and metadata of prefetched tasks, as uncompressed jsonb; default none.
 batch_of: one of the lease''s batch_names. The claim returns only tasks of that type, to be run together, and prefetch_bytes limits all but the first. Without it, the claim skips those types. batch_wait: with batch_of, claim nothing until max_tasks tasks are due or the oldest has been due this long; 0 (the default) to 1 day. Until then the tasks stay READY, and next_due returns the remaining time. A batch can be smaller or earlier than that, for example if a resource key is full.

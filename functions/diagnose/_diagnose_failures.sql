@@ -37,6 +37,8 @@ select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
 			pgqueue._each_found('retry', '{FAILED,LOST}', n.name, p_namespace))
 	end
+	|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`. '
+		'If payloads are wrong, run corrected copies with copy_task.', n.name, p_namespace)
 from (
 	select t.name, count(*) as tried, count(*) filter (where t.failed) as failed, count(*) filter (where t.for_good) as for_good,
 		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since

@@ -58,6 +58,10 @@ begin
 		format(case when s.served then 'Start a worker with a handler for %2$s. If a name is wrong, discard its tasks: %3$s.'
 			else 'Start a worker for queue %s.' end,
 			s.queue, s.types, pgqueue._each_found('discard', '{READY}', s.type, p_namespace))
+			|| format(' If the queue is wrong, move the tasks, repeating until none is left: `select count(*) from pgqueue.find_tasks(''{READY}'', '
+				'queue => %L, %smax_tasks => 10000, time_limit => ''1 minute'', namespace => %L) f, '
+				'pgqueue.change_tasks(f.task_ids, queue => ''RIGHT_QUEUE'', namespace => %3$L)`.',
+				s.queue, case when s.served then format('task_name => %L, ', s.type) end, p_namespace)
 	from stuck s
 	where s.paused_at is null;
 end

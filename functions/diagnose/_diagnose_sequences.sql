@@ -18,7 +18,8 @@ begin
 		format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(h.sequence_key), h.task_id,
 			h.task_name, h.status, pgqueue._span(p_now - h.finished_at),
 			case h.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else h.tasks_behind || ' tasks wait' end),
-		format('Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`.',
+		format('Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`. '
+			'If its payload is wrong, copy_task with discard_original runs a corrected copy in its place.',
 			h.task_id, p_namespace)
 	from pgqueue._halted_sequences(p_namespace, null, 3) h;
 	select count(*) into v_halted

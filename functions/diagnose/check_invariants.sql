@@ -64,6 +64,12 @@ begin
 		where t.namespace = v_namespace and t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'key')
 			and (pgqueue._waited_key(t.waits_for) = any (t.resource_keys)) is not true
 		union all
+		select v_namespace, 'only a READY task waits for a pause, and only for its own type or fairness key', t.id,
+			format('it is %s and waits for %s', t.status, pgqueue._waits(t.waits_for, t.also_waits_for))
+		from pgqueue.task t
+		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'pause') and (t.status = 'READY' and t.also_waits_for is null
+			and t.waits_for in (pgqueue._pause_wait('type', t.name), pgqueue._pause_wait('fairness', t.fairness_key))) is not true
+		union all
 		select v_namespace, 'a task waits for no group but its own', t.id, format('it waits for %s', t.waits_for)
 		from pgqueue.task t
 		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'group') and t.waits_for not in (

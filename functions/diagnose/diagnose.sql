@@ -32,6 +32,7 @@ begin
 	for v_namespace in select n from pgqueue._namespaces(v_only) n loop
 		v_found := v_found
 			|| array(select f from pgqueue._diagnose_queues(v_namespace, v_now) f)
+			|| array(select f from pgqueue._diagnose_pauses(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_handlers(v_namespace, v_now, diagnose.thorough) f)
 			|| array(select f from pgqueue._diagnose_scopes(v_namespace, v_now) f)
 			|| array(select f from pgqueue._diagnose_schedules(v_namespace, v_now) f)

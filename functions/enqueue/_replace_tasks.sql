@@ -54,7 +54,7 @@ begin
 		from locked i
 		where t.namespace = p_namespace and t.ctid = i.place
 		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at, t.lease_number,
-			t.waits_for, t.also_waits_for
+			t.waits_for, t.also_waits_for, i.fairness_key
 	loop
 		v_receipts := array_append(v_receipts, row(v.ordinal, v.id, 'REPLACED', 'ACTIVE', false, v.queue, 'READY', v.priority, v.run_after,
 			v.attempt, v.created_at, null, null, null, null, null)::pgqueue.receipt);
@@ -69,6 +69,9 @@ begin
 			v_waits := pgqueue._waits(v.waits_for, v.also_waits_for);
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, v.id, v_waits || pgqueue._group_wait(v.id, v.awaits));
+		elsif pgqueue._is_wait(v.waits_for, 'pause') and v.waits_for <> pgqueue._pause_wait('fairness', v.fairness_key) then
+			-- The task may have left a paused fairness key.
+			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v.id], v_now) a, unnest(a.woken) q;
 		end if;
 	end loop;
 	if v_started is not null then

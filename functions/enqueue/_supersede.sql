@@ -23,7 +23,7 @@ begin
 	if v_receipt.ordinal is not null then
 		return v_receipt;
 	end if;
-	select not pgqueue._is_wait(t.waits_for, 'key'), t.expires_at into v_dependent, v_expires_at
+	select not pgqueue._checked_by_claims(t.waits_for), t.expires_at into v_dependent, v_expires_at
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_holder_id and t.status in ('READY', 'RUNNING');
 	if not found or v_expires_at <= pgqueue._now() then

@@ -52,6 +52,8 @@ begin
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 		end loop;
+	elsif p_job = 'apply pauses' then -- items: IDs of tasks, which it locks itself
+		select a.woken, a.changed into woken, changed from pgqueue._apply_pauses(p_namespace, p_items::uuid[], p_now) a;
 	elsif p_job = 'delete steps' then -- items: IDs of deleted tasks
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
 	elsif p_job = 'check sequences' then -- items: places in sequence_entry

@@ -1,5 +1,5 @@
 -- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals or sequences have more work. more_keys: it stopped before the last resource key.
+-- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals, sequences or pauses have more work. more_keys: it stopped before the last resource key.
 --
 -- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
 -- time (the chore 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
@@ -20,6 +20,7 @@ declare
 	v_groups record;
 	v_steps record;
 	v_sequences record;
+	v_pauses record;
 	v_keys text[];
 	v_freed record;
 begin
@@ -43,6 +44,11 @@ begin
 	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
 	woken := woken || v_sequences.woken;
 	unfinished := unfinished or v_sequences.unfinished;
+	-- Before the resource keys, whose free slots must go to tasks that can start.
+	v_pauses := pgqueue._sweep_pauses(p_namespace, v_chore, v_now, v_searching);
+	v_chore := v_pauses.chore;
+	woken := woken || v_pauses.woken;
+	unfinished := unfinished or v_pauses.unfinished;
 	if v_searching then
 		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_chore.position, 1000) k);
 		v_chore.position := v_keys[1000];
@@ -65,7 +71,8 @@ begin
 	v_chore.due_at := v_now + pause;
 	update pgqueue.chore c
 	set position = v_chore.position, group_position = v_groups.last_member, due_at = v_chore.due_at,
-		expiry_time = v_expired.last_time, expiry_id = v_expired.last_id
+		expiry_time = v_expired.last_time, expiry_id = v_expired.last_id,
+		pause_position = v_chore.pause_position, pause_hash = v_chore.pause_hash, pause_rescan_at = v_chore.pause_rescan_at
 	where c.namespace = p_namespace and c.name = v_chore.name;
 end
 $$;

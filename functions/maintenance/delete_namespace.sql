@@ -52,6 +52,8 @@ begin
 	delete from pgqueue.step_check s where s.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
 	delete from pgqueue.failure_record r where r.namespace = v_namespace;
+	delete from pgqueue.task_copy c where c.namespace = v_namespace;
+	delete from pgqueue.pause p where p.namespace = v_namespace;
 	delete from pgqueue.queue q where q.namespace = v_namespace;
 	delete from pgqueue.resource_key s where s.namespace = v_namespace;
 	delete from pgqueue.resource_state s where s.namespace = v_namespace;
@@ -71,6 +73,6 @@ begin
 end
 $$;
 comment on function pgqueue.delete_namespace is
-'Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits, weights, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
+'Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits, weights, pauses, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
 force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
 Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';

@@ -38,6 +38,7 @@ begin
 		end if;
 	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
+		and not exists (select from pgqueue.pause p where p.namespace = v_namespace)
 		and (select true from pgqueue.sequence_entry e where e.namespace = v_namespace and e.check_at <= v_now order by e.check_at limit 1) is null
 		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED'))
 		and (
@@ -66,6 +67,6 @@ begin
 end
 $$;
 comment on function pgqueue.wake_step is
-'Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+'Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a snooze, holds and releases the backlog of a paused type or fairness key, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in a namespace; for others it returns immediately, unless that session is 2 seconds overdue.
 max_steps: run up to this many steps now, even if the previous wait has not passed; default one step when it is due. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -1,7 +1,7 @@
 -- Cleans up after deleted tasks: copies their outcomes to groups and windows, and deletes their dependent rows. Every statement that
 -- deletes tasks must pass them here. Call it in a later statement than the delete, so that it sees the group memberships that were
 -- committed until then (see _pin_tasks).
--- p_attempted: the tasks that may have rows in attempt, or signals that step_check no longer covers.
+-- p_attempted: the tasks that may have rows in attempt or task_copy, or signals that step_check no longer covers.
 create or replace function pgqueue._deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
 returns void
 language plpgsql
@@ -61,6 +61,14 @@ begin
 		update pgqueue.unique_window w set task_status = h.status from held h where w.namespace = p_namespace and w.ctid = h.place;
 	end if;
 	if p_attempted is not null then
+		with links as (
+			delete from pgqueue.task_copy c
+			where c.namespace = p_namespace and exists (select from pgqueue.task_copy o where o.namespace = p_namespace) and c.ctid = any (array(
+				select k.place
+				from unnest(p_attempted) i (id)
+				cross join lateral (
+					select o.ctid as place from pgqueue.task_copy o where o.namespace = p_namespace and o.original_id = i.id offset 0) k))
+		)
 		delete from pgqueue.attempt a
 		where a.namespace = p_namespace and a.ctid = any (array(
 			select k.place

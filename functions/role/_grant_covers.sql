@@ -8,6 +8,7 @@ as $$
 select case p_kind
 	when 'PRODUCER' then p_function = any ('{enqueue,enqueue_unique,try_enqueue,try_enqueue_unique,enqueue_many,enqueue_arrays,open_group,seal_group,send_signal,group_results,pending_holder,unique_key,fingerprint,
 		set_audit_context,
+		explain_signal,
 		next_tick,cron_warning,schedule_warning,declare_schedule,declare_schedules,end_schedule,get_result,list_settled,namespace_node,schema_version}'::text[])
 	when 'WORKER' then p_function = any ('{open_lease,renew_lease,close_lease,claim,next_due,list_unhandled,complete,complete_many,fail,fail_many,snooze,snooze_many,set_progress,
 		set_audit_context,
@@ -21,6 +22,7 @@ select case p_kind
 		get_failure,list_failure_types,list_failure_links,
 		explain_sequence,list_halted_sequences,
 		get_expiry,count_expired,
+		list_pauses,list_copies,export_tasks,explain_signal,scope_warning,
 		count_waiting,list_causes,get_scope,group_graph,list_children,list_namespaces,
 		list_retention,list_steps,list_stuck_handlers,explain_scope,list_scopes,list_schedules,preview_prune,check_invariants,diagnose,pending_holder,unique_key,fingerprint,next_tick,cron_warning,schedule_warning,namespace_node,schema_version}'::text[])
 	when 'ADMIN' then p_function !~ '^(_|grant_|(renew|revoke)_grants$|distribute$|set_audit_retention$)'

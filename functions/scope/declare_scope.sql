@@ -53,7 +53,7 @@ begin
 end
 $$;
 comment on function pgqueue.declare_scope is
-'Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task.
+'Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task. A fairness key is not a resource key; see scope_warning and pause_tasks.
 key: a resource key such as tenant:42, or a class such as tenant:*, which limits each key with that prefix separately. A key inherits from its class the limits that it does not set.
 capacity: the maximum number of concurrent tasks, 0 to 1000; default 1, or 1000 if there is a rate. rate, per: the maximum number of starts, including retries, in any period of this length, as in rate => 100, per => ''1 minute''. namespace: default ''default''.
 Passing neither capacity nor rate removes the declaration. For the key *, that ends the exemption from limits set by an upgrade from schema 3.

@@ -30,6 +30,7 @@ declare
 	v_total record;
 	v_bytes integer;
 	v_stored boolean := false;
+	v_awaited text[];
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -41,7 +42,7 @@ begin
 			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 		end if;
 	end if;
-	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation into v_task
+	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation, t.suspended_in = t.lease_number as suspended into v_task
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = v_id;
 	if not found then
@@ -58,9 +59,21 @@ begin
 		on conflict do nothing;
 		v_stored := found;
 	end if;
-	select count(g.value) as signals, sum(g.bytes) as bytes, bool_or(g.name = send_signal.name and g.value is not null) as sent into v_total
+	select count(g.value) as signals, sum(g.bytes) as bytes, bool_or(g.name = send_signal.name and g.value is not null) as sent,
+		bool_or(not v_stored and g.name = send_signal.name and g.value <> v_value) as differs
+	into v_total
 	from pgqueue.signal g
 	where g.namespace = v_namespace and g.task_id = v_id and g.generation = v_task.generation;
+	if v_total.differs then
+		raise notice using message = format('task %s already has signal %s with another value, which stays', v_id, to_jsonb(send_signal.name)),
+			hint = 'To correct it, call pgqueue.replace_signal.';
+	elsif v_stored and v_task.suspended and v_wait.lease_number is null then
+		v_awaited := pgqueue._awaited_signals(v_namespace, v_id, v_now);
+		if v_awaited <> '{}' then
+			raise notice using message = format('task %s keeps signal %s for later, and still waits for %s', v_id, to_jsonb(send_signal.name),
+				to_jsonb(v_awaited));
+		end if;
+	end if;
 	if not v_stored then
 		return row(case when v_total.sent then 'DUPLICATE' else 'TOO_LATE' end, v_id, v_task.status)::pgqueue.signal_receipt;
 	end if;
@@ -77,7 +90,7 @@ begin
 end
 $$;
 comment on function pgqueue.send_signal is
-'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything.
+'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for another signal; explain_signal returns the same facts.
 The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait. Workers are not blocked.
 name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default ''default''.
 Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';

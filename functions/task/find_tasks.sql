@@ -17,7 +17,9 @@ create or replace function pgqueue.find_tasks(
 	resource_key text default null,
 	time_limit interval default null,
 	fairness_key text default null,
-	discard_reason text default null)
+	discard_reason text default null,
+	awaited_signal text default null,
+	sequence_key text default null)
 returns pgqueue.task_page
 language plpgsql
 stable
@@ -43,6 +45,7 @@ declare
 	v_words text := lower(pgqueue._error_line(find_tasks.error_contains));
 	v_class text := substring(find_tasks.resource_key from '^([^:]*:)\*$');
 	v_fairness_class text := substring(find_tasks.fairness_key from '^([^:]*:)\*$');
+	v_sequence_class text := substring(find_tasks.sequence_key from '^([^:]*:)\*$');
 	v_by_error boolean := num_nonnulls(find_tasks.error, v_words, v_cause) > 0;
 	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
 	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
@@ -59,7 +62,9 @@ declare
 		when v_limit not between interval '0' and interval '1 minute' then format('time_limit is %s, it must be from 0 to 1 minute', v_limit)
 		when find_tasks.discard_reason not in ('expired', 'superseded', 'member') then
 			format('discard_reason is %s, it must be expired, superseded or member', to_jsonb(find_tasks.discard_reason))
-		when find_tasks.fairness_key is not null then pgqueue._name_error('fairness_key', find_tasks.fairness_key, 512)
+		else coalesce(case when find_tasks.fairness_key is not null then pgqueue._name_error('fairness_key', find_tasks.fairness_key, 512) end,
+			case when find_tasks.sequence_key is not null then pgqueue._name_error('sequence_key', find_tasks.sequence_key, 512) end,
+			case when find_tasks.awaited_signal is not null then pgqueue._name_error('awaited_signal', find_tasks.awaited_signal, 200) end)
 	end;
 	v_candidates uuid[];
 	v_live uuid[];
@@ -73,6 +78,9 @@ begin
 	elsif find_tasks.discard_reason is not null then
 		v_statuses := array(select s from unnest(v_statuses) s where s = 'DISCARDED');
 	end if;
+	if find_tasks.awaited_signal is not null then
+		v_statuses := array(select s from unnest(v_statuses) s where s in ('READY', 'RETRYING', 'SCHEDULED', 'BLOCKED'));
+	end if;
 	v_candidates := pgqueue._history_candidates(v_namespace, v_statuses, find_tasks.task_name, find_tasks.queue, find_tasks.active_key);
 	loop
 		select s.live, s.history, s.next_id into v_live, v_history, v_page.next_id
@@ -83,7 +91,7 @@ begin
 			select t.* from unnest(v_live) i (id)
 			cross join lateral (
 				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired
+				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
 				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
@@ -91,17 +99,17 @@ begin
 			select t.* from unnest(v_history) i (id)
 			cross join lateral (
 				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired
+				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
 				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
 			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired
+				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
 			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 			union all
 			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired
+				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
 			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 		) c
 		where pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)
@@ -114,6 +122,11 @@ begin
 			and (find_tasks.resource_key is null or find_tasks.resource_key = any (c.resource_keys)
 				or v_class is not null and exists (select from unnest(c.resource_keys) k where starts_with(k, v_class)))
 			and (find_tasks.fairness_key is null or c.fairness_key = find_tasks.fairness_key or v_fairness_class is not null and starts_with(c.fairness_key, v_fairness_class))
+			and (find_tasks.sequence_key is null or c.sequence_key = find_tasks.sequence_key or starts_with(c.sequence_key, v_sequence_class))
+			and (find_tasks.awaited_signal is null or c.suspended_in = c.lease_number and (
+				select true from {{ template "signal waits of" "c.id" }} w
+				where w.deadline > v_now and (find_tasks.awaited_signal = '*' or find_tasks.awaited_signal = any (w.signals))
+				limit 1))
 			and (find_tasks.discard_reason is null
 				or starts_with(pgqueue._discard_reason(c.status, c.waits_for, c.superseded_by, c.expired), find_tasks.discard_reason))
 			and (not v_by_error or (
@@ -138,7 +151,7 @@ end
 $$;
 comment on function pgqueue.find_tasks is
 'Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there.
-statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. resource_key, fairness_key: a key that the task has, or a class such as tenant:*.
+statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does. task_name, queue, active_key: exact matches; default any. explain_key finds a key''s holder faster. resource_key, fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are suspended until this signal arrives, or any signal for *.
 discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST, or needed a member that did not succeed: expired, superseded or member.
 error_contains: part of the last error, ignoring letter case, color codes and the kind of whitespace. cause: the last error''s cause, from list_causes. error: the whole last error as masked by list_errors.
 payload_contains, metadata_contains: JSON containment (@>), as in {"order_id": 42}. payload: a substring of the payload''s text. created_from, created_before: inclusive and exclusive bounds on created_at. A task whose batch took over a second to enqueue may count as created earlier, but not before the call began.

@@ -1,4 +1,4 @@
--- Whether a reason is of the kind key, task, group, member or sequence. Written as a range so that it can use task_wait_idx.
+-- Whether a reason is of the kind key, task, group, member, sequence or pause. Written as a range so that it can use task_wait_idx.
 create or replace function pgqueue._is_wait(p_reason text, p_kind text)
 returns boolean
 language sql

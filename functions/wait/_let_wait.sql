@@ -1,6 +1,6 @@
 -- Undoes the claim of tasks that may not start. They spend no attempt and keep their position in the queue. p_keys: the resource key that
--- each task must wait for, or null to leave it claimable.
-create or replace function pgqueue._let_wait(p_namespace text, p_task_ids uuid[], p_keys text[])
+-- each task must wait for, or null to leave it claimable. p_reasons: instead, the reason that each must wait with.
+create or replace function pgqueue._let_wait(p_namespace text, p_task_ids uuid[], p_keys text[], p_reasons text[] default null)
 returns void
 language plpgsql
 volatile
@@ -9,8 +9,8 @@ declare
 	v_now constant timestamptz := pgqueue._now();
 begin
 	with waiting as materialized (
-		select o.place, pgqueue._key_wait(k.key) as reason
-		from unnest(p_task_ids, p_keys) k (id, key)
+		select o.place, coalesce(pgqueue._key_wait(k.key), k.reason) as reason
+		from unnest(p_task_ids, p_keys, p_reasons) k (id, key, reason)
 		cross join lateral (select u.ctid as place from pgqueue.task_live u where u.namespace = p_namespace and u.id = k.id limit 1) o
 	)
 	update pgqueue.task_live t

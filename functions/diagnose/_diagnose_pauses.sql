@@ -1,0 +1,27 @@
+-- Reports the ten oldest pauses of task types and fairness keys that hold tasks.
+create or replace function pgqueue._diagnose_pauses(p_namespace text, p_now timestamptz)
+returns setof pgqueue.finding
+language plpgsql
+stable
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+begin
+	return query
+	select 'paused_queues', 'WARNING'::pgqueue.severity, p_namespace,
+		format('%s %s has been paused for %s and has waiting tasks.', case when p.kind = 'type' then 'Task type' else 'Fairness key' end,
+			p.key, pgqueue._span(p_now - p.paused_at))::text,
+		format('`select pgqueue.resume_tasks(%s => %L, namespace => %L)`',
+			case when p.kind = 'type' then 'task_name' else 'fairness_key' end, p.key, p_namespace)::text
+	from pgqueue.pause p
+	where p.namespace = p_namespace and (
+		select true from pgqueue.task_live t
+		where t.namespace = p_namespace and t.waits_for = pgqueue._pause_wait(p.kind, p.key)
+		order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+		limit 1)
+	order by p.paused_at, p.kind, p.key
+	limit 10;
+end
+$$;

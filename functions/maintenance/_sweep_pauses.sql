@@ -1,0 +1,76 @@
+-- Brings one batch of wait reasons up to date with the pauses; see "Pauses" in README.md. chore: p_chore with the new state of the pass.
+-- p_searching: see _wake_step. woken: the queues to notify.
+create or replace function pgqueue._sweep_pauses(
+	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,
+	out chore pgqueue.chore, out unfinished boolean, out woken text[])
+returns record
+language plpgsql
+volatile
+set enable_seqscan = off
+set enable_bitmapscan = off
+set random_page_cost = 0
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_batch constant integer := 2000;
+	v_first constant uuid := uuid '00000000-0000-0000-0000-000000000000';
+	v_interval constant interval := interval '10 seconds';
+	c alias for p_chore;
+	v_hash bigint;
+	v_reasons text[];
+	v_after uuid;
+	v_read uuid[];
+	v_ids uuid[];
+	v_job record;
+begin
+	unfinished := false;
+	select bit_xor(hashtextextended(concat(p.kind, p.key, extract(epoch from p.paused_at)), 0)), array_agg(pgqueue._pause_wait(p.kind, p.key))
+	into v_hash, v_reasons
+	from pgqueue.pause p
+	where p.namespace = p_namespace;
+	if c.pause_position is null and v_hash is not null then
+		c.pause_position := v_first;
+		c.pause_hash := v_hash;
+		c.pause_rescan_at := p_now + v_interval;
+	end if;
+	if c.pause_position is not null then
+		v_after := c.pause_position;
+		select array_agg(t.id order by t.id), array_agg(t.id order by t.id) filter (where t.outdated) into v_read, v_ids
+		from (
+			select o.id, {{ template "pause is outdated" "o" }} as outdated
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.id > v_after
+			order by o.id
+			limit v_batch
+		) t;
+		woken := (pgqueue._run_batch(p_namespace, 'apply pauses', v_ids::text[], p_now)).woken;
+		c.pause_position := coalesce(v_read[cardinality(v_read)], v_after);
+		if cardinality(v_read) = v_batch then
+			c.pause_rescan_at := c.pause_rescan_at + interval '0.5 seconds'; -- repeated passes take about 2% of the time
+			chore := c;
+			unfinished := true;
+			return;
+		end if;
+		unfinished := v_hash is distinct from c.pause_hash;
+		if unfinished or v_hash is not null and p_searching and c.pause_rescan_at <= p_now then
+			c.pause_position := v_first;
+			c.pause_hash := v_hash;
+			c.pause_rescan_at := p_now + v_interval;
+		elsif v_hash is null then
+			c.pause_position := null;
+		end if;
+	end if;
+	chore := c;
+	if p_searching and not unfinished then
+		-- What a pass leaves behind: tasks that were locked, or were held by a transaction that had not seen the resume.
+		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
+		if v_reasons <> '{}' then
+			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._held_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);
+			woken := woken || v_job.woken;
+			unfinished := v_job.changed > 0;
+		end if;
+	end if;
+end
+$$;

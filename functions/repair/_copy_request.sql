@@ -1,0 +1,58 @@
+-- The resolved request for a copy of a task; the arguments are those of copy_task. It raises an error if the request is invalid.
+create or replace function pgqueue._copy_request(
+	p_namespace text, p_task_id uuid, p_payload jsonb, p_patch jsonb, p_options jsonb, p_now timestamptz)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	v_item jsonb := (select e.request from pgqueue._task_requests(p_namespace, array[p_task_id], p_now) e);
+	v_old constant jsonb := v_item -> 'payload';
+	v_name text := v_item ->> 'task_name';
+	v_error text;
+	y pgqueue.task_type;
+	r pgqueue._request;
+begin
+	if p_patch is not null and jsonb_typeof(v_old) <> 'object' then
+		raise exception using errcode = '22023',
+			message = format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(v_old));
+	end if;
+	-- The keys that the type took from the old payload are left out, so that it takes them from the new one.
+	select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;
+	v_item := v_item - array[
+		case when y.active_selector is not null then 'active_key' end,
+		case when y.fairness_key is not null and array[v_item ->> 'fairness_key'] = pgqueue._template_keys(y.fairness_key, v_old)
+			then 'fairness_key' end,
+		case when y.sequence_key is not null and array[v_item ->> 'sequence_key'] = pgqueue._template_keys(y.sequence_key, v_old)
+			then 'sequence_key' end,
+		case when p_options ? 'delay' then 'run_after' end,
+		case when p_options ? 'expires_after' then 'expires_at' end,
+		case when p_options ? 'expires_at' then 'expires_after' end];
+	if y.resource_keys is not null then
+		v_item := v_item || jsonb_build_object('resource_keys', nullif((v_item -> 'resource_keys')
+			- array(select k from unnest(y.resource_keys) t cross join lateral unnest(pgqueue._template_keys(t, v_old)) k), '[]'));
+	end if;
+	v_item := v_item || coalesce(p_options, '{}') || jsonb_build_object('payload', coalesce(p_payload, v_old || p_patch, v_old));
+	v_error := pgqueue._items_error(jsonb_build_array(v_item));
+	if v_error is not null then
+		raise exception using errcode = '22023', message = regexp_replace(v_error, '^item 1', 'options');
+	end if;
+	r := pgqueue._item(v_item, 1);
+	if r.task_name is distinct from v_name then
+		v_name := r.task_name;
+		select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;
+	end if;
+	r := pgqueue._resolve(p_namespace, r, y);
+	if (r.refusal).error_code is not null then
+		perform pgqueue._raise(r.refusal);
+	elsif r.expires_at <= p_now then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot copy task %s, the copy would have expired at %s', p_task_id,
+				date_trunc('second', r.expires_at)),
+			detail = jsonb_build_object('task_id', p_task_id, 'expires_at', r.expires_at)::text,
+			hint = 'Set expires_at in options to a later time, or to null.';
+	end if;
+	r.resolved := true;
+	return r;
+end
+$$;

@@ -1,0 +1,19 @@
+-- Deletes a signal or its stored timeout, with the waits that it decided, from a task that the caller has locked. Returns false if there
+-- is none. An undecided wait stays, and keeps its deadline.
+create or replace function pgqueue._delete_signal(p_namespace text, p_task_id uuid, p_generation uuid, p_name text)
+returns boolean
+language plpgsql
+volatile
+as $$
+begin
+	delete from pgqueue.signal g
+	where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = p_generation and g.name = p_name;
+	if not found then
+		return false;
+	end if;
+	delete from pgqueue.step s
+	where s.namespace = p_namespace and s.task_id = p_task_id and s.kind = 'SIGNAL' and coalesce(s.signals[1], s.name) = p_name
+		and (s.state = 'DONE' or s.state = 'TIMED_OUT' and s.signals is null);
+	return true;
+end
+$$;

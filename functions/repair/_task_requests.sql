@@ -1,0 +1,34 @@
+-- Rebuilds the requests of tasks as items of enqueue_many, in input order.
+create or replace function pgqueue._task_requests(p_namespace text, p_task_ids uuid[], p_now timestamptz)
+returns setof pgqueue.exported_task
+language plpgsql
+stable
+as $$
+begin
+	return query
+	select t.id,
+		jsonb_strip_nulls(jsonb_build_object(
+			'task_name', t.name, 'queue', t.queue, 'priority', t.priority, 'max_attempts', least(t.max_attempts, 10000),
+			'run_after', case when t.status = 'READY' and t.lease_number = 0 and t.run_after > p_now then t.run_after end,
+			'scheduled_at', t.scheduled_at, 'active_key', t.active_key,
+			'unique', case when t.lock_key is not null and t.active_key is null then true end,
+			'resource_keys', t.resource_keys, 'fairness_key', t.fairness_key,
+			'sequence_key', t.sequence_key, 'continue_sequence', case when t.sequence_key is not null then t.policy -> 'continue_sequence' end,
+			'backoff', pgqueue._policy_interval(t.policy, 'backoff'), 'max_backoff', pgqueue._policy_interval(t.policy, 'max_backoff'),
+			'timeout', pgqueue._policy_interval(t.policy, 'timeout'), 'lease', pgqueue._policy_interval(t.policy, 'lease'),
+			'expires_after', pgqueue._policy_interval(t.policy, 'expires_after'),
+			'expires_at', case when t.policy ? 'expires_at' then t.expires_at end))
+		-- These are added afterwards, because they keep their nulls.
+		|| jsonb_build_object('payload', t.payload)
+		|| case when t.metadata is null then '{}' else jsonb_build_object('metadata', t.metadata) end
+	from unnest(p_task_ids) with ordinality i (id, ordinal)
+	cross join lateral (
+		select o.id, o.name, o.queue, o.priority, o.max_attempts, o.status, o.lease_number, o.run_after, o.scheduled_at, o.active_key,
+			o.lock_key, o.resource_keys, o.fairness_key, o.sequence_key, o.policy, o.expires_at, o.payload, o.metadata
+		from pgqueue.task o
+		where o.namespace = p_namespace and o.id = i.id
+		limit 1
+	) t
+	order by i.ordinal;
+end
+$$;

@@ -1,0 +1,93 @@
+create or replace function pgqueue.copy_task(
+	task_id uuid,
+	payload jsonb default null,
+	patch jsonb default null,
+	options jsonb default null,
+	discard_original boolean default null,
+	namespace text default null)
+returns pgqueue.receipt
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('copy_task', copy_task.namespace);
+	v_now timestamptz;
+	v_error text := case
+		when copy_task.payload is not null and copy_task.patch is not null then 'pass either payload or patch'
+		when jsonb_typeof(copy_task.patch) <> 'object' then format('patch is a JSON %s, it must be an object', jsonb_typeof(copy_task.patch))
+		when jsonb_typeof(copy_task.options) <> 'object' then
+			format('options is a JSON %s, it must be an object', jsonb_typeof(copy_task.options))
+		when copy_task.options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
+	end;
+	v_hash bytea := pgqueue._sha256(jsonb_build_array(copy_task.payload is null, copy_task.payload, copy_task.patch, copy_task.options));
+	v_request pgqueue._request;
+	v_waits text[];
+	v_receipt pgqueue.receipt;
+	v_replaced record;
+	v_copy_id uuid;
+begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
+	perform pgqueue._lock_for_repair(v_namespace, copy_task.task_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}', 'copy', 'READY or finished');
+	v_now := pgqueue._now();
+	select 1, c.copy_id, 'REUSED'::pgqueue.disposition, null::pgqueue.duplicate_match, false, t.queue, t.status, t.priority::integer,
+		t.run_after, t.attempt, c.copied_at, null::text, null::text, null::jsonb, null::uuid, null::uuid
+	into v_receipt
+	from pgqueue.task_copy c
+	left join lateral (
+		select o.queue, o.status, o.priority, o.run_after, o.attempt from pgqueue.task o
+		where o.namespace = v_namespace and o.id = c.copy_id limit 1
+	) t on true
+	where c.namespace = v_namespace and c.original_id = copy_task.task_id and c.request_hash = v_hash;
+	if found then
+		return v_receipt;
+	end if;
+	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
+	from pgqueue.task t
+	where t.namespace = v_namespace and t.id = copy_task.task_id;
+	if coalesce(pgqueue._find_wait(v_waits, 'group'), pgqueue._find_wait(v_waits, 'member')) is not null then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot copy task %s, the copy would not wait for the members of its group', copy_task.task_id),
+			detail = jsonb_build_object('task_id', copy_task.task_id)::text;
+	end if;
+
+	-- The original is locked before the keys, against the lock order, so the enqueue must not wait for them.
+	v_request := pgqueue._copy_request(v_namespace, copy_task.task_id, copy_task.payload, copy_task.patch, copy_task.options, v_now);
+	if copy_task.discard_original then
+		v_replaced := pgqueue._replace_original(v_namespace, copy_task.task_id, v_request, v_now);
+		v_receipt := v_replaced.receipt;
+		perform pgqueue._notify(v_namespace, q) from unnest(v_replaced.woken) q;
+	else
+		v_receipt := pgqueue._enqueue(v_namespace, v_request, false);
+	end if;
+	if v_receipt.error_code is not null then
+		perform pgqueue._raise(v_receipt);
+	elsif v_receipt.disposition = 'REUSED' then
+		return v_receipt;
+	end if;
+	v_copy_id := v_receipt.task_id;
+	if v_copy_id <> copy_task.task_id then -- LATEST may have given the payload to the original itself
+		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
+		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
+		on conflict do nothing; -- only a row newer than the snapshot can conflict, and this makes it a serialization failure
+	end if;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
+	perform pgqueue._audit(v_namespace, 'copy_task',
+		jsonb_build_object('copy_id', v_copy_id, 'discard_original', copy_task.discard_original), array[copy_task.task_id]);
+	return v_receipt;
+end
+$$;
+comment on function pgqueue.copy_task is
+'Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy''s receipt. The copy has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that nothing was enqueued. Repeating a call returns the first call''s copy as REUSED.
+The copy is a new task. It has no steps or signals, so it repeats the work that the original has done, and it is not a member of the original''s groups.
+payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
+discard_original: if true, first discard the original if discard accepts it, which frees its active key. The copy then takes its place in their sequence. Default false. namespace: default ''default''.
+Errors: those of enqueue with wait false, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key.';

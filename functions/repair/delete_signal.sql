@@ -1,0 +1,29 @@
+create or replace function pgqueue.delete_signal(
+	task_id uuid,
+	name text,
+	namespace text default null)
+returns boolean
+language plpgsql
+volatile
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('delete_signal', delete_signal.namespace);
+	v_generation uuid := pgqueue._lock_steps(v_namespace, delete_signal.task_id, delete_signal.name, 'delete a signal of');
+begin
+	if not pgqueue._delete_signal(v_namespace, delete_signal.task_id, v_generation, delete_signal.name) then
+		return false;
+	end if;
+	perform pgqueue._audit(v_namespace, 'delete_signal', jsonb_build_object('name', delete_signal.name), array[delete_signal.task_id]);
+	return true;
+end
+$$;
+comment on function pgqueue.delete_signal is
+'Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has received it begins again, with a new deadline, when the handler next runs. The task''s other steps, its status and its due time stay.
+namespace: default ''default''. Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, 22023 bad name.';

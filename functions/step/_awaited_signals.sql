@@ -1,0 +1,41 @@
+{{- /* The undecided waits for signals at which the task with this ID is suspended. It needs v_namespace. */ -}}
+{{- define "signal waits of" -}}
+(
+			select s.ctid as place, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
+			from (
+				select u.id, u.lease_number, coalesce(u.generation, u.id) as generation
+				from pgqueue.task_live u
+				where u.namespace = v_namespace and u.id = {{ . }} and (u.status = 'READY' and u.suspended_in = u.lease_number) is true
+				limit 1
+			) h
+			cross join lateral (
+				select x.ctid, x.number, x.deadline, x.signals, x.name
+				from pgqueue.step x
+				where x.namespace = v_namespace and x.task_id = h.id and x.lease_number = h.lease_number and x.kind = 'SIGNAL'
+					and x.state = 'WAITING'
+				offset 0
+			) s
+			where (
+				select true from pgqueue.signal g
+				where g.namespace = v_namespace and g.task_id = h.id and g.generation = h.generation
+					and g.name = any (coalesce(s.signals, array[s.name]))
+				limit 1) is null)
+{{- end -}}
+
+-- The signals for which a task is suspended and that can still arrive in time, in the order of its waits.
+create or replace function pgqueue._awaited_signals(p_namespace text, p_task_id uuid, p_now timestamptz)
+returns text[]
+language plpgsql
+stable
+as $$
+declare
+	v_namespace constant text := p_namespace;
+begin
+	return array(
+		select n.name::text
+		from {{ template "signal waits of" "p_task_id" }} w
+		cross join lateral unnest(w.signals) with ordinality n (name, ordinal)
+		where w.deadline > p_now
+		order by w.number, n.ordinal);
+end
+$$;

@@ -1,0 +1,37 @@
+create or replace function pgqueue.explain_signal(
+	task_id uuid,
+	name text,
+	value jsonb default null,
+	namespace text default null)
+returns setof pgqueue.signal_explanation
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_namespace text := pgqueue._authorized('explain_signal', explain_signal.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_value jsonb := coalesce(explain_signal.value, 'null');
+	v_awaited text[] := pgqueue._awaited_signals(v_namespace, explain_signal.task_id, v_now);
+	v_generation uuid;
+begin
+	select coalesce(t.generation, t.id) into v_generation
+	from pgqueue.task t
+	where t.namespace = v_namespace and t.id = explain_signal.task_id;
+	if found then
+		perform from pgqueue.signal g
+		where g.namespace = v_namespace and g.task_id = explain_signal.task_id and g.generation = v_generation
+			and g.name = explain_signal.name and g.value <> v_value;
+		return next row(found, v_awaited)::pgqueue.signal_explanation;
+	end if;
+end
+$$;
+comment on function pgqueue.explain_signal is
+'Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
+name, value: as passed to send_signal. namespace: default ''default''.';

@@ -1,0 +1,7 @@
+-- The wait reason of a task whose type or fairness key is paused. p_kind: type or fairness.
+create or replace function pgqueue._pause_wait(p_kind text, p_key text)
+returns text
+language sql
+immutable
+parallel safe
+as $$ select 'pause ' || p_kind || ' ' || p_key $$;

@@ -1,0 +1,19 @@
+-- Returns the distinct reasons of the tasks that wait for a pause. Like _waiting_keys, it reads one entry of task_wait_idx for each.
+create or replace function pgqueue._pause_waits(p_namespace text)
+returns setof text
+language sql
+stable
+parallel safe
+as $$
+with recursive waiting (waits_for) as (
+	select text 'pause ' collate "C"
+	union all
+	select (
+		select t.waits_for from pgqueue.task_live t
+		where t.namespace = p_namespace and t.waits_for > w.waits_for and t.waits_for < 'pause!'
+		order by t.waits_for limit 1)
+	from waiting w
+	where w.waits_for is not null
+)
+select w.waits_for from waiting w where w.waits_for > 'pause '
+$$;

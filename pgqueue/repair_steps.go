@@ -1,0 +1,82 @@
+package pgqueue
+
+import (
+	"context"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// TimeOutSignals ends the waits of up to 10,000 tasks for a signal, or for any signal if name is empty, as if their deadlines had passed.
+// It returns a result for each task, oldest first; see pgqueue.time_out_signals.
+func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) ([]RepairResult, error) {
+	if err := checkText("name", name); err != nil {
+		return nil, err
+	}
+	return repairResults(operate(ctx, c, func(db gen.DB) ([]gen.RepairResult, error) {
+		return gen.TimeOutSignals(ctx, db, gen.TimeOutSignalsParams{TaskIDs: ids, Name: optional(name), Namespace: &c.namespace})
+	}))
+}
+
+// DeleteSignal deletes a task's signal or its timeout, so that it can be sent again; see pgqueue.delete_signal. deleted is false if there
+// is none. Errors: ErrUnknownTask, and ErrInvalidState if the task is RUNNING or SUCCESSFUL.
+func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
+	if err := checkStepName(name); err != nil {
+		return false, err
+	}
+	return operate(ctx, c, func(db gen.DB) (bool, error) {
+		return gen.DeleteSignal(ctx, db, gen.DeleteSignalParams{TaskID: id, Name: name, Namespace: &c.namespace})
+	})
+}
+
+// ReplaceSignal sends a signal in place of an earlier one or its timeout, if any; see pgqueue.replace_signal. changed is false if the task
+// has this value already. An unsuccessful task still needs a retry. Errors: as for DeleteSignal.
+func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, value any) (changed bool, err error) {
+	if err := checkStepName(name); err != nil {
+		return false, err
+	}
+	text, err := encodeValue("value", value)
+	if err != nil {
+		return false, err
+	}
+	return operate(ctx, c, func(db gen.DB) (bool, error) {
+		return gen.ReplaceSignal(ctx, db, gen.ReplaceSignalParams{TaskID: id, Name: name, Value: text, Namespace: &c.namespace})
+	})
+}
+
+// DeleteStep deletes one of a task's [Client.Steps], so that the handler runs it again; see pgqueue.delete_step. deleted is false if there
+// is none. Errors: ErrUnknownTask, and ErrInvalidState if the task is RUNNING or SUCCESSFUL, or the step has spawned children.
+func (c *Client) DeleteStep(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
+	if err := checkStepName(name); err != nil {
+		return false, err
+	}
+	return operate(ctx, c, func(db gen.DB) (bool, error) {
+		return gen.DeleteStep(ctx, db, gen.DeleteStepParams{TaskID: id, Name: name, Namespace: &c.namespace})
+	})
+}
+
+// SignalExplanation says why a signal may not have had the intended effect.
+type SignalExplanation struct {
+	// Differs reports that the task has a signal of this name with another value.
+	Differs bool
+	// Awaited are the signals for which the task is still suspended.
+	Awaited []string
+}
+
+// ExplainSignal compares a signal with what a task has stored and waits for. Call it after [Client.Signal]. Errors: ErrUnknownTask.
+func (c *Client) ExplainSignal(ctx context.Context, id TaskID, name string, value any) (SignalExplanation, error) {
+	if err := checkStepName(name); err != nil {
+		return SignalExplanation{}, err
+	}
+	text, err := encodeValue("value", value)
+	if err != nil {
+		return SignalExplanation{}, err
+	}
+	rows, err := call(ctx, c, func(db gen.DB) ([]gen.SignalExplanation, error) {
+		return gen.ExplainSignal(ctx, db, gen.ExplainSignalParams{TaskID: id, Name: name, Value: text, Namespace: &c.namespace})
+	})
+	found, err := known(c, id, rows, err)
+	if err != nil {
+		return SignalExplanation{}, err
+	}
+	return SignalExplanation(*found), nil
+}
