@@ -411,6 +411,7 @@
 {{ template "task/run_now.sql" . }}
 {{ template "task/explain_task.sql" . }}
 {{ template "task/get_expiry.sql" . }}
+{{ template "task/list_past_expiry.sql" . }}
 
 -- schedule
 {{ template "schedule/_cron_zone.sql" . }}

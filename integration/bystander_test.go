@@ -68,7 +68,7 @@ var bystanderCalls = map[string][]string{
 	"maintain": {`'0'`, `'0', namespace => null`}, "maintain_all": {``, `namespace => null`},
 
 	"expand_id": {`'{ready}'`}, "explain_task": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
-	"get_expiry": {`'{ready}'`}, "count_expired": {``},
+	"get_expiry": {`'{ready}'`}, "count_expired": {``}, "list_past_expiry": {`array['{ready}']::uuid[]`},
 	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
 	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 

@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -38,6 +39,21 @@ func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
 		return Expiry{}, err
 	}
 	return Expiry{At: found.ExpiresAt, Expired: found.Expired}, nil
+}
+
+// PastExpiry returns those of the tasks whose expiry has passed, whatever their status. Retrying one needs RetryOptions.IgnoreExpiry.
+func (c *Client) PastExpiry(ctx context.Context, ids []TaskID) (past []TaskID, err error) {
+	const pageSize = 1000
+	for page := range slices.Chunk(ids, pageSize) {
+		found, err := call(ctx, c, func(db gen.DB) ([]TaskID, error) {
+			return gen.ListPastExpiry(ctx, db, gen.ListPastExpiryParams{TaskIDs: page, Namespace: &c.namespace})
+		})
+		if err != nil {
+			return nil, err
+		}
+		past = append(past, found...)
+	}
+	return past, nil
 }
 
 // ExpiredCount is the number of tasks of one queue and type that expired.

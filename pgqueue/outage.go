@@ -97,6 +97,8 @@ type RunNowOptions struct {
 	// Spread makes the tasks due evenly over this period, oldest first, so that a recovering service is not flooded.
 	// A task can then become due later than it was.
 	Spread time.Duration
+	// Delay is when that period starts, for continuing with more tasks. Spread and Delay together can be up to MaxSpread.
+	Delay time.Duration
 	// OnResult, if set, is called for each task once its batch has committed. Returning an error stops RunNow.
 	OnResult func(RunNowResult) error
 }
@@ -112,6 +114,8 @@ type RunNowResult struct {
 	WaitsFor *string
 	// Paused reports that its queue is paused.
 	Paused bool
+	// Status is the task's status, or empty if it is unknown.
+	Status TaskStatus
 }
 
 // RunNow ends the backoff or delay of READY tasks, and returns how many it did not skip; see pgqueue.run_now. Dependencies, limits and pauses
@@ -121,22 +125,24 @@ func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions
 	if options.Spread < 0 || options.Spread > MaxSpread {
 		return 0, invalidArgument("Spread must be from 0 to 30 days")
 	}
-	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
-	share := func(tasks int) *time.Duration {
-		return new((options.Spread / time.Duration(len(ids)) * time.Duration(tasks)).Round(time.Microsecond))
+	if options.Delay < 0 || options.Delay > MaxSpread-options.Spread {
+		return 0, invalidArgument("Delay must not be negative, or exceed 30 days together with Spread")
 	}
+	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
+	share := func(tasks int) time.Duration { return options.Spread / time.Duration(len(ids)) * time.Duration(tasks) }
 	ctx = asOneAction(ctx)
 	for first := 0; first < len(ids); first += batchSize {
 		batch := ids[first:min(first+batchSize, len(ids))]
+		spread, delay := share(len(batch)).Round(time.Microsecond), (options.Delay + share(first)).Round(time.Microsecond)
 		rows, err := operate(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
-			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: share(len(batch)), Delay: share(first), Namespace: &c.namespace})
+			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: &spread, Delay: &delay, Namespace: &c.namespace})
 		})
 		for _, row := range rows {
 			if row.RunAfter != nil {
 				done++
 			}
 			if options.OnResult != nil && err == nil {
-				err = options.OnResult(RunNowResult{row.TaskID, c.whySkipped(row), value(row.RunAfter), row.WaitsFor, row.Paused})
+				err = options.OnResult(RunNowResult{row.TaskID, c.whySkipped(row), value(row.RunAfter), row.WaitsFor, row.Paused, row.Status})
 			}
 		}
 		if err != nil {

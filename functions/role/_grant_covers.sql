@@ -21,7 +21,7 @@ select case p_kind
 		list_fairness_keys,list_fairness_weights,
 		get_failure,list_failure_types,list_failure_links,
 		explain_sequence,list_halted_sequences,
-		get_expiry,count_expired,
+		get_expiry,count_expired,list_past_expiry,
 		list_pauses,list_copies,export_tasks,explain_signal,scope_warning,
 		count_waiting,list_causes,get_scope,group_graph,list_children,list_namespaces,
 		list_retention,list_steps,list_stuck_handlers,explain_scope,list_scopes,list_schedules,preview_prune,check_invariants,diagnose,pending_holder,unique_key,fingerprint,next_tick,cron_warning,schedule_warning,namespace_node,schema_version}'::text[])

@@ -7,10 +7,13 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// countLinks sets Compensated and Withdrawn.
+// countLinks sets Compensated and Withdrawn, and notes the tasks that will be rejected.
 func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
 	links, err := p.client.FailureLinks(ctx, ids)
 	for _, link := range links {
+		if link.Outdated || link.FailureTaskStatus == pgqueue.Running || link.FailureTaskStarted && !p.options.IgnoreFailureTask {
+			p.rejected[link.TaskID] = true
+		}
 		if link.FailureTaskStarted {
 			p.Compensated++
 		} else if link.FailureTaskStatus == pgqueue.Ready {

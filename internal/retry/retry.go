@@ -1,4 +1,4 @@
-// Package retry retries sets of tasks for the CLI and the web UI. Retrying a member also revives the tasks that were discarded because
+// Package retry plans the retry of a set of tasks for package bulk. Retrying a member also revives the tasks that were discarded because
 // of it, so the order of the calls matters.
 package retry
 
@@ -30,11 +30,17 @@ type Plan struct {
 	Compensated int
 	// Withdrawn counts the tasks whose failure task has not started, and would be discarded.
 	Withdrawn int
+	// Expired counts the tasks that are past their expiry, which need RetryOptions.IgnoreExpiry.
+	Expired int
 
 	client    *pgqueue.Client
 	options   pgqueue.RetryOptions
 	discarded map[pgqueue.TaskID]*task
+	rejected  map[pgqueue.TaskID]bool
 }
+
+// Rejects reports whether the database will reject a task because of its expiry or a failure task, unless that changes meanwhile.
+func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 
 // task is a DISCARDED task before the retry. Tasks in other states have run, and wait for nothing.
 type task struct {
@@ -46,7 +52,7 @@ type task struct {
 
 // Prepare reads the tasks and orders them. It changes nothing.
 func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, options pgqueue.RetryOptions) (*Plan, error) {
-	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*task{}}
+	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*task{}, rejected: map[pgqueue.TaskID]bool{}}
 	for page := range slices.Chunk(ids, pageSize) {
 		tasks, err := c.ListTasks(ctx, page)
 		if err != nil {
@@ -79,6 +85,14 @@ func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, optio
 	}
 	if err := p.countLinks(ctx, ids); err != nil {
 		return nil, err
+	}
+	expired, err := c.PastExpiry(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	p.Expired = len(expired)
+	for _, id := range expired {
+		p.rejected[id] = p.rejected[id] || !options.IgnoreExpiry
 	}
 	p.order(ids)
 	return p, nil
@@ -165,7 +179,7 @@ func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgq
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
 	// A cascade can also reach it through tasks outside the plan.
-	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
+	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}
 	return retried, err

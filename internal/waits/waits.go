@@ -26,6 +26,7 @@ const (
 	Signal                   // signal NAME
 	Children                 // children NAME
 	Sequence                 // sequence K
+	Pause                    // pause type NAME, pause fairness KEY
 )
 
 // Reason is one thing that a task waits for.
@@ -55,6 +56,13 @@ func Parse(waitsFor *string) Reason {
 		return Reason{Kind: Key, Key: rest}
 	case "sequence":
 		return Reason{Kind: Sequence, Key: rest, text: "its turn in sequence " + rest}
+	case "pause":
+		if name, ok := strings.CutPrefix(rest, "type "); ok {
+			return Reason{Kind: Pause, text: "task type " + name + " to be resumed"}
+		}
+		if key, ok := strings.CutPrefix(rest, "fairness "); ok {
+			return Reason{Kind: Pause, text: "fairness key " + key + " to be resumed"}
+		}
 	case "sleep":
 		return Reason{Kind: Sleep, text: "the end of sleep " + rest}
 	case "signal":

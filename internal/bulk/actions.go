@@ -1,0 +1,203 @@
+package bulk
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/internal/waits"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// Tasks per call. A call holds its tasks' locks until it commits, and claims skip those tasks meanwhile.
+const (
+	runNowChunkSize = 500
+	repairChunkSize = 1000
+)
+
+func statuses(all ...pgqueue.TaskStatus) []pgqueue.TaskStatus { return all }
+
+// failing are the states of tasks whose last attempt went wrong.
+func failing() []pgqueue.TaskStatus { return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying) }
+
+// idle are the statuses of tasks that are not running, but still can.
+func idle() []pgqueue.TaskStatus {
+	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
+}
+
+// Retry runs unsuccessful tasks again.
+func Retry(options pgqueue.RetryOptions) Action {
+	from := statuses(pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
+	return Action{From: from, Default: statuses(pgqueue.Failed, pgqueue.Lost), plan: func(ctx context.Context, p *Plan) error {
+		plan, err := retry.Prepare(ctx, p.client, p.ids, options)
+		if err != nil {
+			return err
+		}
+		p.rounds = plan.Rounds
+		p.Warnings = Warnings{
+			Superseded: plan.Superseded, Dependent: plan.Dependent, Compensated: plan.Compensated, Withdrawn: plan.Withdrawn, Expired: plan.Expired,
+		}
+		p.accepts = func(_ context.Context, t pgqueue.TaskSummary) (bool, error) {
+			return slices.Contains(from, t.Status) && !plan.Rejects(t.ID), nil
+		}
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			r, err := plan.Do(ctx, id)
+			return Result{
+				Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor, SupersededBy: r.SupersededBy,
+			}, err
+		})
+		return nil
+	}}
+}
+
+// RunNow ends the backoff or delay of tasks, evenly over the period spread.
+func RunNow(spread time.Duration) Action {
+	return Action{
+		From: statuses(pgqueue.Ready), Default: statuses(states.Retrying),
+		check: func(ctx context.Context, c *pgqueue.Client) error {
+			_, err := c.RunNow(ctx, nil, pgqueue.RunNowOptions{Spread: spread})
+			return err
+		},
+		plan: func(_ context.Context, p *Plan) error {
+			p.inChunks(runNowChunkSize, func(ctx context.Context, ids []pgqueue.TaskID) (results []Result, err error) {
+				all := p.rounds[0]
+				earlier, _ := slices.BinarySearchFunc(all, ids[0], compareIDs)
+				interval := spread / time.Duration(len(all))
+				_, err = p.client.RunNow(ctx, ids, pgqueue.RunNowOptions{
+					Delay: interval * time.Duration(earlier), Spread: interval * time.Duration(len(ids)),
+					OnResult: func(r pgqueue.RunNowResult) error {
+						results = append(results, runNowResult(r))
+						return nil
+					},
+				})
+				return results, err
+			})
+			return nil
+		},
+	}
+}
+
+func runNowResult(r pgqueue.RunNowResult) Result {
+	result := Result{ID: r.TaskID, Status: r.Status}
+	switch reason := waits.Parse(r.WaitsFor); {
+	case r.Err != nil && r.Status == pgqueue.Ready:
+		result.Outcome, result.Reason, result.Err = Skipped, lockedReason, r.Err
+	case r.Err != nil:
+		result.Outcome, result.Reason, result.Err = Skipped, statusReason(r.Status), r.Err
+	case reason.HasTimeout():
+		result.Outcome, result.Reason, result.RunAfter, result.WaitsFor = Unchanged, "waits for "+reason.String(), &r.RunAfter, r.WaitsFor
+	default:
+		result.RunAfter, result.WaitsFor, result.Paused = &r.RunAfter, r.WaitsFor, r.Paused
+	}
+	return result
+}
+
+// Discard marks tasks DISCARDED. It also accepts a DISCARDED task that halts its sequence.
+func Discard() Action {
+	from := statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost)
+	return Action{From: from, Default: from, plan: func(ctx context.Context, p *Plan) error {
+		p.accepts = func(ctx context.Context, t pgqueue.TaskSummary) (bool, error) {
+			if t.Status != pgqueue.Discarded {
+				return slices.Contains(from, t.Status), nil
+			}
+			sequence, err := p.client.ExplainSequence(ctx, t.ID)
+			return sequence != nil && sequence.Halts, err
+		}
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			return Result{Status: pgqueue.Discarded}, p.client.Discard(ctx, id)
+		})
+		return p.countFailureTasks(ctx)
+	}}
+}
+
+// Cancel discards READY tasks and asks RUNNING ones to stop. With force it discards those too.
+func Cancel(force bool) Action {
+	from := statuses(pgqueue.Ready, pgqueue.Running)
+	return Action{From: from, Default: from, plan: func(ctx context.Context, p *Plan) error {
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			if force {
+				return Result{Status: pgqueue.Discarded}, p.client.ForceCancel(ctx, id)
+			}
+			status, err := p.client.Cancel(ctx, id)
+			return Result{Status: status}, err
+		})
+		return p.countFailureTasks(ctx)
+	}}
+}
+
+func (p *Plan) countFailureTasks(ctx context.Context) (err error) {
+	p.Warnings.FailureTasks, err = retry.CountFailureTasks(ctx, p.client, p.ids)
+	return err
+}
+
+// Change sets the queue, priority, start time or attempt limit of tasks.
+func Change(change pgqueue.TaskChange) Action {
+	from := idle()
+	if change.Delay != nil || !change.RunAfter.IsZero() {
+		from = statuses(pgqueue.Ready)
+	}
+	return repair(from, func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
+		return c.ChangeTasks(ctx, ids, change)
+	})
+}
+
+// repair is the action for a set-based repair function, which must validate its arguments even without tasks.
+func repair(from []pgqueue.TaskStatus, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error)) Action {
+	return Action{
+		From: from, Default: statuses(pgqueue.Ready),
+		check: func(ctx context.Context, c *pgqueue.Client) error {
+			_, err := do(ctx, c, []pgqueue.TaskID{})
+			return err
+		},
+		plan: func(_ context.Context, p *Plan) error {
+			p.inChunks(repairChunkSize, func(ctx context.Context, ids []pgqueue.TaskID) ([]Result, error) {
+				rows, err := do(ctx, p.client, ids)
+				results := make([]Result, len(rows))
+				for i, row := range rows {
+					results[i] = repairResult(row)
+				}
+				return results, err
+			})
+			return nil
+		},
+	}
+}
+
+func repairResult(row pgqueue.RepairResult) Result {
+	r := Result{ID: row.TaskID, Outcome: Skipped, Status: row.Status}
+	switch {
+	case row.Outcome == pgqueue.RepairChanged:
+		r.Outcome = Changed
+	case row.Outcome == pgqueue.RepairUnchanged:
+		r.Outcome, r.Reason = Unchanged, "it already has these values"
+	case row.Reason == pgqueue.SkipLocked:
+		r.Reason, r.locked = lockedReason, true
+	case row.Reason == pgqueue.SkipRunning || row.Reason == pgqueue.SkipFinished || row.Reason == pgqueue.SkipUnknown:
+		r.Reason = statusReason(row.Status)
+	default:
+		r.Reason = row.Reason.Explain()
+	}
+	return r
+}
+
+// Copy enqueues an edited copy of each task. It starts with the oldest, so that the copies keep their order in a queue or sequence.
+func Copy(options pgqueue.CopyOptions) Action {
+	return Action{From: append(idle(), pgqueue.Successful), Default: failing(), plan: func(_ context.Context, p *Plan) error {
+		p.rounds, p.ordered = [][]pgqueue.TaskID{oldestFirst(p.ids)}, true
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			receipt, err := p.client.CopyTask(ctx, id, options)
+			r := Result{CopyID: &receipt.TaskID, Replaced: receipt.Disposition == pgqueue.Replaced}
+			switch {
+			case receipt.Disposition != pgqueue.Reused:
+			case receipt.TaskID == id:
+				r.Outcome, r.Reason = Unchanged, "the copy would be a duplicate of the original"
+			default:
+				r.Outcome, r.Reason = Unchanged, "the copy exists, or another task has its key"
+			}
+			return r, err
+		})
+		return nil
+	}}
+}

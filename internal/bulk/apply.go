@@ -1,0 +1,121 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// interruptGrace is how long calls in flight may take after an interruption. They are not cancelled immediately, because a cancelled call
+// may still commit, and its tasks would be missing from the totals.
+const interruptGrace = 10 * time.Second
+
+// Options control [Plan.Apply].
+type Options struct {
+	// Selection describes the filter for the audit log. It is empty if the operator named the tasks.
+	Selection string
+	// Concurrency limits the concurrent database calls. Up to 1, the tasks are processed in order.
+	Concurrency int
+	// OnResult, if set, is called once for each task, and never concurrently. An error stops the action.
+	OnResult func(Result) error
+}
+
+// Apply performs the action. It continues after a task is skipped or rejected, and stops at any other error or when ctx ends. The totals
+// then count the tasks that it has processed.
+func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
+	if err := p.action.Check(ctx, p.client); err != nil {
+		return Totals{}, err
+	}
+	calls, cancel := context.WithCancel(pgqueue.WithBulkAction(context.WithoutCancel(ctx), o.Selection))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(interruptGrace, cancel) })()
+	if p.ordered {
+		o.Concurrency = 1
+	}
+	r := &run{plan: p, options: o}
+	for _, round := range p.rounds {
+		// A lock is usually a claim's, and is gone by the end of the round.
+		locked := r.pass(ctx, calls, round, true)
+		r.pass(ctx, calls, locked, false)
+	}
+	return r.totals, r.err
+}
+
+// run is the state of one Apply.
+type run struct {
+	plan    *Plan
+	options Options
+
+	mu     sync.Mutex
+	totals Totals
+	err    error // the first; no call starts after it
+}
+
+// pass processes tasks until ctx ends, making its calls with the context calls. With deferLocked, it returns the locked tasks instead of
+// reporting them.
+func (r *run) pass(ctx, calls context.Context, ids []pgqueue.TaskID, deferLocked bool) (locked []pgqueue.TaskID) {
+	slots := make(chan struct{}, max(r.options.Concurrency, 1))
+	var running sync.WaitGroup
+	for chunk := range slices.Chunk(ids, r.plan.chunkSize) {
+		slots <- struct{}{}
+		if r.stopped(ctx) {
+			break
+		}
+		running.Go(func() {
+			defer func() { <-slots }()
+			results, err := r.plan.do(calls, chunk)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			for _, result := range results {
+				if result.locked && deferLocked {
+					locked = append(locked, result.ID)
+				} else {
+					r.report(result)
+				}
+			}
+			r.err = cmp.Or(r.err, err)
+		})
+	}
+	running.Wait()
+	return locked
+}
+
+func (r *run) stopped(ctx context.Context) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.err = cmp.Or(r.err, ctx.Err())
+	return r.err != nil
+}
+
+// report needs the lock.
+func (r *run) report(result Result) {
+	r.totals.Add(result)
+	if r.options.OnResult != nil {
+		r.err = cmp.Or(r.err, r.options.OnResult(result))
+	}
+}
+
+// each makes the plan process every task in a call of its own.
+func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
+	p.do = func(ctx context.Context, ids []pgqueue.TaskID) ([]Result, error) {
+		result, err := do(ctx, ids[0])
+		switch {
+		case err == nil:
+			result.ID = ids[0]
+			return []Result{result}, nil
+		case IsRejection(err):
+			return []Result{failed(ids[0], err)}, nil
+		}
+		return nil, err
+	}
+}
+
+// inChunks makes the plan pass the tasks to a set-based call, oldest first. One call runs at a time, which leaves the server's other cores to
+// the workers.
+func (p *Plan) inChunks(size int, do func(context.Context, []pgqueue.TaskID) ([]Result, error)) {
+	p.rounds, p.chunkSize, p.ordered, p.do = [][]pgqueue.TaskID{oldestFirst(p.ids)}, size, true, do
+}

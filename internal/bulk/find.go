@@ -1,0 +1,75 @@
+package bulk
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	searchPageSize  = 10_000
+	summaryPageSize = 1000
+)
+
+// Page is one step of a search. It can be empty, because each step scans a bounded number of tasks.
+type Page struct {
+	IDs []pgqueue.TaskID
+	// Total is the number of tasks found so far.
+	Total int
+	// Next is the task that the search has reached, or nil if no older task can match.
+	Next *pgqueue.TaskID
+}
+
+// Search calls each with the tasks that match a filter, newest first, until it has found limit of them. A limit of 0 means all.
+func Search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, each func(Page) error) error {
+	if limit == 0 {
+		limit = math.MaxInt
+	}
+	for page := (Page{}); page.Total < limit; {
+		found, err := c.FindTasks(ctx, filter, min(limit-page.Total, searchPageSize), page.Next)
+		if err != nil {
+			return err
+		}
+		page = Page{IDs: found.TaskIDs, Total: page.Total + len(found.TaskIDs), Next: found.NextID}
+		if err := each(page); err != nil || page.Next == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Find collects the results of [Search]. progress may be nil.
+func Find(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, progress func(Page)) (ids []pgqueue.TaskID, err error) {
+	err = Search(ctx, c, filter, limit, func(page Page) error {
+		ids = append(ids, page.IDs...)
+		if progress != nil {
+			progress(page)
+		}
+		return nil
+	})
+	return ids, err
+}
+
+// Summaries loads the tasks with these IDs in pages, and calls each for every page.
+func Summaries(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, each func([]pgqueue.TaskSummary) error) error {
+	for page := range slices.Chunk(ids, summaryPageSize) {
+		tasks, err := c.ListTasks(ctx, page)
+		if err != nil {
+			return err
+		}
+		if err := each(tasks); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func compareIDs(a, b pgqueue.TaskID) int { return bytes.Compare(a[:], b[:]) }
+
+// oldestFirst returns the distinct IDs in order of creation.
+func oldestFirst(ids []pgqueue.TaskID) []pgqueue.TaskID {
+	return slices.Compact(slices.SortedFunc(slices.Values(ids), compareIDs))
+}

@@ -1,0 +1,122 @@
+package bulk
+
+import (
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// Outcome says what an action did to a task.
+type Outcome int
+
+const (
+	// Changed means that the action was performed.
+	Changed Outcome = iota
+	// Unchanged means that there was nothing to do.
+	Unchanged
+	// Skipped means that the action does not apply to the task now, usually because it has started or ended since it was selected.
+	Skipped
+	// Rejected means that the action failed for this task alone.
+	Rejected
+)
+
+// Result is the outcome for one task, with the details that the action provides.
+type Result struct {
+	ID      pgqueue.TaskID
+	Outcome Outcome
+	// Reason explains Skipped and Unchanged. It contains no IDs, so that results can be grouped by it.
+	Reason string
+	// Err is set for Rejected, and for Skipped if the database raised an error.
+	Err error
+	// Status is the task's status afterwards, if known.
+	Status pgqueue.TaskStatus
+
+	// WaitsFor is what still blocks the task after Retry or RunNow.
+	WaitsFor *string
+	// Paused and RunAfter are set by RunNow; see pgqueue.RunNowResult.
+	Paused   bool
+	RunAfter *time.Time
+	// KeyHolderID, SupersededBy and WaitingTasks are set by Retry; see retry.Result.
+	KeyHolderID, SupersededBy *pgqueue.TaskID
+	WaitingTasks              int64
+	// CopyID is the task that Copy enqueued, or the one that already has its key.
+	CopyID *pgqueue.TaskID
+	// Replaced means that Signal replaced a value, or Copy the payload of a waiting LATEST task.
+	Replaced bool
+	// Resumed means that the task was also retried, or its backoff ended.
+	Resumed bool
+	// Awaited are the signals that the task still waits for after Signal.
+	Awaited []string
+
+	// locked marks a task that was skipped because of another transaction, and is worth a second try.
+	locked bool
+}
+
+// Totals count results by outcome.
+type Totals struct{ Changed, Unchanged, Skipped, Rejected int }
+
+// Add counts a result.
+func (t *Totals) Add(r Result) {
+	switch r.Outcome {
+	case Changed:
+		t.Changed++
+	case Unchanged:
+		t.Unchanged++
+	case Skipped:
+		t.Skipped++
+	case Rejected:
+		t.Rejected++
+	}
+}
+
+// Tried returns the number of results.
+func (t Totals) Tried() int { return t.Changed + t.Unchanged + t.Skipped + t.Rejected }
+
+// IsRejection reports whether an error concerns only one task, so that it makes sense to continue with the next.
+func IsRejection(err error) bool {
+	if _, ok := errors.AsType[*pgqueue.Error](err); ok {
+		return !errors.Is(err, pgqueue.ErrStandby)
+	}
+	server, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	switch server.Code[:2] {
+	case "22", "40", "55": // data exceptions, transaction rollbacks such as deadlocks, object state such as lock timeouts
+		return true
+	}
+	return server.Code == "57014" // a statement timeout
+}
+
+// wrongStatus returns a task's status if that is why an operation was rejected, and otherwise "".
+func wrongStatus(err error) pgqueue.TaskStatus {
+	var detail struct{ Status pgqueue.TaskStatus }
+	rejection, ok := errors.AsType[*pgqueue.Error](err)
+	if !ok || !errors.Is(err, pgqueue.ErrInvalidState) || json.Unmarshal([]byte(rejection.Detail), &detail) != nil {
+		return ""
+	}
+	return detail.Status
+}
+
+// failed returns the result for a task whose call was rejected.
+func failed(id pgqueue.TaskID, err error) Result {
+	r := Result{ID: id, Outcome: Rejected, Err: err, Status: wrongStatus(err)}
+	if r.Status != "" || errors.Is(err, pgqueue.ErrUnknownTask) {
+		r.Outcome, r.Reason = Skipped, statusReason(r.Status)
+	}
+	return r
+}
+
+const lockedReason = "another transaction has locked it"
+
+// statusReason is the reason for skipping a task that has this status, which is empty for an unknown task.
+func statusReason(status pgqueue.TaskStatus) string {
+	if status == "" {
+		return "it does not exist"
+	}
+	return "it is " + string(status)
+}

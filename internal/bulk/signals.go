@@ -1,0 +1,144 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/pgqueue/pgqueue/internal/waits"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// SignalOptions control [Signal].
+type SignalOptions struct {
+	// Replace corrects a stored signal that has another value. It sends nothing to a task without one, so that a broad filter cannot
+	// invent an event.
+	Replace bool
+	// Retry then retries a task that is FAILED or LOST, or ends its backoff.
+	Retry bool
+}
+
+// Signal sends a signal. By default a filter selects the tasks that wait for it, or with Replace those that are failing.
+func Signal(name string, value json.RawMessage, options SignalOptions) Action {
+	a := Action{From: append(idle(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
+	send := sendSignal
+	if options.Replace {
+		a, send = Action{From: idle(), Default: failing()}, replaceSignal
+	}
+	a.plan = func(_ context.Context, p *Plan) error {
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			r, err := send(ctx, p.client, pgqueue.Signal{Name: name, Value: value, TaskID: id})
+			if err != nil || r.Outcome != Changed || !options.Retry {
+				return r, err
+			}
+			return resume(ctx, p.client, id, r, "the signal was sent")
+		})
+		return nil
+	}
+	return a
+}
+
+func sendSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Result, error) {
+	receipt, err := c.Signal(ctx, s)
+	if err != nil {
+		return Result{}, err
+	}
+	r := Result{Status: receipt.Status}
+	if receipt.Disposition == pgqueue.SignalTooLate {
+		r.Outcome, r.Reason = Skipped, "it no longer waits for the signal"
+		return r, nil
+	}
+	explained, err := c.ExplainSignal(ctx, s.TaskID, s.Name, s.Value)
+	if errors.Is(err, pgqueue.ErrUnknownTask) {
+		err = nil // it has completed since, with a retention of 0
+	}
+	r.Awaited = explained.Awaited
+	switch {
+	case receipt.Disposition == pgqueue.SignalSent:
+	case explained.Differs:
+		r.Outcome, r.Reason = Unchanged, "it already has the signal, with another value"
+	default:
+		r.Outcome, r.Reason = Unchanged, "it already has the signal"
+	}
+	return r, err
+}
+
+func replaceSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Result, error) {
+	explained, err := c.ExplainSignal(ctx, s.TaskID, s.Name, s.Value)
+	if err != nil || !explained.Differs {
+		return Result{Outcome: Unchanged, Reason: "it has no such signal with another value"}, err
+	}
+	replaced, err := c.ReplaceSignal(ctx, s.TaskID, s.Name, s.Value)
+	if !replaced {
+		return Result{Outcome: Unchanged, Reason: "it already has the signal"}, err
+	}
+	return Result{Replaced: true}, err
+}
+
+// TimeOut ends waits for a signal as if their deadline had passed. An empty name means any signal.
+func TimeOut(name string) Action {
+	a := repair(statuses(pgqueue.Ready), func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
+		return c.TimeOutSignals(ctx, ids, name)
+	})
+	a.awaited = cmp.Or(name, "*")
+	return a
+}
+
+// DeleteSignal removes a stored signal or timeout, so that the task waits for it again. For retry, see [SignalOptions].
+func DeleteSignal(name string, retry bool) Action {
+	return deletion("signal", name, retry, (*pgqueue.Client).DeleteSignal)
+}
+
+// DeleteStep removes a saved step, so that it runs again. For retry, see [SignalOptions].
+func DeleteStep(name string, retry bool) Action {
+	return deletion("step", name, retry, (*pgqueue.Client).DeleteStep)
+}
+
+func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, context.Context, pgqueue.TaskID, string) (bool, error)) Action {
+	return Action{From: idle(), Default: failing(), plan: func(_ context.Context, p *Plan) error {
+		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			switch deleted, err := remove(p.client, ctx, id, name); {
+			case err != nil:
+				return Result{}, err
+			case !deleted:
+				return Result{Outcome: Unchanged, Reason: "it has no such " + noun}, nil
+			case retry:
+				return resume(ctx, p.client, id, Result{}, "the "+noun+" was deleted")
+			}
+			return Result{}, nil
+		})
+		return nil
+	}}
+}
+
+// resume retries a task that is FAILED or LOST, or ends its backoff, and adds that to the result of the change that is described by done.
+// It leaves other tasks alone, so that none sleeps or is delayed for less time than it asked for.
+func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result, done string) (Result, error) {
+	tasks, err := c.ListTasks(ctx, []pgqueue.TaskID{id})
+	if err != nil || len(tasks) == 0 {
+		return r, err
+	}
+	t := tasks[0]
+	switch reason := waits.Parse(t.WaitsFor); {
+	case t.Status == pgqueue.Failed || t.Status == pgqueue.Lost:
+		_, err = c.Retry(ctx, id)
+		r.Resumed = err == nil
+	case t.Status == pgqueue.Ready && t.Attempt > 0 && reason.Kind != waits.Sleep && !reason.HasTimeout():
+		var due int
+		due, err = c.RunNow(ctx, []pgqueue.TaskID{id}, pgqueue.RunNowOptions{})
+		r.Resumed = due > 0
+	}
+	if r.Resumed {
+		r.Status = pgqueue.Ready
+	}
+	if wrongStatus(err) != "" {
+		return r, nil // another operator was faster
+	}
+	if rejection, ok := errors.AsType[*pgqueue.Error](err); ok {
+		explained := *rejection
+		explained.Message = done + ", but the task was not retried: " + explained.Message
+		return r, &explained
+	}
+	return r, err
+}
