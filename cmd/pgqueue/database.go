@@ -56,7 +56,11 @@ func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string
 // note writes an informational message to stderr, where it does not mix with the command's output.
 func (a *app) note(text string) {
 	if !a.json {
-		fmt.Fprintln(a.errOut, "pgqueue: "+text)
+		text = "pgqueue: " + printable(text)
+		if width := terminalWidth(a.errOut); width > 0 {
+			text = indent(wrap(text, width-2, 0), 2)
+		}
+		fmt.Fprintln(a.errOut, text)
 		return
 	}
 	line, err := json.Marshal(map[string]string{"note": text})

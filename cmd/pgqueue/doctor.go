@@ -154,6 +154,15 @@ const simple = `([\w.:-]+)`
 // resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
 const resourceKey = `('[\w.:*-]+')`
 
+// The start and end of the remedy that moves tasks.
+const (
+	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simple + "', "
+	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simple + "'[^`]*`"
+)
+
+// mentions maps the SQL functions that a remedy names in prose to their commands.
+var mentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
+
 // commands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come directly
 // after the command, where dashedArgument expects it.
 var commands = []struct {
@@ -167,6 +176,11 @@ var commands = []struct {
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
 	{regexp.MustCompile("`select pgqueue.end_schedule\\(('[^']*'), '[^`]*`"), "schedules $1 --end"},
 	{regexp.MustCompile("`select pgqueue.cancel\\('([0-9a-f-]+)', [^`]*force => true\\)`"), "cancel --force $1"},
+	{regexp.MustCompile("`select pgqueue.(retry|discard|cancel)\\('([0-9a-f-]+)', '[^'`]*'\\)`"), "$1 $2"},
+	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(task_name => '" + simple + "', namespace[^`]*`"), "$1 --name $2"},
+	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(fairness_key => '" + simple + "', namespace[^`]*`"), "$1 --fairness-key $2"},
+	{regexp.MustCompile(findInQueue + "max_tasks" + changeQueue), "change --queue $1 --set-queue $2"},
+	{regexp.MustCompile(findInQueue + "task_name => '" + simple + "', max_tasks" + changeQueue), "change --queue $1 --name $2 --set-queue $3"},
 	{regexp.MustCompile("`select pgqueue.reap_lost\\(\\)`"), "reap"},
 	{regexp.MustCompile("`call pgqueue.maintain_all\\(\\)`"), "prune"},
 }
@@ -178,7 +192,7 @@ func inCommands(f pgqueue.Finding) string {
 		program += "--namespace " + *f.Namespace + " "
 	}
 	simpleNamespace := f.Namespace == nil || regexp.MustCompile("^"+simple+"$").MatchString(*f.Namespace)
-	return parse.CodeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
+	remedy := parse.CodeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
 		sql = sqlString.ReplaceAllStringFunc(sql, revealInSQL)
 		for _, c := range commands {
 			if simpleNamespace && c.sql.FindString(sql) == sql {
@@ -191,6 +205,7 @@ func inCommands(f pgqueue.Finding) string {
 		}
 		return sql
 	})
+	return mentions.Replace(remedy)
 }
 
 var (

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -99,7 +100,7 @@ func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
 			return nil
 		}
 		if record.Item > 0 {
-			b.progress.total = 0 // the whole file is already read, so bytes do not measure progress
+			b.progress.setTotal(0) // the whole file is already read, so bytes do not measure progress
 		}
 		b.progress.show(b.counts(), counted.bytes)
 	}
@@ -133,7 +134,7 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err err
 		b.created++
 	case err == nil:
 		b.reused++
-	case isRefusal(err):
+	case bulk.IsRejection(err):
 		return true, b.refuse(err)
 	default:
 		b.lines--

@@ -21,23 +21,6 @@ type problem struct {
 	Hint    string `json:"hint,omitempty"`
 }
 
-// isRefusal reports whether an error concerns only one task, so that the command can continue with the next.
-func isRefusal(err error) bool {
-	var queue *pgqueue.Error
-	if errors.As(err, &queue) {
-		return !errors.Is(err, pgqueue.ErrStandby)
-	}
-	var server *pgconn.PgError
-	if !errors.As(err, &server) {
-		return false
-	}
-	switch server.Code[:2] {
-	case "22", "40", "55": // data exceptions, transaction rollbacks such as deadlocks, object state such as lock timeouts
-		return true
-	}
-	return server.Code == "57014" // a statement timeout
-}
-
 // errSilent makes the command fail without a message, because the cause has already been printed.
 var errSilent = errors.New("reported already")
 

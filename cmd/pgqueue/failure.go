@@ -1,36 +1,39 @@
 package main
 
 import (
-	"context"
 	"fmt"
 
-	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// warnOfRetry says what a retry does about the failure tasks of its tasks.
-func (s *sweep) warnOfRetry(plan *retry.Plan) {
-	if plan.Withdrawn > 0 {
-		s.app.note("a retry discards the failure task, which has not started, of " + plural(int64(plan.Withdrawn), "task"))
+// warnOfRetry points out the tasks for which a retry does more, or less, than run them again.
+func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
+	if w.Superseded > 0 {
+		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))
 	}
-	if plan.Compensated == 0 || s.retry.IgnoreFailureTask && s.retry.StartOver {
+	if w.Withdrawn > 0 {
+		a.note("a retry discards the failure task, which has not started, of " + plural(int64(w.Withdrawn), "task"))
+	}
+	if w.Expired > 0 && !options.IgnoreExpiry {
+		a.note("warning: the expiry of " + plural(int64(w.Expired), "task") + " has passed. Those will be refused: they are retried only with --ignore-expiry")
+	}
+	if w.Compensated == 0 || options.IgnoreFailureTask && options.StartOver {
 		return
 	}
 	consequence := "Those will be refused: they are retried only with --ignore-failure-task"
-	if s.retry.IgnoreFailureTask {
+	if options.IgnoreFailureTask {
 		consequence = "Without --start-over, a retry skips the saved steps, even if they were undone"
 	}
-	s.app.note(fmt.Sprintf("warning: a failure task may have undone the work of %s. %s", plural(int64(plan.Compensated), "task"), consequence))
+	a.note(fmt.Sprintf("warning: a failure task may have undone the work of %s. %s", plural(int64(w.Compensated), "task"), consequence))
 }
 
 // warnOfFailureTasks warns if a cancel or discard would stop failure tasks.
-func (s *sweep) warnOfFailureTasks(ctx context.Context, ids []pgqueue.TaskID) error {
-	n, err := retry.CountFailureTasks(ctx, s.client, ids)
-	if n > 0 {
-		s.app.note(fmt.Sprintf("warning: the selection includes %s, whose work, such as a refund, would remain undone. Use --name to select one type",
-			plural(int64(n), "failure task")))
+func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
+	if w.FailureTasks > 0 {
+		a.note(fmt.Sprintf("warning: the selection includes %s, whose work, such as a refund, would remain undone. Use --name to select one type",
+			plural(int64(w.FailureTasks), "failure task")))
 	}
-	return err
 }
 
 // printFailureLinks names a task's failure task, and the task that it is the failure task of.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/states"
@@ -26,18 +28,24 @@ type filterFlags struct {
 	errorContains, cause              filled
 	resourceKey, fairnessKey          filled
 	discardReason                     filled
+	awaitedSignal, sequenceKey        filled
 	payloadContains, metadataContains jsonFilter
+
+	flags *pflag.FlagSet
 }
 
+// addFilter adds the filter flags, except those that the command has already defined.
 func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
-	flags := cmd.Flags()
-	flags.SortFlags = false
+	flags := pflag.NewFlagSet("filter", pflag.ContinueOnError)
+	f.flags, flags.SortFlags, cmd.Flags().SortFlags = flags, false, false
 	flags.Var(&f.statuses, "status", "only tasks in these states, such as FAILED,LOST; RETRYING, SCHEDULED and BLOCKED select among READY tasks")
 	flags.Var(&f.name, "name", "only tasks of this type")
 	flags.Var(&f.queue, "queue", "only tasks in this queue")
 	flags.Var(&f.activeKey, "active-key", "only tasks that were enqueued with this active key")
 	flags.Var(&f.resourceKey, "resource-key", "only tasks with this resource key, or with one of a class such as 'tenant:*'")
 	flags.Var(&f.fairnessKey, "fairness-key", "only tasks with this fairness key, or with one of a class such as 'tenant:*'")
+	flags.Var(&f.sequenceKey, "sequence-key", "only tasks with this sequence key, or with one of a class such as 'customer:*'")
+	flags.Var(&f.awaitedSignal, "awaited-signal", "only tasks that wait for the signal with this `name`, or for any with '*'")
 	flags.Var(&f.discardReason, "discard-reason", "only tasks that the queue discarded for this `reason`: expired, superseded or member")
 	flags.Var(&f.cause, "cause", "only tasks whose last error has this cause `ID` from pgqueue errors")
 	flags.Var(&f.errorContains, "error-contains", "only tasks whose last error contains this text, in any letter case")
@@ -48,6 +56,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	flags.Var(&f.since, "since", "only tasks created since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
 	flags.Var(&f.before, "before", "only tasks created before this age or time")
 	flags.IntVar(&f.limit, "limit", f.limit, "maximum `number` of tasks, newest first; 0 for all")
+	cmd.Flags().AddFlagSet(flags)
 	complete(cmd, "status", func(*cobra.Command) []string { return texts(states.All) })
 	complete(cmd, "discard-reason", func(*cobra.Command) []string {
 		return texts([]pgqueue.DiscardReason{pgqueue.ReasonExpired, pgqueue.ReasonSuperseded, pgqueue.ReasonMember})
@@ -66,7 +75,29 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 // given tells whether the flags leave out any task for what it is.
 func (f *filterFlags) given() bool {
 	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
-		f.errorContains+f.cause+f.resourceKey+f.fairnessKey+f.discardReason != "" || f.payloadContains != nil || f.metadataContains != nil
+		f.errorContains+f.cause+f.resourceKey+f.fairnessKey+f.discardReason+f.awaitedSignal+f.sequenceKey != "" ||
+		f.payloadContains != nil || f.metadataContains != nil
+}
+
+// describe returns the filter flags that were given, as they would be typed in a shell.
+func (f *filterFlags) describe(cmd *cobra.Command) string {
+	var words []string
+	f.flags.VisitAll(func(defined *pflag.Flag) {
+		if flag := cmd.Flag(defined.Name); flag.Changed {
+			words = append(words, "--"+flag.Name, shellWord(flag.Value.String()))
+		}
+	})
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w.,:/@+-]+$`)
+
+// shellWord quotes text for a POSIX shell, if it needs that.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 var errNegativeLimit = usagef("--limit must not be negative")
@@ -87,6 +118,7 @@ func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilte
 		ErrorContains: string(f.errorContains), Cause: string(f.cause), ResourceKey: string(f.resourceKey), FairnessKey: string(f.fairnessKey),
 		PayloadContains: json.RawMessage(f.payloadContains), MetadataContains: json.RawMessage(f.metadataContains),
 		CreatedFrom: f.since.From(now), CreatedBefore: f.before.From(now), DiscardReason: pgqueue.DiscardReason(f.discardReason),
+		AwaitedSignal: string(f.awaitedSignal), SequenceKey: string(f.sequenceKey),
 	}, nil
 }
 

@@ -84,7 +84,7 @@ func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskI
 			}
 			return out, nil
 		}
-		bar.total = int64(len(g.Members))
+		bar.setTotal(int64(len(g.Members)))
 		bar.show(counts(g), int64(g.Ended()))
 		select {
 		case <-ctx.Done():

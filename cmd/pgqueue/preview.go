@@ -8,45 +8,39 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// preview counts the tasks by type and state, and shows the newest.
-func (s *sweep) preview(ctx context.Context, ids []pgqueue.TaskID) error {
-	p := s.app.newProgress(int64(len(ids)))
-	defer p.end()
-	counts := map[string]map[pgqueue.TaskStatus]int64{}
-	var found int64
-	err := summaries(ctx, s.client, ids, func(tasks []pgqueue.TaskSummary) error {
-		for _, t := range tasks {
-			if counts[t.Name] == nil {
-				counts[t.Name] = map[pgqueue.TaskStatus]int64{}
-			}
-			counts[t.Name][t.Status]++
-		}
-		found += int64(len(tasks))
-		p.show(fmt.Sprintf("%d of %d counted by type", found, len(ids)), found)
-		return nil
-	})
+// preview counts the plan's tasks by type and state, shows the first few, and returns how many the action will accept.
+func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (int, error) {
+	const shown = 5
+	a := s.app
+	p := a.newProgress(int64(total))
+	v, err := plan.Preview(ctx, shown, func(done int) { p.show(fmt.Sprintf("%d of %d counted by type", done, total), int64(done)) })
 	p.end()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if missing := int64(len(ids)) - found; missing > 0 {
-		s.app.note(plural(missing, "task") + " not found")
+	if v.Missing > 0 {
+		a.note(plural(int64(v.Missing), "task") + " not found")
 	}
-	if found == 0 {
-		return nil
+	if v.Fit > 0 {
+		a.printf("%s to %s:\n\n", plural(int64(v.Fit), "task"), s.verb)
+		a.printCounts(v.Counts)
+		if a.printf("\n"); v.Fit > shown {
+			a.printf("First matches:\n\n")
+		}
+		a.printTasks(v.FitExamples)
 	}
-	s.app.printf("%s to %s:\n\n", plural(found, "task"), s.verb)
-	s.app.printCounts(counts)
-	const shown = 5
-	if found > shown {
-		s.app.printf("\nFirst matches:\n\n")
-	} else {
-		s.app.printf("\n")
+	if v.Unfit > 0 {
+		if v.Fit > 0 {
+			a.printf("\n")
+		}
+		a.printf("Cannot %s %s:\n\n", s.verb, plural(int64(v.Unfit), "task"))
+		a.printTasks(v.UnfitExamples)
 	}
-	return s.app.printTaskTable(ctx, s.client, ids[:min(shown, len(ids))])
+	return v.Fit, nil
 }
 
 // printCounts prints a row for each of the most frequent types, with a column for each state that occurs.

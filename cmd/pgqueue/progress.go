@@ -2,35 +2,63 @@ package main
 
 import (
 	"io"
+	"sync"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
 )
 
-// progressAfter delays the progress bar, so that quick commands show none.
-const progressAfter = 500 * time.Millisecond
+const (
+	// progressAfter delays the progress bar, so that quick commands show none.
+	progressAfter    = 500 * time.Millisecond
+	progressInterval = 100 * time.Millisecond
+)
 
-// progress is a progress bar for long operations. It shows nothing without a terminal or before progressAfter, and neither does the zero
-// value. It is not safe for concurrent use.
+// progress is a progress bar for long operations. It is drawn on a timer, so it is current even while the operation waits. It shows nothing
+// without a terminal, and neither does the zero value.
 type progress struct {
-	w     io.Writer // nil without a terminal
-	total int64
-	begun time.Time
-	bar   *progressbar.ProgressBar
+	w io.Writer // nil without a terminal
+
+	mu          sync.Mutex
+	text        string
+	done, total int64
+	timer       *time.Timer // nil after end
+	bar         *progressbar.ProgressBar
 }
 
-// newProgress starts timing an operation. total is 0 if its size is unknown.
+// newProgress starts timing an operation. total is 0 if its size is unknown. Call end before printing anything else.
 func (a *app) newProgress(total int64) *progress {
-	p := &progress{total: total, begun: time.Now()}
+	p := &progress{total: total}
 	if isTerminal(a.errOut) && (!a.json || !isTerminal(a.out)) { // JSON lines on the same terminal would garble the bar
-		p.w = a.errOut
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.w, p.timer = a.errOut, time.AfterFunc(progressAfter, p.draw)
 	}
 	return p
 }
 
-// show updates the bar's text and position.
+// show sets the bar's text and position.
 func (p *progress) show(text string, done int64) {
-	if p.w == nil || time.Since(p.begun) < progressAfter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.text, p.done = text, done
+}
+
+// setTotal changes the operation's size.
+func (p *progress) setTotal(total int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.total = total
+}
+
+func (p *progress) draw() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer == nil {
+		return
+	}
+	p.timer.Reset(progressInterval)
+	if p.text == "" {
 		return
 	}
 	if p.bar == nil {
@@ -40,21 +68,25 @@ func (p *progress) show(text string, done int64) {
 		}
 		const width = 20
 		p.bar = progressbar.NewOptions64(total, progressbar.OptionSetWriter(p.w), progressbar.OptionSetWidth(width),
-			progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionSetSpinnerChangeInterval(0),
-			progressbar.OptionShowDescriptionAtLineEnd(), progressbar.OptionUseANSICodes(true), progressbar.OptionClearOnFinish())
+			progressbar.OptionSetSpinnerChangeInterval(0), progressbar.OptionShowDescriptionAtLineEnd(), progressbar.OptionUseANSICodes(true),
+			progressbar.OptionClearOnFinish())
 	}
 	if p.total > 0 {
 		p.bar.ChangeMax64(p.total)
 	}
-	p.bar.Describe(text)
-	_ = p.bar.Set64(done) // ignore write errors: the bar is only informational
+	p.bar.Describe(p.text)
+	_ = p.bar.Set64(p.done) // ignore write errors: the bar is only informational
 }
 
 // end erases the bar, so that the output starts on a clean line.
 func (p *progress) end() {
-	if p.bar == nil {
-		return
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer != nil {
+		p.timer.Stop()
 	}
-	_ = p.bar.Finish()
-	p.bar = nil
+	if p.bar != nil {
+		_ = p.bar.Finish()
+	}
+	p.timer, p.bar = nil, nil
 }

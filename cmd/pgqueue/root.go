@@ -97,12 +97,20 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 			root.AddCommand(c)
 		}
 	}
-	add(groupTasks, newEnqueueCommand(a), newSignalCommand(a), newWorkCommand(a))
-	add(groupLook, newUICommand(a), newDoctorCommand(a))
-	add(groupLook, newStatsCommand(a), newTasksCommand(a), newTaskCommand(a), newErrorsCommand(a), newGroupCommand(a), newKeyCommand(a), newWindowsCommand(a), newScopesCommand(a), newFairnessCommand(a), newWeightsCommand(a), newSchedulesCommand(a), newWorkersCommand(a))
-	add(groupRepair, newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newPauseCommand(a), newResumeCommand(a), newAdoptCommand(a))
+	add(groupTasks, newEnqueueCommand(a), newExportCommand(a), audited(newSignalCommand(a)), newWorkCommand(a))
+	add(groupLook, newUICommand(a), newDoctorCommand(a), newAuditCommand(a), newStatsCommand(a), newTasksCommand(a), newTaskCommand(a),
+		newErrorsCommand(a), newGroupCommand(a), newWindowsCommand(a), newFairnessCommand(a), newPausesCommand(a), newWorkersCommand(a))
+	for _, c := range []*cobra.Command{newKeyCommand(a), newScopesCommand(a), newWeightsCommand(a), newSchedulesCommand(a)} {
+		add(groupLook, audited(c))
+	}
+	for _, c := range []*cobra.Command{
+		newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newChangeCommand(a), newCopyCommand(a),
+		newTimeOutCommand(a), newDeleteSignalCommand(a), newDeleteStepCommand(a), newPauseCommand(a), newResumeCommand(a), newAdoptCommand(a),
+	} {
+		add(groupRepair, audited(c))
+	}
 	add(groupSetup, newDemoCommand(), newMigrateCommand(a), withExtensionFlag(a, newSQLCommand(a)), newUninstallCommand(a), newDevCommand(a), newVersionCommand(a))
-	add(groupCare, newPruneCommand(a), newReapCommand(a), newHammerCommand())
+	add(groupCare, audited(newPruneCommand(a)), newReapCommand(a), newHammerCommand())
 	root.SetHelpCommandGroupID(groupSetup)
 	addCompletion(root, groupSetup)
 	return root

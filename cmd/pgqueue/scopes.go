@@ -37,6 +37,8 @@ own. A key without any limits runs one task at a time.
 --capacity, --rate and --per together replace the previous declaration, and the
 command reports any limit that this removes. Running tasks are not affected.
 
+A fairness key is not a resource key: hold one back with pgqueue pause.
+
 WAITING is a lower bound: a task counts once a claim has found its key full.
 pgqueue tasks --resource-key KEY lists all tasks of a key.`,
 		Example: `  pgqueue scopes
@@ -117,12 +119,42 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 			for _, limit := range removed {
 				note("removed " + limit)
 			}
-			return err
+			switch {
+			case err != nil:
+				return err
+			case declare:
+				return noteUnusedScope(ctx, c, key, note)
+			case len(removed) == 0:
+				note("no effect: the key had no limits of its own")
+			}
+			return nil
 		}, nil
 	}
 	return func(ctx context.Context, c *pgqueue.Client, key string) error {
-		return c.CloseScope(ctx, key, time.Duration(f.close))
+		if !f.open {
+			if err := c.CloseScope(ctx, key, time.Duration(f.close)); err != nil {
+				return err
+			}
+			return noteUnusedScope(ctx, c, key, note)
+		}
+		before, err := c.ExplainScope(ctx, key)
+		if err != nil {
+			return err
+		}
+		if before.OpensAt == nil {
+			note("no effect: the key was not closed")
+		}
+		return c.CloseScope(ctx, key, 0)
 	}, nil
+}
+
+// noteUnusedScope warns if a limit holds back no pending task, as when its key is a fairness key.
+func noteUnusedScope(ctx context.Context, c *pgqueue.Client, key string, note func(string)) error {
+	warning, err := c.ScopeWarning(ctx, key)
+	if warning != "" {
+		note("warning: " + warning)
+	}
+	return err
 }
 
 // scopeOut is the JSON form of a resource key.

@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -14,48 +17,99 @@ import (
 func newSignalCommand(a *app) *cobra.Command {
 	var signal pgqueue.Signal
 	var id string
+	var options bulk.SignalOptions
+	s := a.newSelection(operation{name: "signal", done: "SENT", describe: func(o *operated) {
+		if o.Replaced {
+			o.Done = "REPLACED"
+		}
+	}})
 	cmd := &cobra.Command{
 		Use:   "signal SIGNAL [VALUE]",
-		Short: "Send a signal to a task",
+		Short: "Send a signal to tasks, or correct its value",
 		Long: `Sends a named signal to a task, selected by --id, or by --name and --active-key.
 VALUE is JSON, or - to read it from stdin; the default is null.
 
 A signal is kept until the task waits for it. Repeating one changes nothing. The
-command fails if the wait has timed out or the task succeeded without it.`,
+command fails if the wait has timed out or the task succeeded without it.
+
+With other filter flags, the command previews the matching tasks, asks for
+confirmation and prints a summary. Without --status, a filter selects the tasks
+that wait for SIGNAL.
+
+--replace corrects a signal that was sent with a wrong value, and leaves tasks
+without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
 		Example: `  pgqueue signal approved --id 1b2c3d4e
-  pgqueue signal paid '{"amount": 100}' --name order --active-key 42`,
+  pgqueue signal paid '{"amount": 100}' --name order --active-key 42
+  pgqueue signal restocked --name order --since 2h
+  pgqueue signal paid true --id 1b2c3d4e --replace --retry`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) < 1 || len(args) > 2 {
+			if len(args) < 1 || len(args) > 2 || args[0] == "" {
 				return usagef("expected a signal name and an optional JSON value")
 			}
-			if byKey := id == ""; byKey != (signal.TaskName != "") || byKey != (signal.ActiveKey != "") {
-				return usagef("pass either --id, or --name and --active-key")
+			var ids []string
+			if id != "" {
+				ids = []string{id}
 			}
-			if err := checkIDs([]string{id}); id != "" && err != nil {
+			byKey := signal.TaskName != "" && signal.ActiveKey != ""
+			filtered := s.filter.given() || s.all || s.filter.limit != 0
+			oneTask := !filtered && (id != "" || byKey)
+			if err := checkSignalTarget(cmd, oneTask, filtered); err != nil {
 				return err
 			}
-			if signal.Name = args[0]; len(args) == 2 {
-				if signal.Value, err = a.signalValue(args[1]); err != nil {
+			if err := checkIDs(ids); err != nil {
+				return err
+			}
+			value := json.RawMessage("null")
+			if len(args) == 2 {
+				if value, err = a.jsonArgument("VALUE", args[1]); err != nil {
 					return err
 				}
 			}
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.sendSignal(cmd.Context(), c, id, signal) })
+			signal.Name, signal.Value = args[0], value
+			if oneTask && !s.dryRun && options == (bulk.SignalOptions{}) {
+				return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.sendSignal(cmd.Context(), c, ids, signal) })
+			}
+			s.filter.name, s.filter.activeKey = filled(signal.TaskName), filled(signal.ActiveKey)
+			if oneTask && byKey && !options.Replace {
+				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // the key's holder, whether or not it waits yet
+			}
+			return s.run(cmd, bulk.Signal(signal.Name, value, options), ids)
 		},
 	}
 	cmd.Flags().StringVar(&id, "id", "", "the task's `ID` or ID suffix")
-	cmd.Flags().StringVar(&signal.TaskName, "name", "", "with --active-key, the task's `type`")
-	cmd.Flags().StringVar(&signal.ActiveKey, "active-key", "", "the pending task that holds this `key`")
+	cmd.Flags().StringVar(&signal.TaskName, "name", "", "only tasks of this `type`")
+	cmd.Flags().StringVar(&signal.ActiveKey, "active-key", "", "with --name, the pending task that holds this `key`")
+	cmd.Flags().BoolVar(&options.Replace, "replace", false, "replace a stored signal that has another value")
+	cmd.Flags().BoolVar(&options.Retry, "retry", false, retryUsage)
+	s.addFlags(cmd)
 	return cmd
 }
 
-func (a *app) signalValue(arg string) (text json.RawMessage, err error) {
+// checkSignalTarget validates --id, --name and --active-key. Scripts may pass the unused ones as empty strings, but only if the others name
+// one task: an unset variable must not widen a filter.
+func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
+	text := func(flag string) string { return cmd.Flag(flag).Value.String() }
+	keyed := text("name")+text("active-key") != ""
+	if text("id") != "" && (keyed || filtered) || text("id") == "" && !keyed && !filtered {
+		return usagef("pass either --id, or --name and --active-key, or a filter")
+	}
+	for _, flag := range []string{"id", "name", "active-key"} {
+		if !oneTask && cmd.Flags().Changed(flag) && text(flag) == "" {
+			return usagef("--%s is empty", flag)
+		}
+	}
+	return nil
+}
+
+// jsonArgument validates a JSON value from the command line, or reads it from stdin if it is -.
+func (a *app) jsonArgument(name, arg string) (text json.RawMessage, err error) {
 	if text = []byte(arg); arg == "-" {
 		if text, err = parse.Text(a.in); err != nil {
 			return nil, err
 		}
 	}
 	if offset, cause := parse.JSONError(text); cause != "" {
-		return nil, usagef("VALUE is not JSON: %s, at byte %d", cause, offset+1)
+		return nil, usagef("%s is not JSON: %s, at byte %d", name, cause, offset+1)
 	}
 	return text, nil
 }
@@ -66,12 +120,13 @@ type signalOut struct {
 	Status      pgqueue.TaskStatus        `json:"status"`
 }
 
-func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, id string, signal pgqueue.Signal) error {
-	if id != "" {
-		ids, err := wholeIDs(ctx, c, []string{id})
-		if err != nil {
-			return err
-		}
+// sendSignal signals one task: the one in args, or else the holder of the signal's key.
+func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, signal pgqueue.Signal) error {
+	ids, err := wholeIDs(ctx, c, args)
+	if err != nil {
+		return err
+	}
+	if len(ids) > 0 {
 		signal.TaskID = ids[0]
 	}
 	r, err := c.Signal(ctx, signal)
@@ -86,8 +141,19 @@ func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, id string, sign
 	if r.Disposition == pgqueue.SignalTooLate {
 		return fmt.Errorf("task %s no longer waits for signal %q", r.TaskID, signal.Name)
 	}
-	if r.Disposition == pgqueue.SignalSent && r.Status != pgqueue.Ready && r.Status != pgqueue.Running {
+	explained, err := c.ExplainSignal(ctx, r.TaskID, signal.Name, signal.Value)
+	if err != nil && !errors.Is(err, pgqueue.ErrUnknownTask) { // with a retention of 0, the task may be gone already
+		a.note("cannot check what the task waits for: " + explain(err).Message) // the signal is stored, so the command has succeeded
+	}
+	switch {
+	case r.Disposition == pgqueue.SignalDuplicate && explained.Differs:
+		a.note("warning: nothing was changed, because the task has this signal with another value; add --replace to correct it")
+	case r.Disposition == pgqueue.SignalDuplicate:
+		a.note("nothing was changed: the task already has this signal")
+	case r.Status != pgqueue.Ready && r.Status != pgqueue.Running:
 		a.note("warning: the task is " + string(r.Status) + " and receives the signal only if it is retried")
+	case len(explained.Awaited) > 0:
+		a.note("the task still waits for signal " + strings.Join(explained.Awaited, ", "))
 	}
 	return nil
 }

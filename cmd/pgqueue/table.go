@@ -73,10 +73,15 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	}
 }
 
-// fit hides columns that hold only empty or zero values, narrows the widest until a line fits, and gives column long the remaining width.
+// informative reports whether a cell justifies its column. A count of 0 does not, but 0 as a limit or a name does.
+func informative(head, cell string) bool {
+	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
+}
+
+// fit hides columns without an informative cell, narrows the widest until a line fits, and gives column long the remaining width.
 func fit(rows [][]string, widths []int, long, terminal int) {
 	for i := range widths {
-		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return !slices.Contains([]string{"", "-", "0"}, row[i]) }) {
+		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {
 			widths[i] = 0
 		}
 	}

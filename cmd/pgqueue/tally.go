@@ -3,42 +3,38 @@ package main
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/pgqueue/pgqueue/internal/waits"
-	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // tally counts the results of a bulk operation by outcome.
 type tally struct {
-	total, tried, refused int
-	outcomes              map[string]int
+	total, tried int
+	outcomes     map[string]int
 }
+
+// particulars matches the IDs and times that would give each task a line of its own.
+var particulars = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?[+-]\d\d(:\d\d)?`)
 
 func (t *tally) add(o operated) {
 	t.tried++
+	o.CopyID = nil
 	text := o.Done + o.remark()
 	if o.Error != nil {
-		t.refused++
 		text = "REFUSED: " + o.Error.Message
 	}
-	for _, id := range []*pgqueue.TaskID{&o.ID, o.KeyHolderID, new(waits.Parse(o.WaitsFor).ID)} {
-		if id != nil {
-			text = strings.ReplaceAll(text, id.String(), "…")
-		}
-	}
-	t.outcomes[text]++
+	t.outcomes[particulars.ReplaceAllLiteralString(text, "…")]++
 }
 
 func (t *tally) print(a *app) {
 	if t.tried < t.total {
 		t.outcomes["NOT TRIED"] = t.total - t.tried
 	}
+	width := len(strconv.Itoa(t.total))
 	for _, text := range slices.SortedFunc(maps.Keys(t.outcomes), func(x, y string) int {
 		return cmp.Or(cmp.Compare(t.outcomes[y], t.outcomes[x]), cmp.Compare(x, y))
 	}) {
-		a.printf("%*d %s\n", len(strconv.Itoa(t.total)), t.outcomes[text], text)
+		a.printf("%*d %s\n", width, t.outcomes[text], indent(a.fit(text, width+1), width+1))
 	}
 }

@@ -21,9 +21,9 @@ func newTaskCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "task ID",
 		Short: "Show a task's payload, keys, worker and failed attempts",
-		Long: `Shows a task's payload, keys, worker, steps, children, failed attempts and what
-blocks it. ID is the full ID or a suffix, such as the eight digits that
-pgqueue tasks shows in a terminal.`,
+		Long: `Shows a task's payload, keys, worker, steps, children, failed attempts, what
+blocks it and what operators have done to it. ID is the full ID or a suffix,
+such as the eight digits that pgqueue tasks shows in a terminal.`,
 		Example: `  pgqueue task 1b2c3d4e
   pgqueue task --json 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e | jq .attempts`,
 		Args: oneID,
@@ -123,6 +123,10 @@ type taskOut struct {
 	ExpiresAt *time.Time   `json:"expires_at"`
 	// Expired means that the task was discarded because it could not start before ExpiresAt.
 	Expired bool `json:"expired"`
+	// CopyOf has the tasks that this one was copied from, and CopyIDs its own copies.
+	CopyOf  []pgqueue.TaskID `json:"copy_of"`
+	CopyIDs []pgqueue.TaskID `json:"copy_ids"`
+	Actions []actionOut      `json:"actions"`
 
 	childrenByStep []children.Step
 }
@@ -220,6 +224,9 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		return err
 	}
 	out.ExpiresAt, out.Expired = expiry.At, expiry.Expired
+	if err := readRepairs(ctx, c, &out); err != nil {
+		return err
+	}
 	if a.json {
 		return a.printJSON(out)
 	}
@@ -242,6 +249,9 @@ func describeWaits(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []s
 		return nil, nil
 	}
 	for _, reason := range waits.ParseAll(t.WaitsForAll) {
+		if reason.Kind == waits.Pause {
+			continue
+		}
 		text := reason.String()
 		if reason.Kind == waits.Key {
 			key, err := resource.Explain(ctx, c, reason.Key)
@@ -255,5 +265,6 @@ func describeWaits(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []s
 		}
 		texts = append(texts, text)
 	}
-	return texts, nil
+	pauses, err := describePauses(ctx, c, t)
+	return append(texts, pauses...), err
 }

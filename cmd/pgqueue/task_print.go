@@ -8,6 +8,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
+	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -78,6 +79,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 		a.sentences("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
 	a.printFailureLinks(t)
+	a.printCopies(t)
 	line("attempts", "%d of %d", t.Attempt, t.MaxAttempts)
 	if t.Priority != 0 {
 		line("priority", "%d", t.Priority)
@@ -96,10 +98,13 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	moment("expiry", t.ExpiresAt)
 	moment("started", t.StartedAt)
 	moment("finished", t.FinishedAt)
-	if t.Status == pgqueue.Discarded {
+	switch t.Status {
+	case pgqueue.Discarded:
 		moment("cancelled", t.CancelRequestedAt)
-	} else {
+	case pgqueue.Running:
 		moment("to be stopped", t.CancelRequestedAt)
+	default:
+		moment("asked to stop", t.CancelRequestedAt)
 	}
 	if t.Worker != nil && t.Status == pgqueue.Running {
 		line("worker", "%s", *t.Worker)
@@ -110,15 +115,34 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	}
 	document("payload", t.Payload)
 	document("metadata", t.Metadata)
-	document("policy (ms)", t.Policy)
+	if t.Policy != nil {
+		a.sentences("policy", describeFields(t.Policy, policyValue))
+	}
 	document("progress", t.Progress)
 	document("result", t.Result)
 	a.printSteps("steps", t.Steps)
 	a.printSteps("failed steps", t.StepErrors)
 	a.printChildren(t.childrenByStep)
+	label := "actions"
+	for _, action := range t.Actions {
+		a.printAction(label, action)
+		label = ""
+	}
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
 	}
+}
+
+// policyValue formats a field of a task's policy, whose numbers are milliseconds.
+func policyValue(name string, v json.RawMessage) string {
+	var milliseconds int64
+	switch {
+	case json.Unmarshal(v, &milliseconds) != nil:
+		return unquoted(v)
+	case name == "expires_at":
+		return parse.FormatTime(time.UnixMilli(milliseconds))
+	}
+	return (time.Duration(milliseconds) * time.Millisecond).String()
 }
 
 func (a *app) printSequence(s *sequenceOut) {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -50,38 +50,41 @@ one line per task.`,
 	return cmd
 }
 
-// searchPage is the maximum number of IDs per FindTasks call.
-const searchPage = 10000
-
 // search calls found for each page of matching IDs, and shows progress if that takes long.
 func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, found func([]pgqueue.TaskID) error) error {
-	if limit == 0 {
-		limit = math.MaxInt
-	}
 	p := a.newProgress(0)
-	defer p.end()
-	total := 0
-	for before := (*pgqueue.TaskID)(nil); total < limit; {
-		page, err := c.FindTasks(ctx, filter, min(limit-total, searchPage), before)
-		if err != nil {
-			if before != nil {
-				p.end()
-				a.note("the search stopped early: it did not reach tasks created before " + createdAt(*before))
-			}
+	var reached *pgqueue.TaskID
+	err := bulk.Search(ctx, c, filter, limit, func(page bulk.Page) error {
+		if err := found(page.IDs); err != nil {
 			return err
 		}
-		total += len(page.TaskIDs)
-		if len(page.TaskIDs) > 0 {
-			if err := found(page.TaskIDs); err != nil {
-				return err
-			}
+		if reached = page.Next; reached != nil {
+			p.show(fmt.Sprintf("%s found, back to %s", plural(int64(page.Total), "task"), createdAt(*reached)), 0)
 		}
-		if before = page.NextID; before == nil {
-			return nil
-		}
-		p.show(fmt.Sprintf("%s found, back to %s", plural(int64(total), "task"), createdAt(*before)), 0)
+		return nil
+	})
+	p.end()
+	if err != nil && reached != nil {
+		a.note("the search stopped early: it did not reach tasks created before " + createdAt(*reached))
 	}
-	return nil
+	return err
+}
+
+// findAll returns the matching IDs, with a note if there are none or the limit has cut them short.
+func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) (ids []pgqueue.TaskID, err error) {
+	err = a.search(ctx, c, filter, limit, func(found []pgqueue.TaskID) error {
+		ids = append(ids, found...)
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(ids) == 0:
+		a.noMatch(filter)
+	case len(ids) == limit:
+		a.note(fmt.Sprintf("the search stopped at the newest %d; more tasks may match", len(ids)))
+	}
+	return ids, nil
 }
 
 func createdAt(id pgqueue.TaskID) string { return parse.FormatTime(time.Unix(id.Time().UnixTime())) }
@@ -97,23 +100,6 @@ func (a *app) noMatch(filter pgqueue.TaskFilter) {
 	}
 }
 
-// summaries loads the tasks with these IDs in chunks, and calls each for every chunk.
-func summaries(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, each func([]pgqueue.TaskSummary) error) error {
-	const part = 1000
-	for len(ids) > 0 {
-		n := min(part, len(ids))
-		tasks, err := c.ListTasks(ctx, ids[:n])
-		if err != nil {
-			return err
-		}
-		if err := each(tasks); err != nil {
-			return err
-		}
-		ids = ids[n:]
-	}
-	return nil
-}
-
 func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) error {
 	var all []pgqueue.TaskID
 	total := 0
@@ -125,7 +111,7 @@ func (a *app) listTasks(ctx context.Context, c *pgqueue.Client, filter pgqueue.T
 	searched := a.search(ctx, c, filter, limit, func(ids []pgqueue.TaskID) error {
 		total += len(ids)
 		if a.json {
-			return summaries(ctx, c, ids, a.printTaskLines)
+			return bulk.Summaries(ctx, c, ids, a.printTaskLines)
 		}
 		all = append(all, ids...)
 		return nil
@@ -176,21 +162,27 @@ func (a *app) printTaskLines(tasks []pgqueue.TaskSummary) error {
 // printTaskTable prints one table per 10,000 tasks, because aligning a table needs all its rows in memory.
 func (a *app) printTaskTable(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) error {
 	for part := range slices.Chunk(ids, 10000) {
-		var rows [][]string
-		err := summaries(ctx, c, part, func(tasks []pgqueue.TaskSummary) error {
-			for _, t := range tasks {
-				rows = append(rows, []string{
-					t.ID.String(), string(t.Status), age(time.Since(t.CreatedAt)), fmt.Sprintf("%d/%d", t.Attempt, t.MaxAttempts), t.Name, t.Queue, a.details(t),
-				})
-			}
+		var all []pgqueue.TaskSummary
+		err := bulk.Summaries(ctx, c, part, func(tasks []pgqueue.TaskSummary) error {
+			all = append(all, tasks...)
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		listing(a.out, []string{"ID", "STATUS", "AGE", "TRY", "TASK", "QUEUE", "DETAILS"}, rows)
+		a.printTasks(all)
 	}
 	return nil
+}
+
+func (a *app) printTasks(tasks []pgqueue.TaskSummary) {
+	rows := make([][]string, len(tasks))
+	for i, t := range tasks {
+		rows[i] = []string{
+			t.ID.String(), string(t.Status), age(time.Since(t.CreatedAt)), fmt.Sprintf("%d/%d", t.Attempt, t.MaxAttempts), t.Name, t.Queue, a.details(t),
+		}
+	}
+	listing(a.out, []string{"ID", "STATUS", "AGE", "TRY", "TASK", "QUEUE", "DETAILS"}, rows)
 }
 
 // details returns the most useful fact about a task in its state, for the last column.

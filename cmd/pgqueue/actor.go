@@ -1,0 +1,32 @@
+package main
+
+import (
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// audited adds --reason to a command, and passes that and the operating system's user to the audit log. It is not for commands that run
+// workers or serve other users, whose actions are not this user's.
+func audited(cmd *cobra.Command) *cobra.Command {
+	reason := cmd.Flags().String("reason", "", "a `text` for the audit log that says why")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cmd.SetContext(pgqueue.WithAudit(cmd.Context(), pgqueue.Audit{Actor: systemUser(), Reason: *reason}))
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+// systemUser returns the name of the user who runs the command, or the numeric ID if that has no name, as in many containers.
+func systemUser() string {
+	if current, err := user.Current(); err == nil && current.Username != "" {
+		return strings.ToValidUTF8(current.Username, "?")
+	}
+	return "uid " + strconv.Itoa(os.Getuid())
+}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func newExportCommand(a *app) *cobra.Command {
+	var filter filterFlags
+	cmd := &cobra.Command{
+		Use:   "export [ID...]",
+		Short: "Write tasks in the format that enqueue reads",
+		Long: `Writes one line of JSON for each task to stdout, oldest first, with its full
+payload, keys and options. Without IDs or a filter, it writes all tasks of the
+namespace, in every state. It changes nothing.
+
+pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
+results, steps, signals, dependencies and window keys are not exported.`,
+		Example: `  pgqueue export --status FAILED --name send_invoice > failed.ndjson
+  pgqueue export 1b2c3d4e | jq .payload
+  pgqueue export --status READY | pgqueue enqueue --ndjson - --namespace test`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 0 && (filter.given() || filter.limit != 0):
+				return usagef("pass IDs or a filter, not both")
+			case filter.limit < 0:
+				return errNegativeLimit
+			}
+			if err := checkIDs(args); err != nil {
+				return err
+			}
+			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.export(cmd.Context(), c, args, &filter) })
+		},
+	}
+	a.addFilter(cmd, &filter)
+	return cmd
+}
+
+func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flags *filterFlags) error {
+	ids, err := wholeIDs(ctx, c, args)
+	if err == nil && len(args) == 0 {
+		var filter pgqueue.TaskFilter
+		if filter, err = a.taskFilter(ctx, flags); err == nil {
+			ids, err = a.findAll(ctx, c, filter, flags.limit)
+		}
+	}
+	if err != nil || len(ids) == 0 {
+		return err
+	}
+	distinct := map[pgqueue.TaskID]bool{}
+	for _, id := range ids[:len(args)] {
+		distinct[id] = true
+	}
+	total := cmp.Or(len(distinct), len(ids))
+	out, p := io.Writer(revealing{a.out}), &progress{}
+	if !isTerminal(a.out) {
+		out, p = a.out, a.newProgress(int64(total))
+	}
+	written, err := bulk.Export(ctx, c, ids, out, func(done int) { p.show(fmt.Sprintf("%d of %d tasks", done, total), int64(done)) })
+	p.end()
+	switch missing := plural(int64(total-written), "task"); {
+	case err != nil:
+		a.note(fmt.Sprintf("the export is incomplete: it has %d of %d tasks", written, total))
+	case written < total && len(args) > 0:
+		err = fmt.Errorf("%s not found", missing)
+	case written < total:
+		a.note(fmt.Sprintf("exported %d; %s deleted since the search", written, missing))
+	default:
+		a.note("exported " + plural(int64(written), "task"))
+	}
+	return err
+}
+
+// revealing escapes the characters in lines of JSON that could control a terminal. The values stay the same.
+type revealing struct{ w io.Writer }
+
+func (r revealing) Write(lines []byte) (int, error) {
+	if _, err := io.WriteString(r.w, reveal(string(lines))); err != nil {
+		return 0, err
+	}
+	return len(lines), nil
+}

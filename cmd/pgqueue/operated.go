@@ -1,0 +1,93 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/waits"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// operated is the output of an operation for one task.
+type operated struct {
+	ID          pgqueue.TaskID     `json:"id"`
+	Done        string             `json:"done,omitempty"`
+	Status      pgqueue.TaskStatus `json:"status,omitempty"`
+	KeyHolderID *pgqueue.TaskID    `json:"key_holder_id,omitempty"`
+	// WaitingTasks is how many tasks wait for this one in their group.
+	WaitingTasks int64           `json:"waiting_tasks,omitempty"`
+	WaitsFor     *string         `json:"waits_for,omitempty"`
+	SupersededBy *pgqueue.TaskID `json:"superseded_by,omitempty"`
+	Error        *problem        `json:"error,omitempty"`
+	RunAfter     *time.Time      `json:"run_after,omitempty"`
+	Paused       bool            `json:"paused,omitempty"`
+	// Reason explains SKIPPED and UNCHANGED.
+	Reason   string          `json:"reason,omitempty"`
+	CopyID   *pgqueue.TaskID `json:"copy_id,omitempty"`
+	Replaced bool            `json:"replaced,omitempty"`
+	Retried  bool            `json:"retried,omitempty"`
+	Awaited  []string        `json:"awaited,omitempty"`
+
+	// extra is a remark from the operation's describe hook.
+	extra string
+}
+
+func (op operation) output(r bulk.Result) operated {
+	o := operated{
+		ID: r.ID, Done: op.done, Status: r.Status, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor,
+		SupersededBy: r.SupersededBy, RunAfter: r.RunAfter, Paused: r.Paused, Reason: r.Reason, CopyID: r.CopyID, Replaced: r.Replaced,
+		Retried: r.Resumed, Awaited: r.Awaited,
+	}
+	switch r.Outcome {
+	case bulk.Rejected:
+		return operated{ID: r.ID, Error: new(explain(r.Err))}
+	case bulk.Skipped:
+		o.Done = "SKIPPED"
+	case bulk.Unchanged:
+		o.Done = "UNCHANGED"
+	case bulk.Changed:
+		if op.describe != nil {
+			op.describe(&o)
+		}
+	}
+	return o
+}
+
+// remark returns the text that follows the task's ID, including the colon.
+func (o operated) remark() string {
+	var remarks []string
+	if o.extra != "" {
+		remarks = append(remarks, o.extra)
+	}
+	if o.Paused {
+		remarks = append(remarks, "its queue is paused")
+	}
+	if o.Reason != "" {
+		remarks = append(remarks, o.Reason)
+	} else if o.WaitsFor != nil {
+		remarks = append(remarks, "waits for "+waits.Parse(o.WaitsFor).String())
+	}
+	if o.SupersededBy != nil {
+		remarks = append(remarks, "runs an old payload")
+	}
+	if o.KeyHolderID != nil {
+		remarks = append(remarks, fmt.Sprintf("in addition to %s, a newer task that holds its key", o.KeyHolderID))
+	} else if o.WaitingTasks > 0 {
+		remarks = append(remarks, "awaited by "+plural(o.WaitingTasks, "task"))
+	}
+	if o.CopyID != nil && *o.CopyID != o.ID {
+		remarks = append(remarks, "copy "+o.CopyID.String())
+	}
+	if o.Retried {
+		remarks = append(remarks, "retried")
+	}
+	if len(o.Awaited) > 0 {
+		remarks = append(remarks, "still waits for signal "+strings.Join(o.Awaited, ", "))
+	}
+	if remarks == nil {
+		return ""
+	}
+	return ": " + strings.Join(remarks, "; ")
+}

@@ -1,0 +1,259 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/pgqueue/pgqueue/internal/bulk"
+	"github.com/pgqueue/pgqueue/internal/states"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// operation describes a command that applies a bulk action to tasks, given by ID or by a filter.
+type operation struct {
+	name string
+	// verb replaces name in sentences.
+	verb string
+	// done is printed for a changed task.
+	done string
+	// operand names an argument that comes before the IDs, if there is one.
+	operand string
+	// action validates the command's own flags and its operand.
+	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
+
+	// The hooks are optional. warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched
+	// sees the filter before the action narrows it.
+	warn     func(w bulk.Warnings, tasks int)
+	describe func(*operated)
+	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error
+}
+
+const selectionHelp = `
+
+Pass IDs or ID suffixes to get one line of output per task. With filter flags
+instead, the command previews the matching tasks, asks for confirmation, acts on
+exactly those tasks and prints a summary. Those that have started or ended
+meanwhile are SKIPPED. The command continues after errors, and can be
+interrupted and repeated. The exit code is 1 if it failed for any task, or if a
+task given by ID is in the wrong state.`
+
+// operation returns the command for an operation.
+func (a *app) operation(short, long string, op operation) *cobra.Command {
+	s := a.newSelection(op)
+	cmd := &cobra.Command{
+		Use:   strings.TrimSpace(op.name+" "+op.operand) + " [ID...]",
+		Short: short,
+		Long:  long + selectionHelp,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var operand string
+			if op.operand != "" {
+				if len(args) == 0 || args[0] == "" {
+					return usagef("expected a %s name", strings.ToLower(op.operand))
+				}
+				operand, args = args[0], args[1:]
+			}
+			action, err := op.action(cmd, operand)
+			if err != nil {
+				return err
+			}
+			return s.run(cmd, action, args)
+		},
+	}
+	s.addFlags(cmd)
+	return cmd
+}
+
+// selection is one run of an operation, with the flags that select and confirm its tasks.
+type selection struct {
+	operation
+	app *app
+
+	filter           filterFlags
+	all, dryRun, yes bool
+}
+
+func (a *app) newSelection(op operation) *selection {
+	op.verb = cmp.Or(op.verb, op.name)
+	return &selection{app: a, operation: op}
+}
+
+func (s *selection) addFlags(cmd *cobra.Command) {
+	s.app.addFilter(cmd, &s.filter)
+	cmd.Flags().BoolVar(&s.all, "all", false, "select all eligible tasks")
+	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "preview the tasks without changing them")
+	cmd.Flags().BoolVar(&s.yes, "yes", false, "skip the confirmation prompt")
+}
+
+var errYesAndDryRun = usagef("--yes and --dry-run are mutually exclusive")
+
+// check rejects ambiguous flags.
+func (s *selection) check(action bulk.Action, byID bool) error {
+	filtered := s.filter.given() || s.all || s.filter.limit != 0
+	switch {
+	case byID && s.filter.payload != "":
+		return usagef("pass IDs or a filter, not both; --payload is a filter, and pgqueue copy --set-payload runs a task with another payload")
+	case byID && filtered:
+		return usagef("pass IDs or a filter, not both")
+	case !byID && !s.filter.given() && !s.all:
+		return usagef("expected at least one task ID, a filter such as --status %s, or --all", action.Default[0])
+	case s.filter.limit < 0:
+		return errNegativeLimit
+	case s.yes && s.dryRun:
+		return errYesAndDryRun
+	case !byID && s.app.json && !s.yes && !s.dryRun:
+		return usagef("--json cannot prompt: add --yes to confirm, or --dry-run to list the tasks")
+	}
+	for _, status := range s.filter.statuses {
+		if !states.Within(status, action.From...) {
+			return usagef("--status: %s applies to %s tasks, not %s", s.name, either(action.From), status)
+		}
+	}
+	return nil
+}
+
+func either(all []pgqueue.TaskStatus) string {
+	last := len(all) - 1
+	if last == 0 {
+		return string(all[0])
+	}
+	return strings.Join(texts(all[:last]), ", ") + " or " + string(all[last])
+}
+
+// run applies the action to the tasks with these IDs or, if there are none, to those that the filter finds.
+func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) error {
+	ctx, byID := cmd.Context(), len(args) > 0
+	if err := cmp.Or(checkIDs(args), s.check(action, byID)); err != nil {
+		return err
+	}
+	return s.app.withClient(ctx, func(c *pgqueue.Client) (err error) {
+		if err := action.Check(ctx, c); err != nil {
+			return err
+		}
+		var ids []pgqueue.TaskID
+		if byID {
+			ids, err = wholeIDs(ctx, c, args)
+		} else {
+			ids, err = s.find(ctx, c, action)
+		}
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		if s.dryRun && s.app.json {
+			return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
+		}
+		plan, err := bulk.Prepare(ctx, c, action, ids)
+		if err != nil {
+			return err
+		}
+		if err := s.review(ctx, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
+			return err
+		}
+		if byID {
+			return s.applyByID(ctx, plan)
+		}
+		return s.applyFiltered(ctx, plan, len(ids), cmp.Or(s.filter.describe(cmd), "--all"))
+	})
+}
+
+func (s *selection) find(ctx context.Context, c *pgqueue.Client, action bulk.Action) ([]pgqueue.TaskID, error) {
+	filter, err := s.app.taskFilter(ctx, &s.filter)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := s.app.findAll(ctx, c, action.Narrow(filter), s.filter.limit)
+	if err != nil {
+		return nil, err
+	}
+	if len(ids) == 0 && filter.Statuses == nil {
+		s.app.note("without --status, " + s.name + " selects only " + describeDefault(action))
+	}
+	if s.searched != nil {
+		err = s.searched(ctx, c, filter)
+	}
+	return ids, err
+}
+
+func describeDefault(action bulk.Action) string {
+	if action.Narrow(pgqueue.TaskFilter{}).AwaitedSignal != "" {
+		return "tasks that wait for the signal"
+	}
+	return either(action.Default) + " tasks"
+}
+
+// review prints the preview and the warnings as far as the flags call for them, and with ask prompts for confirmation.
+func (s *selection) review(ctx context.Context, plan *bulk.Plan, tasks int, ask bool) (err error) {
+	if ask || s.dryRun {
+		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
+			return err
+		}
+	}
+	if s.warn != nil {
+		s.warn(plan.Warnings, tasks)
+	}
+	switch {
+	case !ask || s.dryRun:
+		return nil
+	case tasks == 0:
+		return fmt.Errorf("nothing was done: there is no task to %s", s.verb)
+	}
+	return s.app.confirm(ctx, fmt.Sprintf("\n%s%s %s?", strings.ToUpper(s.verb[:1]), s.verb[1:], plural(int64(tasks), "task")))
+}
+
+// applyByID processes one task after the other, with a line of output for each.
+func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
+	totals, err := plan.Apply(ctx, bulk.Options{OnResult: func(r bulk.Result) error {
+		if r.Err != nil {
+			r.Outcome = bulk.Rejected // the user expected this very task to be eligible
+		}
+		switch o := s.output(r); {
+		case s.app.json:
+			return s.app.printJSON(o)
+		case o.Error != nil:
+			writeProblem(s.app.errOut, *o.Error)
+		default:
+			s.app.printf("%s\n", indent(s.app.fit(fmt.Sprintf("%s %s%s", o.Done, o.ID, o.remark()), 2), 2))
+		}
+		return nil
+	}})
+	if err == nil && totals.Skipped+totals.Rejected > 0 {
+		return errSilent
+	}
+	return err
+}
+
+// applyFiltered shows progress, and prints a summary or one JSON line per task.
+func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total int, filter string) error {
+	t := tally{total: total, outcomes: map[string]int{}}
+	p := s.app.newProgress(int64(total))
+	totals, err := plan.Apply(ctx, bulk.Options{Selection: filter, Concurrency: int(s.app.pool.Config().MaxConns), OnResult: func(r bulk.Result) error {
+		o := s.output(r)
+		t.add(o)
+		p.show(fmt.Sprintf("%d of %d tasks", t.tried, total), int64(t.tried))
+		if s.app.json {
+			return s.app.printJSON(o)
+		}
+		return nil
+	}})
+	p.end()
+	if !s.app.json {
+		t.print(s.app)
+	}
+	switch {
+	case err != nil && totals.Changed > 0:
+		s.app.note("the changes so far are committed; repeat the command for the remaining tasks")
+		return err
+	case err != nil:
+		return err
+	case totals.Rejected > 0 && s.app.json:
+		return errSilent // each has its line
+	case totals.Rejected > 0:
+		return fmt.Errorf("%d of %s failed", totals.Rejected, plural(int64(total), "task"))
+	case totals.Changed == 0:
+		s.app.note("no task was changed")
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"slices"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// readRepairs adds what operators have done to a task: the actions in the audit log, oldest first, and its copies.
+func readRepairs(ctx context.Context, c *pgqueue.Client, t *taskOut) error {
+	actions, err := c.TaskActions(ctx, t.ID)
+	if err != nil {
+		return err
+	}
+	t.Actions, t.CopyIDs, t.CopyOf = []actionOut{}, []pgqueue.TaskID{}, []pgqueue.TaskID{}
+	for _, o := range slices.Backward(actions) {
+		t.Actions = append(t.Actions, actionOut{o.EntryID, o.ActedAt, o.RoleName, o.LoginName, o.Actor, o.Action, o.Reason, o.Selection, o.Arguments})
+	}
+	links, err := c.Copies(ctx, t.ID)
+	for _, link := range links {
+		if link.OriginalID == t.ID {
+			t.CopyIDs = append(t.CopyIDs, link.CopyID)
+		} else {
+			t.CopyOf = append(t.CopyOf, link.OriginalID)
+		}
+	}
+	return err
+}
+
+// describePauses returns a text for each pause that applies to a READY task. The task itself records one only once a claim has reached it.
+func describePauses(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
+	pauses, err := c.Pauses(ctx)
+	for _, p := range pauses {
+		if p.Queue == t.Queue || p.TaskName == t.Name || t.FairnessKey != nil && p.FairnessKey == *t.FairnessKey {
+			kind, _, name := pausableOf(p).parts()
+			texts = append(texts, kind+" "+name+" to be resumed")
+		}
+	}
+	return texts, err
+}
+
+func (a *app) printCopies(t taskOut) {
+	for _, id := range t.CopyOf {
+		a.fact("copy of", "%s", id)
+	}
+	for _, id := range t.CopyIDs {
+		a.fact("copied to", "%s", id)
+	}
+}
