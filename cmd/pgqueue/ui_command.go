@@ -26,6 +26,7 @@ const (
 func newUICommand(a *app) *cobra.Command {
 	var address string
 	var allowWrite bool
+	var proxy proxyHeaders
 	cmd := &cobra.Command{
 		Use:   "ui",
 		Short: "Serve the web UI",
@@ -36,23 +37,36 @@ The UI is read-only unless --allow-write is set.
 
 By default it accepts only local connections. On any other --address, users must
 sign in with a token. The token is read from ` + tokenEnv + `,
-or generated and printed. If the variable is set, local users must sign in too.`,
+or generated and printed. If the variable is set, local users must sign in too.
+
+Behind a proxy that authenticates users, --user-header takes the name for the
+audit log from a header, and --write-header limits write access to some users.
+Any client that is let in can set these headers. So give the token to the proxy
+alone, which sends it as a bearer token, and have it overwrite both headers.`,
 		Example: `  pgqueue ui
   pgqueue ui --allow-write
-  pgqueue ui --address 0.0.0.0:7432`,
+  pgqueue ui --address 0.0.0.0:7432
+  pgqueue ui --allow-write --user-header X-Forwarded-User \
+    --write-header X-Forwarded-Groups=oncall`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			token := os.Getenv(tokenEnv)
 			if token != "" && len(token) < shortestToken {
 				return usagef("%s has %d characters, it must have at least %d", tokenEnv, len(token), shortestToken)
 			}
+			identify, err := proxy.identify(cmd, allowWrite)
+			if err != nil {
+				return err
+			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
-				return a.serve(cmd.Context(), c, address, token, pgqueueui.Options{AllowWrite: allowWrite})
+				return a.serve(cmd.Context(), c, address, token, pgqueueui.Options{AllowWrite: allowWrite, Identify: identify})
 			})
 		},
 	}
 	cmd.Flags().StringVar(&address, "address", "127.0.0.1:7432", "the `address` to listen on")
-	cmd.Flags().BoolVar(&allowWrite, "allow-write", false, "allow retrying, discarding and cancelling tasks")
+	cmd.Flags().BoolVar(&allowWrite, "allow-write", false, "allow changing tasks, pauses, limits and schedules")
+	cmd.Flags().StringVar(&proxy.user, "user-header", "", "trust this `header` to name the user")
+	cmd.Flags().StringVar(&proxy.write, "write-header", "", "allow writing only if a header lists a value (`header=value`)")
 	return cmd
 }
 

@@ -1,6 +1,7 @@
 package pgqueueui
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -39,8 +40,10 @@ type cache[T any] struct {
 
 	mu      sync.Mutex
 	last    *T
+	at      time.Time // when the refresh that produced last began
 	err     error
 	due     time.Time
+	expired bool          // whether expire was called since the latest refresh began
 	running chan struct{} // closed when the current refresh ends; nil if none is running
 }
 
@@ -48,11 +51,28 @@ func newCache[T any](b *background, count func(context.Context) (*T, error)) *ca
 	return &cache[T]{background: b, count: count}
 }
 
-// read returns the latest value, which is nil until a refresh has succeeded, and the error of the latest refresh.
-func (c *cache[T]) read(ctx context.Context) (*T, error) {
+// freshness says how old a cached value is. Every page that shows one also shows this.
+type freshness struct {
+	// At is zero until a refresh has succeeded.
+	At time.Time
+	// Err is the error of the latest refresh.
+	Err error
+}
+
+// and combines the freshness of two values on one page.
+func (f freshness) and(other freshness) freshness {
+	if other.At.Before(f.At) {
+		f.At = other.At
+	}
+	f.Err = cmp.Or(f.Err, other.Err)
+	return f
+}
+
+// read returns the latest value, which is nil until a refresh has succeeded.
+func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 	c.mu.Lock()
-	if c.running == nil && c.background.ctx.Err() == nil && !time.Now().Before(c.due) {
-		c.running = make(chan struct{})
+	if c.running == nil && c.background.ctx.Err() == nil && (c.expired || !time.Now().Before(c.due)) {
+		c.running, c.expired = make(chan struct{}), false
 		c.background.all.Go(c.fill)
 	}
 	running := c.running
@@ -68,7 +88,7 @@ func (c *cache[T]) read(ctx context.Context) (*T, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.last, c.err
+	return c.last, freshness{c.at, c.err}
 }
 
 func (c *cache[T]) fill() {
@@ -77,16 +97,16 @@ func (c *cache[T]) fill() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err = err; err == nil {
-		c.last = counted
+		c.last, c.at = counted, began
 	}
 	c.due = time.Now().Add(restAfterCount * time.Since(began))
 	close(c.running)
 	c.running = nil
 }
 
-// expire makes the next read refresh the value, so that the user sees the effect of a change.
+// expire makes the next read refresh the value. A refresh in progress does not count, because it may have missed the change.
 func (c *cache[T]) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.due = time.Time{}
+	c.expired = true
 }

@@ -19,7 +19,6 @@ type errorsData struct {
 	causes
 
 	Counted bool
-	Err     string
 	// Pages count from 1.
 	Page, Pages int
 	// Expired counts the tasks that expired in the last hour.
@@ -36,12 +35,9 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 		return view{}, failure{http.StatusBadRequest, "The page must be a positive number."}
 	}
 	var d errorsData
-	found, err := s.causes.read(r.Context())
-	if err == nil {
-		d.Expired, err = s.client.CountExpired(r.Context(), time.Time{})
-	}
-	if err != nil {
-		d.Err = s.options.Explain(err)
+	found, counted := s.causes.read(r.Context())
+	if counted.Err == nil {
+		d.Expired, counted.Err = s.client.CountExpired(r.Context(), time.Time{})
 	}
 	if found != nil {
 		d.causes, d.Counted = *found, true
@@ -49,7 +45,7 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 		d.Page = min(page, d.Pages) // the list shrinks while it is open
 		d.Causes = d.Causes[(d.Page-1)*causesPerPage : min(d.Page*causesPerPage, d.Total)]
 	}
-	return view{template: "errors", title: "Errors", data: d}, nil
+	return view{template: "errors", title: "Errors", data: d, counted: counted}, nil
 }
 
 // countCauses reads all pages at once, because each costs the database as much as all of them.

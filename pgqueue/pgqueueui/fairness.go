@@ -3,6 +3,7 @@ package pgqueueui
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -23,24 +24,26 @@ func newFairnessLists(b *background, client *pgqueue.Client) fairnessLists {
 }
 
 type fairnessData struct {
-	Keys       []pgqueue.FairnessStat
-	Counted    bool
-	Order, Err string
+	Keys    []pgqueue.FairnessStat
+	Counted bool
+	Pauses  pauses
+	Order   string
 }
 
 func (s *Handler) fairness(r *http.Request) (view, error) {
-	data := fairnessData{Order: r.URL.Query().Get("sort")}
+	paused, err := s.pauses(r.Context())
+	if err != nil {
+		return view{}, err
+	}
+	data := fairnessData{Order: r.URL.Query().Get("sort"), Pauses: slices.DeleteFunc(paused, func(t target) bool { return t.Kind != "fairness" })}
 	if s.tenants[data.Order] == nil {
 		data.Order = "backlog"
 	}
-	found, err := s.tenants[data.Order].read(r.Context())
-	if err != nil {
-		data.Err = s.options.Explain(err)
-	}
+	found, counted := s.tenants[data.Order].read(r.Context())
 	if found != nil {
 		data.Keys, data.Counted = *found, true
 	}
-	return view{template: "fairness", title: "Fairness", data: data}, nil
+	return view{template: "fairness", title: "Fairness", data: data, counted: counted}, nil
 }
 
 // isClass reports whether a search would read a fairness key as a class, such as tenant:*. Pages do not link such a key,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,6 +25,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	f := pgqueue.TaskFilter{
 		TaskName: query.Get("name"), Queue: query.Get("queue"), ActiveKey: query.Get("key"),
 		ResourceKey: query.Get("resource"), FairnessKey: query.Get("fairness"),
+		AwaitedSignal: query.Get("signal"), SequenceKey: query.Get("sequence"),
 		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
 		Payload: query.Get("payload"), PayloadContains: orZero(payload), MetadataContains: orZero(metadata),
 		CreatedFrom: orZero(since), CreatedBefore: orZero(until), DiscardReason: pgqueue.DiscardReason(query.Get("discard_reason")),
@@ -47,6 +49,34 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 		}
 	}
 	return f, cmp.Or(badPayload, badMetadata, badSince, badUntil)
+}
+
+// describeFilter puts a search in words, for previews and the audit log. filter has the states that an action has narrowed it to.
+func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
+	text := "status " + either(filter.Statuses)
+	query = maps.Clone(query)
+	query.Set("signal", filter.AwaitedSignal)
+	for _, name := range filterFields {
+		if value := query.Get(name); value != "" {
+			text += ", " + name + " " + strconv.Quote(value)
+		}
+	}
+	return text
+}
+
+// filterFields are the query parameters of a search, other than status.
+var filterFields = []string{
+	"name", "queue", "key", "resource", "fairness", "signal", "sequence", "error", "error_contains", "cause", "payload", "payload_contains",
+	"metadata_contains", "discard_reason", "created", "since", "until",
+}
+
+// searchOf returns the query parameters that select tasks.
+func searchOf(query url.Values) url.Values {
+	search := maps.Clone(query)
+	maps.DeleteFunc(search, func(name string, _ []string) bool {
+		return name != "status" && (query.Get(name) == "" || !slices.Contains(filterFields, name))
+	})
+	return search
 }
 
 func jsonValue(text string) (json.RawMessage, error) {

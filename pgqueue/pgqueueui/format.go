@@ -2,17 +2,11 @@ package pgqueueui
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
-
-var terminalCodes = regexp.MustCompile(`\x1b\[[0-9;]*[A-Za-z]|[\x00-\x08\x0b-\x1f\x7f]`)
-
-// plain removes color codes and other control characters, which a browser draws as boxes.
-func plain(text string) string { return terminalCodes.ReplaceAllString(text, "") }
 
 // number groups the digits of a count.
 func number[T int | int64](n T) string {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// maxForm limits the size of a request body. The largest form holds the IDs of one page of tasks.
-const maxForm = 1 << 20
+// maxForm limits the size of a request body. The largest form holds a payload of 1 MiB, which URL encoding can triple.
+const maxForm = 4 << 20
 
 // securityPolicy allows only the web UI's own files, and no inline scripts or styles.
 const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

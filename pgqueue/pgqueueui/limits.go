@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,9 +15,6 @@ import (
 
 // changeLimits applies a change to a resource key, and shows the key with a confirmation message.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
-	if err := s.writable("limits"); err != nil {
-		return view{}, err
-	}
 	d := keysData{Resource: r.PostFormValue("resource")}
 	var err error
 	switch do := r.PostFormValue("do"); do {
@@ -27,12 +25,17 @@ func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	case "open":
 		d.Done, err = "The key was reopened.", s.client.CloseScope(r.Context(), d.Resource, 0)
 	default:
-		err = failure{http.StatusBadRequest, "There is no action " + strconv.Quote(do) + "."}
+		err = unknownAction(do)
 	}
 	if err != nil {
 		return view{}, err
 	}
-	s.counts.expire()
+	// The check can read all pending tasks. The change has been made, so its failure must not fail the page.
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/4)
+	defer cancel()
+	if d.Warning, err = s.client.ScopeWarning(ctx, d.Resource); err != nil {
+		d.Warning = "Could not check whether any task has this key: " + s.options.Explain(err)
+	}
 	return s.showKeys(r, d)
 }
 

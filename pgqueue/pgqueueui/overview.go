@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -37,26 +35,14 @@ func (a *activities) of(s selection) *cache[activity] {
 	return a.kept[s]
 }
 
-// countedData is the data of a page that shows the cached counts.
-type countedData struct {
-	Counted *counts // nil until the first refresh has succeeded
-	Err     string
-}
-
-func (s *Handler) counted(r *http.Request) (data countedData) {
-	var err error
-	if data.Counted, err = s.counts.read(r.Context()); err != nil {
-		data.Err = s.options.Explain(err)
-	}
-	return data
-}
-
 // overviewData is the data of the overview page.
 type overviewData struct {
-	countedData
 	selection
 
+	Counted  *counts // nil until the first refresh has succeeded
 	Activity *activity
+	Findings []finding
+	Pauses   pauses
 	// Rows has one entry per queue, and Shown is the selected queue or the sum of all. Their task counts are not filtered by task type.
 	Rows  []queueRow
 	Shown queueRow
@@ -80,20 +66,24 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	d := overviewData{countedData: s.counted(r), selection: selection{query.Get("queue"), query.Get("type"), chosenPeriod}}
-	if d.Activity, err = s.activities.of(d.selection).read(r.Context()); err != nil {
-		d.Err = s.options.Explain(err)
+	d := overviewData{selection: selection{query.Get("queue"), query.Get("type"), chosenPeriod}}
+	if d.Pauses, err = s.pauses(r.Context()); err != nil {
+		return view{}, err
 	}
+	var counted, charted freshness
+	d.Counted, counted = s.counts.read(r.Context())
+	d.Activity, charted = s.activities.of(d.selection).read(r.Context())
 	if d.Counted == nil || d.Activity == nil {
 		d.Counted = nil // the page needs both, so treat it as still loading
 	} else {
 		d.arrange()
+		d.Findings = withOffers(d.Counted.Findings, d.Pauses)
 	}
 	title := "Queues"
 	if chosen := cmp.Or(d.Queue, d.Type); chosen != "" {
 		title = chosen
 	}
-	return view{template: "overview", title: title, data: d}, nil
+	return view{template: "overview", title: title, data: d, counted: counted.and(charted)}, nil
 }
 
 // arrange joins the counts, activity and workers by queue.
@@ -131,37 +121,10 @@ func (q *queueRow) add(other queueRow) {
 	q.Waiting.Blocked += other.Waiting.Blocked
 	q.Running += other.Running
 	q.Waits = max(q.Waits, other.Waits)
-	q.Paused = other.Paused
 	q.Workers = other.Workers
 }
 
-// changeQueue pauses or resumes a queue.
-func (s *Handler) changeQueue(r *http.Request) (view, error) {
-	if err := s.writable("queues"); err != nil {
-		return view{}, err
-	}
-	queue := r.PostFormValue("queue")
-	var err error
-	switch do := r.PostFormValue("do"); do {
-	case "pause":
-		err = s.client.PauseQueue(r.Context(), queue)
-	case "resume":
-		err = s.client.ResumeQueue(r.Context(), queue)
-	default:
-		err = failure{http.StatusBadRequest, "There is no action " + strconv.Quote(do) + "."}
-	}
-	s.counts.expire()
-	return view{location: "?" + url.Values{"queue": {queue}}.Encode()}, err
-}
-
-// writable returns an error if the web UI is read-only.
-func (s *Handler) writable(what string) error {
-	if s.options.AllowWrite {
-		return nil
-	}
-	return failure{http.StatusForbidden, "The web UI is read-only. To change " + what + ", start it with write access (pgqueue ui --allow-write)."}
-}
-
 func (s *Handler) workers(r *http.Request) (view, error) {
-	return view{template: "workers", title: "Workers", data: s.counted(r)}, nil
+	found, counted := s.counts.read(r.Context())
+	return view{template: "workers", title: "Workers", data: struct{ Counted *counts }{found}, counted: counted}, nil
 }

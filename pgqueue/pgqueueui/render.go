@@ -64,22 +64,26 @@ func parseTemplates() map[string]*template.Template {
 	functions := template.FuncMap{
 		"asset":  func(name string) string { return assetsPath + assetsVersion() + "/" + name },
 		"number": number[int64], "size": number[int], "tasks": tasksText, "rate": rate, "span": span, "age": age, "ago": ago, "clock": clock, "full": full,
-		"state":   func(key resource.Key) string { return key.State(span) },
-		"plain":   plain,
-		"code":    code,
-		"odd":     func(n int) bool { return n%2 == 1 },
-		"less":    func(a, b int) int { return a - b },
-		"moment":  moment,
-		"stateOf": stateOf,
-		"waits":   waitText,
-		"last":    func(s schedule.State) string { return s.Last(span) },
-		"hex":     func(text string) string { return hex.EncodeToString([]byte(text)) },
-		"isClass": isClass,
-		"tasksOf": func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
+		"state":     func(key resource.Key) string { return key.State(span) },
+		"code":      code,
+		"odd":       func(n int) bool { return n%2 == 1 },
+		"less":      func(a, b int) int { return a - b },
+		"moment":    moment,
+		"stateOf":   stateOf,
+		"waits":     waitText,
+		"last":      func(s schedule.State) string { return s.Last(span) },
+		"hex":       func(text string) string { return hex.EncodeToString([]byte(text)) },
+		"arguments": arguments,
+		"tasks64":   func(n int64) string { return tasksText(int(n)) },
+		"unchanged": unchangedText,
+		"target":    func(kind, name string) target { return target{kind, name} },
+		"outlook":   outlook,
+		"isClass":   isClass,
+		"tasksOf":   func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
 	}
-	layout := template.Must(template.New("").Funcs(functions).ParseFS(files, "templates/layout.html", "templates/parts.html"))
+	layout := template.Must(template.New("").Funcs(functions).ParseFS(files, "templates/layout.html", "templates/parts.html", "templates/fields.html"))
 	parsed := map[string]*template.Template{}
-	for _, name := range []string{"overview", "errors", "sweep", "tasks", "task", "keys", "fairness", "schedules", "workers", "confirm", "operated", "error"} {
+	for _, name := range []string{"overview", "errors", "bulk", "tasks", "task", "keys", "fairness", "schedules", "workers", "confirm", "operated", "ask", "audit", "entry", "error"} {
 		parsed[name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+name+".html"))
 	}
 	return parsed
@@ -102,17 +106,25 @@ type tasksOf struct {
 	N      int64
 }
 
+// unchanged is the query parameter with which a page reports that the action before it had no effect.
+const unchanged = "unchanged"
+
 // frame is the data of the layout template, which wraps every page.
 type frame struct {
-	Title      string
-	Page       string
-	Namespace  string
-	AllowWrite bool
-	SignOut    string
+	User
+
+	Title     string
+	Page      string
+	Namespace string
+	SignOut   string
 	// Root is the relative URL of the start page, and Self is this page's URL relative to Root. Relative links work under any path prefix.
 	Root, Self string
 	Zone       string
 	Data       any
+	Unchanged  bool
+	// CountedAt and CountErr are the view's freshness.
+	CountedAt time.Time
+	CountErr  string
 }
 
 // root returns the relative URL of the start page from the request's path.
@@ -123,8 +135,12 @@ func root(r *http.Request) string {
 func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v view) {
 	zone, _ := time.Now().Zone()
 	f := frame{
-		Title: v.title, Page: v.template, Namespace: s.client.Namespace(), AllowWrite: s.options.AllowWrite, SignOut: s.options.SignOut,
-		Root: root(r), Self: "./" + strings.TrimPrefix(r.URL.Path, "/"), Zone: zone, Data: v.data,
+		Title: v.title, Page: v.template, Namespace: s.client.Namespace(), User: userOf(r), SignOut: s.options.SignOut,
+		Root: root(r), Self: "./" + strings.TrimPrefix(r.URL.Path, "/"), Zone: zone, Data: v.data, CountedAt: v.counted.At,
+		Unchanged: r.URL.Query().Has(unchanged),
+	}
+	if v.counted.Err != nil {
+		f.CountErr = s.options.Explain(v.counted.Err)
 	}
 	if r.URL.RawQuery != "" {
 		f.Self += "?" + r.URL.RawQuery
@@ -135,9 +151,10 @@ func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v v
 		http.Error(w, "The page could not be rendered. See the server log.", http.StatusInternalServerError)
 		return
 	}
+	page := neutralize(text.Bytes())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Length", strconv.Itoa(text.Len()))
+	w.Header().Set("Content-Length", strconv.Itoa(len(page)))
 	w.WriteHeader(status)
 	// A write error means that the browser has disconnected, so it cannot be reported.
-	_, _ = text.WriteTo(w)
+	_, _ = w.Write(page)
 }

@@ -2,8 +2,10 @@ package pgqueueui
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 
+	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/schedule"
 )
 
@@ -19,23 +21,53 @@ func (s *Handler) schedules(r *http.Request) (view, error) {
 	return view{template: "schedules", title: "Schedules", data: all}, nil
 }
 
+// scheduleActions have the button's label and the explanation of each action on a schedule.
+var scheduleActions = map[string]question{
+	"run":    {Button: "Run", Means: "Its task is enqueued immediately. The next scheduled run does not change."},
+	"pause":  {Button: "Pause", Means: "It enqueues no task until it is resumed."},
+	"resume": {Button: "Resume", Means: "It enqueues its task again at the scheduled times."},
+}
+
+// scheduleUnchanged reports whether an action would leave a schedule as it is.
+func (s *Handler) scheduleUnchanged(r *http.Request, name, do string) (bool, error) {
+	if _, found := scheduleActions[do]; !found {
+		return false, unknownAction(do)
+	}
+	states, err := s.client.ListSchedules(r.Context())
+	return do != "run" && slices.ContainsFunc(states, func(state pgqueue.ScheduleState) bool {
+		return state.Name == name && state.Paused == (do == "pause")
+	}), err
+}
+
+func (s *Handler) confirmSchedule(r *http.Request) (view, error) {
+	name, do := r.Form.Get("name"), r.Form.Get("do")
+	if same, err := s.scheduleUnchanged(r, name, do); same || err != nil {
+		return view{location: "schedules?" + unchanged}, err
+	}
+	q := scheduleActions[do]
+	q.Button += " schedule " + strconv.Quote(name)
+	q.Path, q.Back, q.Fields = "schedules", "schedules", map[string]string{"name": name, "do": do}
+	return view{template: "ask", title: q.Button + "?", data: q}, nil
+}
+
 // changeSchedule pauses or resumes a schedule, or enqueues its task immediately.
 func (s *Handler) changeSchedule(r *http.Request) (view, error) {
-	if err := s.writable("schedules"); err != nil {
-		return view{}, err
-	}
+	name, do := r.PostForm.Get("name"), r.PostForm.Get("do")
+	same, err := s.scheduleUnchanged(r, name, do)
 	back := view{location: "schedules"}
-	var err error
-	switch name, do := r.PostFormValue("name"), r.PostFormValue("do"); do {
-	case "run":
+	switch {
+	case same || err != nil:
+		back.location += "?" + unchanged
+	case do == "run":
 		receipt, failed := s.client.RunScheduleNow(r.Context(), name)
 		back.location, err = "tasks/"+receipt.TaskID.String(), failed
-	case "pause":
+		if receipt.Disposition == pgqueue.Reused {
+			back.location += "?" + unchanged
+		}
+	case do == "pause":
 		err = s.client.PauseSchedule(r.Context(), name)
-	case "resume":
-		_, err = s.client.ResumeSchedule(r.Context(), name)
 	default:
-		err = failure{http.StatusBadRequest, "There is no action " + strconv.Quote(do) + "."}
+		_, err = s.client.ResumeSchedule(r.Context(), name)
 	}
 	return back, err
 }

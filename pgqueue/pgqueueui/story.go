@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -26,6 +27,8 @@ type event struct {
 	Trace     string
 	// Value is the start of a step's result or a signal's value.
 	Value string
+	// Step is the name of a stored step or signal, and Delete the action that deletes it.
+	Step, Delete string
 }
 
 // Ahead tells whether the event is still to come.
@@ -71,6 +74,13 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.Step
 func stepEvent(s pgqueue.StepInfo) (e event) {
 	const shown = 500
 	e.Title, e.At = waits.DescribeStep(s)
+	switch e.Step = s.Name; {
+	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
+	case s.Kind == gen.StepKindSignal:
+		e.Delete = "delete-signal"
+	default:
+		e.Delete = "delete-step"
+	}
 	if message, failed := waits.StepError(s); failed {
 		e.Error = message
 	} else if value := waits.StepValue(s); len(value) > shown {

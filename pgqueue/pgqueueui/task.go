@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/pgqueue/pgqueue/internal/children"
 	"github.com/pgqueue/pgqueue/internal/limits"
@@ -23,6 +22,8 @@ const clipped = 20_000
 // taskData is all of one task.
 type taskData struct {
 	*pgqueue.TaskInfo
+	obstacles
+
 	Events []event
 	Key    *pgqueue.KeyExplanation
 	// Reasons are all that a READY task waits for.
@@ -40,7 +41,12 @@ type taskData struct {
 	Graph     graph
 	Documents []document
 	Actions   []action
-	Done      string
+	Audit     []pgqueue.TaskAction
+	Parents   []pgqueue.Dependency
+	Copies    []pgqueue.CopyLink
+	// FailedName is the type of the task whose failure this one handles, unless that was pruned.
+	FailedName string
+	Done       string
 	// Beside is a newer task that holds the key of one that was retried.
 	Beside *pgqueue.TaskID
 }
@@ -87,7 +93,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	data := taskData{TaskInfo: info, Actions: actionsFor(info.Status)}
+	data := taskData{TaskInfo: info}
 	explained, err := s.client.ExplainTask(r.Context(), id)
 	if err != nil {
 		return view{}, err
@@ -114,10 +120,14 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		info.WaitsFor = &explained.WaitsFor[0]
 	}
 	data.Events, data.KeptBack = story(info, attempts, steps, data.Expiry), blocking
-	if time.Until(info.RunAfter) <= 0 || waits.Parse(info.WaitsFor).HasTimeout() {
-		data.Actions = slices.DeleteFunc(data.Actions, action.Spreads)
-	}
 	if err := s.addSequence(r.Context(), &data); err != nil {
+		return view{}, err
+	}
+	data.Actions = data.offered(steps)
+	if data.obstacles, err = s.obstacles(r.Context(), &data); err != nil {
+		return view{}, err
+	}
+	if data.Audit, err = s.client.TaskActions(r.Context(), id); err != nil {
 		return view{}, err
 	}
 	connected, err := s.client.Dependencies(r.Context(), id)
@@ -125,6 +135,9 @@ func (s *Handler) task(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	data.Graph = layOut(connected)
+	if err := s.addRelatives(r.Context(), &data, connected); err != nil {
+		return view{}, err
+	}
 	if data.Group, err = group.Read(r.Context(), s.client, id); err != nil {
 		return view{}, err
 	}
@@ -143,7 +156,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 			data.Documents = append(data.Documents, clip(d.name, d.text))
 		}
 	}
-	if done, found := actions[r.URL.Query().Get("done")]; found {
+	if done, err := actionNamed(r.URL.Query().Get("done")); err == nil {
 		data.Done = done.Done
 	}
 	if beside, err := parse.ID(r.URL.Query().Get("beside")); err == nil {
@@ -152,7 +165,7 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	return view{template: "task", title: info.Name, data: data}, nil
 }
 
-// addSequence adds the task's place in its sequence. A DISCARDED task that halts it can be discarded again, to let it continue.
+// addSequence adds the task's place in its sequence.
 func (s *Handler) addSequence(ctx context.Context, data *taskData) error {
 	explained, err := s.client.ExplainSequence(ctx, data.ID)
 	if explained == nil {
@@ -160,10 +173,45 @@ func (s *Handler) addSequence(ctx context.Context, data *taskData) error {
 	}
 	text, ahead := waits.Place(explained)
 	data.Sequence = &sequence{explained, text, ahead}
-	if explained.Halts {
-		data.Actions = actionsFor(pgqueue.Failed)
-	}
 	return nil
+}
+
+// addRelatives adds the task's parents, the task whose failure it handles, and its original and copies.
+func (s *Handler) addRelatives(ctx context.Context, data *taskData, connected []pgqueue.Dependency) (err error) {
+	for _, other := range connected {
+		if !slices.Contains(other.Members, data.ID) {
+			continue
+		}
+		spawned, err := s.client.Children(ctx, other.TaskID)
+		if err != nil {
+			return err
+		}
+		for _, child := range spawned {
+			if child.TaskID == data.ID {
+				data.Parents = append(data.Parents, other)
+				break
+			}
+		}
+	}
+	if id := data.Failure.FailedTaskID; id != nil {
+		failed, err := s.client.ListTasks(ctx, []pgqueue.TaskID{*id})
+		if err != nil {
+			return err
+		}
+		if len(failed) > 0 {
+			data.FailedName = failed[0].Name
+		}
+	}
+	data.Copies, err = s.client.Copies(ctx, data.ID)
+	return err
+}
+
+// outlook is the status whose color a group's progress bar has: FAILED once any member has ended without success.
+func outlook(g group.Group) pgqueue.TaskStatus {
+	if first := g.Unsuccessful(1); len(first) > 0 && first[0].Status != pgqueue.Ready && first[0].Status != pgqueue.Running {
+		return pgqueue.Failed
+	}
+	return pgqueue.Successful
 }
 
 type namedText struct {
@@ -182,14 +230,19 @@ func clip(name string, text json.RawMessage) document {
 	if len(text) > clipped {
 		return document{name, string(bytes.ToValidUTF8(text[:clipped], nil)), len(text)}
 	}
-	var laid bytes.Buffer
-	if err := json.Indent(&laid, text, "", "  "); err != nil {
-		return document{Name: name, Text: string(text)}
-	}
-	return document{Name: name, Text: laid.String()}
+	return document{Name: name, Text: indented(text)}
 }
 
-// document sends one of a task's documents as it is stored.
+// indented lays out JSON, unless it is too long to read.
+func indented(text json.RawMessage) string {
+	var laid bytes.Buffer
+	if len(text) > clipped || json.Indent(&laid, text, "", "  ") != nil {
+		return string(text)
+	}
+	return laid.String()
+}
+
+// document sends one of a task's documents in full.
 func (s *Handler) document(w http.ResponseWriter, r *http.Request) {
 	id, err := taskID(r.PathValue("id"))
 	if err != nil {
@@ -204,7 +257,7 @@ func (s *Handler) document(w http.ResponseWriter, r *http.Request) {
 	for _, d := range documents(info) {
 		if d.name == r.PathValue("document") && d.text != nil {
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = w.Write(d.text) // an error here is a browser that has gone away
+			_, _ = w.Write(reveal(d.text)) // a write error means that the browser has disconnected
 			return
 		}
 	}

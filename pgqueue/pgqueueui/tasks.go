@@ -54,6 +54,9 @@ type tasksData struct {
 	ByItself bool // the browser requests Further automatically
 	// All links to the bulk actions on all matching tasks.
 	All []link
+	// Actions are offered for the selected tasks.
+	Actions []action
+	Export  string
 }
 
 // Statuses and Ages return the options of the search form.
@@ -74,7 +77,8 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	if data.Filter, err = filterFrom(query); err != nil {
 		return view{}, err
 	}
-	data.All = links(query, data.Filter.Statuses)
+	search := searchOf(query)
+	data.All, data.Export, data.Actions = bulkLinks(search, data.Filter), "export?"+search.Encode(), actionsFor(data.Filter.Statuses...)
 	var before *pgqueue.TaskID
 	if text := query.Get("before"); text != "" {
 		id, err := taskID(text)
@@ -92,13 +96,14 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	}
 	data.goOn(query, page.NextID)
 	// The list does not depend on the counts, and the overview reports their errors.
-	if counted, err := s.counts.read(r.Context()); err == nil && counted != nil {
+	counted, fresh := s.counts.read(r.Context())
+	if counted != nil {
 		data.Total = counted.total(data.Form, data.Filter.Statuses)
 		for _, q := range counted.Queues {
 			data.Queues = append(data.Queues, q.Queue)
 		}
 	}
-	return view{template: "tasks", title: "Tasks", data: data}, nil
+	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
 // goOn sets the URL that continues a search. Each FindTasks call scans a bounded number of tasks, so the browser keeps requesting more

@@ -4,8 +4,8 @@
 //	ui := pgqueueui.New(client, pgqueueui.Options{})
 //	mux.Handle("/queue/", signedIn(http.StripPrefix("/queue", ui)))
 //
-// It shows task payloads and has no authentication, so put it behind your own. The command pgqueue ui serves the
-// same UI.
+// It shows task payloads and has no authentication, so put it behind your own, and name the user with
+// [Options.Identify]. The command pgqueue ui serves the same UI.
 package pgqueueui
 
 import (
@@ -13,6 +13,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
 
@@ -24,7 +25,7 @@ const requestTimeout = 10 * time.Second
 
 // Options configure the web UI.
 type Options struct {
-	// AllowWrite lets users run, retry, discard and cancel tasks, pause queues, and change limits and schedules.
+	// AllowWrite lets users change tasks, pauses, limits and schedules. It is ignored if Identify is set.
 	AllowWrite bool
 	// SignOut is the path that the "Sign out" button posts to. If empty, the button is hidden.
 	SignOut string
@@ -32,6 +33,9 @@ type Options struct {
 	Explain func(error) string
 	// Logger receives server-side errors. Defaults to slog.Default().
 	Logger *slog.Logger
+	// Identify returns the user who sent a request, and whether they may write. It is called for every request except those for assets, and
+	// must not read the body. An error denies the request with status 403, and its message is shown.
+	Identify func(*http.Request) (User, error)
 }
 
 // Handler serves the web UI.
@@ -46,8 +50,8 @@ type Handler struct {
 	activities activities
 	tenants    fairnessLists
 
-	sweepsMu sync.Mutex
-	sweeps   map[string]*sweep
+	jobsMu sync.Mutex
+	jobs   map[string]*job
 }
 
 // New creates the web UI for a client's namespace.
@@ -65,30 +69,36 @@ func New(client *pgqueue.Client, options Options) *Handler {
 		causes:     newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
 		activities: activities{background: b, client: client, kept: map[selection]*cache[activity]{}},
 		tenants:    newFairnessLists(b, client),
-		sweeps:     map[string]*sweep{},
+		jobs:       map[string]*job{},
 	}
 	pages := http.NewServeMux()
 	pages.Handle("GET /{$}", s.page(s.overview))
-	pages.Handle("POST /queues", s.page(s.changeQueue))
+	pages.Handle("POST /queues", s.writing(s.changePause("queue")))
+	pages.Handle("GET /pause", s.writing(s.confirmPause))
+	pages.Handle("POST /pause", s.writing(s.changePause("queue", "type", "fairness")))
 	pages.Handle("GET /errors", s.page(s.errors))
 	pages.Handle("GET /tasks", s.page(s.tasks))
 	pages.Handle("GET /tasks/{id}", s.page(s.task))
 	pages.HandleFunc("GET /tasks/{id}/{document}", s.document)
+	pages.HandleFunc("GET /export", s.export)
 	pages.Handle("GET /fairness", s.page(s.fairness))
 	pages.Handle("GET /keys", s.page(s.keys))
-	pages.Handle("POST /keys", s.page(s.changeLimits))
+	pages.Handle("POST /keys", s.writing(s.changeLimits))
 	pages.Handle("GET /schedules", s.page(s.schedules))
-	pages.Handle("POST /schedules", s.page(s.changeSchedule))
+	pages.Handle("GET /schedule", s.writing(s.confirmSchedule))
+	pages.Handle("POST /schedules", s.writing(s.changeSchedule))
 	pages.Handle("GET /workers", s.page(s.workers))
-	pages.Handle("GET /sweeps", s.page(s.beginSweep))
-	pages.Handle("GET /sweeps/{id}", s.page(s.sweep))
-	pages.Handle("POST /sweeps/{id}", s.page(s.startSweep))
-	pages.Handle("GET /operate", s.page(s.confirm))
-	pages.Handle("POST /operate", s.page(s.operate))
+	pages.Handle("GET /audit", s.page(s.audit))
+	pages.Handle("GET /audit/{id}", s.page(s.auditEntry))
+	pages.Handle("GET /sweeps", s.writing(s.beginJob))
+	pages.Handle("GET /sweeps/{id}", s.writing(s.job))
+	pages.Handle("POST /sweeps/{id}", s.writing(s.changeJob))
+	pages.Handle("GET /operate", s.writing(s.confirm))
+	pages.Handle("POST /operate", s.writing(s.operate))
 	pages.Handle("/", s.page(func(*http.Request) (view, error) {
 		return view{}, failure{http.StatusNotFound, "There is no such page."}
 	}))
-	s.handler = s.guard(pages)
+	s.handler = s.guard(s.identified(pages))
 	return s
 }
 
@@ -97,11 +107,22 @@ func (s *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.
 // Close stops background work. Call it before closing the client's pool.
 func (s *Handler) Close() { s.background.close() }
 
+// expire marks the cached counts as outdated, so that the user sees the effect of a change.
+func (s *Handler) expire() {
+	s.counts.expire()
+	s.causes.expire()
+	for _, list := range s.tenants {
+		list.expire()
+	}
+}
+
 // view is the result of a page handler: a template to render, or a redirect.
 type view struct {
 	template string
 	title    string
 	data     any
+	// counted is set if the data has cached counts.
+	counted freshness
 	// location, if set, is a redirect target relative to the start page.
 	location string
 }
@@ -113,6 +134,10 @@ type failure struct {
 }
 
 func (f failure) Error() string { return f.text }
+
+func unknownAction(name string) error {
+	return failure{http.StatusBadRequest, "There is no action " + strconv.Quote(name) + "."}
+}
 
 // page adapts a function that returns a view to http.Handler. It renders the view, redirects, or shows an error page.
 func (s *Handler) page(look func(*http.Request) (view, error)) http.Handler {

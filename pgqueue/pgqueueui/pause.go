@@ -1,0 +1,161 @@
+package pgqueueui
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// target is something that can be paused.
+type target struct {
+	// Kind is the name of its form field: queue, type or fairness.
+	Kind, Name string
+}
+
+var targetNouns = map[string]string{"queue": "queue", "type": "task type", "fairness": "fairness key"}
+
+func (t target) String() string { return targetNouns[t.Kind] + " " + t.Name }
+
+// URL returns the address of the page that previews pausing or resuming the target.
+func (t target) URL(do string) string {
+	return "pause?" + url.Values{"do": {do}, t.Kind: {t.Name}}.Encode()
+}
+
+// page returns the address of the page that shows the target.
+func (t target) page() string {
+	if t.Kind == "fairness" {
+		return "fairness?"
+	}
+	return "?" + url.Values{t.Kind: {t.Name}}.Encode()
+}
+
+func (t target) filter() (f pgqueue.TaskFilter) {
+	switch t.Kind {
+	case "queue":
+		f.Queue = t.Name
+	case "type":
+		f.TaskName = t.Name
+	default:
+		f.FairnessKey = t.Name
+	}
+	return f
+}
+
+// pauses are the targets that are paused now. They are read for each request and never cached, because buttons depend on them.
+type pauses []target
+
+func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
+	found, err := s.client.Pauses(ctx)
+	for _, p := range found {
+		switch {
+		case p.Queue != "":
+			all = append(all, target{"queue", p.Queue})
+		case p.TaskName != "":
+			all = append(all, target{"type", p.TaskName})
+		default:
+			all = append(all, target{"fairness", p.FairnessKey})
+		}
+	}
+	return all, err
+}
+
+// Has reports whether a target is paused.
+func (p pauses) Has(kind, name string) bool { return slices.Contains(p, target{kind, name}) }
+
+// pauseRequest reads whether a form pauses or resumes, and its target, which is the first of these kinds that it names.
+func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err error) {
+	do := form.Get("do")
+	if do != "pause" && do != "resume" {
+		return t, false, unknownAction(do)
+	}
+	for _, kind := range kinds {
+		if name := form.Get(kind); name != "" {
+			return target{kind, name}, do == "pause", nil
+		}
+	}
+	return t, false, failure{http.StatusBadRequest, "The form does not name a " + strings.Join(kinds, " or ") + " to " + do + "."}
+}
+
+// question is the data of a page that confirms an action on something other than tasks.
+type question struct {
+	Means, Warning string
+	// Path and Fields are the form to post. Path is empty if the action would have no effect.
+	Path         string
+	Fields       map[string]string
+	Button, Back string
+	// Tasks are examples of the affected tasks.
+	Tasks []pgqueue.TaskSummary
+}
+
+func (s *Handler) confirmPause(r *http.Request) (view, error) {
+	t, pause, err := pauseRequest(r.Form, "queue", "type", "fairness")
+	if err != nil {
+		return view{}, err
+	}
+	paused, err := s.pauses(r.Context())
+	if err != nil {
+		return view{}, err
+	}
+	q := question{Back: "./" + t.page(), Button: "Resume " + t.String(), Means: "Its tasks can start again."}
+	state := "not paused"
+	if pause {
+		state, q.Button = "already paused", "Pause "+t.String()
+		q.Means = "None of its tasks starts until it is resumed. Running tasks continue, and new ones can still be enqueued."
+	}
+	if slices.Contains(paused, t) == pause {
+		q.Means = "This would have no effect."
+		return view{template: "ask", title: "The " + t.String() + " is " + state, data: q}, nil
+	}
+	filter := t.filter()
+	filter.Statuses = ready
+	page, err := s.client.FindTasks(r.Context(), filter, examples, nil)
+	if err != nil {
+		return view{}, err
+	}
+	if q.Tasks, err = s.client.ListTasks(r.Context(), page.TaskIDs); err != nil {
+		return view{}, err
+	}
+	if len(q.Tasks) == 0 && page.NextID == nil {
+		q.Warning = "No waiting task has this " + targetNouns[t.Kind] + ", so this has no effect until one does."
+	}
+	q.Path, q.Fields = "pause", map[string]string{"do": r.Form.Get("do"), t.Kind: t.Name}
+	return view{template: "ask", title: q.Button + "?", data: q}, nil
+}
+
+// changePause returns a page that pauses or resumes a target of one of these kinds.
+func (s *Handler) changePause(kinds ...string) func(*http.Request) (view, error) {
+	return func(r *http.Request) (view, error) {
+		t, pause, err := pauseRequest(r.PostForm, kinds...)
+		if err != nil {
+			return view{}, err
+		}
+		changed, err := s.setPaused(r.Context(), t, pause)
+		if !changed {
+			return view{location: t.page() + "&" + unchanged}, err
+		}
+		return view{location: t.page()}, err
+	}
+}
+
+func (s *Handler) setPaused(ctx context.Context, t target, pause bool) (changed bool, err error) {
+	if t.Kind != "queue" {
+		filter := t.filter()
+		tasks := pgqueue.PauseTarget{TaskName: filter.TaskName, FairnessKey: filter.FairnessKey}
+		if pause {
+			return s.client.PauseTasks(ctx, tasks)
+		}
+		return s.client.ResumeTasks(ctx, tasks)
+	}
+	paused, err := s.pauses(ctx)
+	switch {
+	case err != nil || slices.Contains(paused, t) == pause:
+		return false, err
+	case pause:
+		return true, s.client.PauseQueue(ctx, t.Name)
+	}
+	return true, s.client.ResumeQueue(ctx, t.Name)
+}

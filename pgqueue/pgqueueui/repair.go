@@ -1,0 +1,80 @@
+package pgqueueui
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pgqueue/pgqueue/internal/waits"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// obstacles are the reasons why a task makes no progress that only an operator can remove.
+type obstacles struct {
+	Stuck  *pgqueue.StuckHandler
+	Pauses pauses
+	// Unserved is set if the task is due, and no worker serves its queue.
+	Unserved bool
+}
+
+func (s *Handler) obstacles(ctx context.Context, d *taskData) (o obstacles, err error) {
+	if d.Status == pgqueue.Running {
+		stuck, err := s.client.StuckHandlers(ctx)
+		if i := slices.IndexFunc(stuck, func(h pgqueue.StuckHandler) bool { return h.TaskID == d.ID }); i >= 0 {
+			o.Stuck = &stuck[i]
+		}
+		return o, err
+	} else if d.Status != pgqueue.Ready {
+		return o, nil
+	}
+	if o.Pauses, err = s.pauses(ctx); err != nil {
+		return o, err
+	}
+	own := pauses{{"queue", d.Queue}, {"type", d.Name}, {"fairness", d.FairnessKey}}
+	o.Pauses = slices.DeleteFunc(o.Pauses, func(t target) bool { return !slices.Contains(own, t) })
+	if d.WaitsFor != nil || time.Until(d.RunAfter) > 0 {
+		return o, nil
+	}
+	served, err := s.servedQueues(ctx)
+	o.Unserved = !slices.Contains(served, d.Queue) && !slices.Contains(served, "*")
+	return o, err
+}
+
+// servedQueues returns the queues of the live workers. It has "*" if one serves all queues, or has not declared any.
+func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error) {
+	workers, err := s.client.Workers(ctx)
+	for _, w := range workers {
+		if w.Expired || w.LostAt != nil {
+			continue
+		}
+		if queues = append(queues, w.Queues...); w.Queues == nil {
+			queues = append(queues, "*")
+		}
+	}
+	slices.Sort(queues)
+	return slices.Compact(queues), err
+}
+
+// offered returns the actions that can have an effect on the task. Steps and signals are deleted from its history instead.
+func (d *taskData) offered(steps []pgqueue.StepInfo) []action {
+	status, reason := d.Status, waits.Parse(d.WaitsFor)
+	if d.Sequence != nil && d.Sequence.Halts {
+		status = pgqueue.Failed // a DISCARDED task that halts its sequence can be discarded again, to let it continue
+	}
+	return slices.DeleteFunc(actionsFor(status), func(a action) bool {
+		switch a.Name {
+		case "run":
+			return time.Until(d.RunAfter) <= 0 || reason.HasTimeout()
+		case "cancel":
+			return d.CancelRequestedAt != nil
+		case "signal":
+			return likelySignal(steps) == ""
+		case "timeout":
+			return !slices.ContainsFunc(d.Reasons, func(r waits.Reason) bool { return r.Kind == waits.Signal })
+		}
+		return a.Name == "delete-signal" || a.Name == "delete-step"
+	})
+}
+
+// Repairable reports whether the task's steps and signals can be deleted.
+func (d taskData) Repairable() bool { return slices.Contains(repairable, d.Status) }

@@ -1,0 +1,48 @@
+package pgqueueui
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"unicode"
+)
+
+// formValueOrColor matches the value attribute of a form field, or a terminal's color code. Templates escape the quotes in users' text,
+// so that text cannot imitate an attribute.
+var formValueOrColor = regexp.MustCompile(` value="[^"]*"|\x1b\[[0-9;]*[A-Za-z]`)
+
+// neutralize makes the text of a rendered page safe to read: it removes color codes, and reveals the other control characters. The values
+// of form fields stay unchanged, because the browser sends them back as names and keys.
+func neutralize(page []byte) []byte {
+	if !bytes.ContainsFunc(page, isControl) {
+		return page
+	}
+	var safe []byte
+	end := 0
+	for _, at := range formValueOrColor.FindAllIndex(page, -1) {
+		safe = append(safe, reveal(page[end:at[0]])...)
+		if page[at[0]] == ' ' {
+			safe = append(safe, page[at[0]:at[1]]...)
+		}
+		end = at[1]
+	}
+	return append(safe, reveal(page[end:])...)
+}
+
+// reveal replaces control characters with JSON escapes, so JSON keeps its meaning.
+func reveal(text []byte) []byte {
+	safe := make([]byte, 0, len(text))
+	for _, c := range string(text) {
+		if isControl(c) {
+			safe = fmt.Appendf(safe, `\u%04x`, c)
+		} else {
+			safe = append(safe, string(c)...)
+		}
+	}
+	return safe
+}
+
+// isControl reports whether a character is invisible or reorders the text around it. Tabs and line breaks are ordinary text.
+func isControl(c rune) bool {
+	return unicode.IsControl(c) && c != '\t' && c != '\n' && c != '\r' || c > unicode.MaxLatin1 && unicode.Is(unicode.Bidi_Control, c)
+}

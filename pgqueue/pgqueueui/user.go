@@ -1,0 +1,79 @@
+package pgqueueui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	// anonymous is the actor in the audit log if the user has no name.
+	anonymous = "web UI"
+	// maxReason is the audit log's limit, in bytes.
+	maxReason = 1000
+)
+
+// User is the person who sent a request; see [Options.Identify].
+type User struct {
+	// Name is recorded as the actor in the audit log, up to 200 bytes. If empty, the actor is "web UI".
+	Name string
+	// AllowWrite is [Options.AllowWrite] for this user.
+	AllowWrite bool
+}
+
+type userKey struct{}
+
+// identified adds the user to the request's context, or rejects the request.
+func (s *Handler) identified(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		user := User{AllowWrite: s.options.AllowWrite}
+		if s.options.Identify != nil {
+			var err error
+			if user, err = s.options.Identify(r); err != nil {
+				s.fail(w, r, failure{http.StatusForbidden, "Access denied: " + err.Error()})
+				return
+			}
+		}
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, user)))
+	})
+}
+
+// userOf returns the request's user, who is anonymous and read-only until identified.
+func userOf(r *http.Request) User {
+	user, _ := r.Context().Value(userKey{}).(User)
+	return user
+}
+
+// writing wraps the pages that make or preview a change. It requires write access, and attributes the page's database calls to the user.
+func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
+	return s.page(func(r *http.Request) (view, error) {
+		switch {
+		case userOf(r).AllowWrite:
+		case s.options.Identify != nil:
+			return view{}, failure{http.StatusForbidden, "Your access to the web UI is read-only."}
+		default:
+			return view{}, failure{http.StatusForbidden, "The web UI is read-only. To make changes, start it with write access (pgqueue ui --allow-write)."}
+		}
+		if err := r.ParseForm(); err != nil {
+			return view{}, failure{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
+		}
+		audit := auditOf(r)
+		if len(audit.Reason) > maxReason || !utf8.ValidString(audit.Reason) || strings.ContainsRune(audit.Reason, 0) {
+			return view{}, failure{http.StatusBadRequest, fmt.Sprintf("The reason must be text of at most %d bytes.", maxReason)}
+		}
+		if r.Method == http.MethodPost {
+			defer s.expire()
+		}
+		return page(r.WithContext(pgqueue.WithAudit(r.Context(), audit)))
+	})
+}
+
+// auditOf returns the actor and reason of a submitted form.
+func auditOf(r *http.Request) pgqueue.Audit {
+	return pgqueue.Audit{Actor: cmp.Or(userOf(r).Name, anonymous), Reason: strings.TrimSpace(r.PostForm.Get("reason"))}
+}
