@@ -265,6 +265,7 @@ func TestChildrenInCLIAndUI(t *testing.T) {
 	wantInOutput(t, cli.run(t, "", "task", id, "--json"), `"children"`, p.children[0].String(), `"ordinal"`)
 	wantInOutput(t, cli.run(t, "", "run-now", id), "UNCHANGED", "waits for its children")
 	ui := e.ui(t, pgqueueui.Options{})
-	ui.get(t, "/tasks/"+id, http.StatusOK, "Waits for its children (ALL) until", "2 of 22 finished", "tasks/"+failed, "&lt;broken&gt;", "And 2 more")
-	ui.get(t, "/tasks/"+failed, http.StatusOK, "tasks/"+id)
+	ui.get(t, "/tasks/"+id, http.StatusOK, "Waits for its children (ALL) until", "2 of 22 finished", "tasks/"+failed, "&lt;broken&gt;", "And 2 more",
+		`aria-labelledby="children-0" class="FAILED"`)
+	ui.get(t, "/tasks/"+failed, http.StatusOK, `<dt>Child of</dt><dd>send <a href="tasks/`+id)
 }

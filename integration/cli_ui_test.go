@@ -43,6 +43,7 @@ func cliUI(t *testing.T, bin string) {
 			t.Errorf("%s: exit code %d\n%s", listen, code, &p.stderr)
 		}
 	}
+	cliUIBehindProxy(t, s)
 	s.env = append(s.env, "PGQUEUE_UI_TOKEN=short")
 	s.fails(t, 2, "", "PGQUEUE_UI_TOKEN has 5 characters, it must have at least 16", "ui")
 	s.env = append(s.env, "PGQUEUE_UI_TOKEN=")

@@ -105,7 +105,7 @@ func cliFailureTasks(t *testing.T, bin string) {
 
 	ui := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	ui.get(t, "/tasks/"+refunded.String(), http.StatusOK, "Failure task", `href="tasks/`+refund.String())
-	ui.get(t, "/tasks/"+refund.String(), http.StatusOK, "Failure of", `href="tasks/`+refunded.String())
+	ui.get(t, "/tasks/"+refund.String(), http.StatusOK, `<dt>Failure of</dt><dd>order <a href="tasks/`+refunded.String())
 	ui.get(t, "/operate?do=discard&id="+pending.String(), http.StatusOK, "includes failure tasks (1)")
 	ui.order(t, "retry", refunded, nil).shows(t, "may have undone its work")
 

@@ -96,7 +96,7 @@ func TestUI_RetryGraph(t *testing.T) {
 	for ignore, unblocked := range map[string]int{"false": 1, "true": 3} {
 		chain := e.failedChain(t, "chosen "+ignore)
 		form := url.Values{"do": {"retry"}, "ignore_members": {ignore}, "id": uuid.UUIDs(chain).Strings()}
-		wantInOutput(t, site.ask(t, http.MethodPost, "/operate", form, nil).body, "3 done, 0 rejected")
+		wantInOutput(t, site.ask(t, http.MethodPost, "/operate", form, nil).body, "3 done</h1>")
 		e.wantUnblocked(t, chain, unblocked)
 
 		chain = e.failedChain(t, "all "+ignore)

@@ -46,6 +46,7 @@ func (e *env) populate(t *testing.T, word, marker string) string {
 	t.Helper()
 	fill := strings.NewReplacer("WORD", word, "MARKER", marker, "NS", "namespace => '"+e.ns+"'").Replace
 	for _, statement := range []string{
+		`select pgqueue.pause_tasks(fairness_key => 'MARKER', NS)`,
 		`select pgqueue.declare_scope('WORD', 7, NS)`,
 		`select pgqueue.set_fairness_weight('tenant:MARKER', 37, NS)`,
 		`select pgqueue.declare_schedule('WORD', '{"task_name": "MARKER"}', '@daily', owner => 'MARKER', NS)`,
@@ -75,7 +76,7 @@ func TestUI_OneNamespace(t *testing.T) {
 	secrets := value[[]string](t, e.pool, "select array_agg(id::text) from pgqueue.task where namespace = $1 and id::text <> $2", other.ns, foreign)
 	secrets = append(secrets, "classified")
 	snapshot := func() (rows []string) {
-		for _, table := range []string{"task", "scope", "queue", "schedule", "fairness_weight", "step", "signal"} {
+		for _, table := range []string{"task", "scope", "queue", "schedule", "fairness_weight", "step", "signal", "pause", "audit_part"} {
 			rows = append(rows, value[string](t, e.pool, "select string_agg(r::text, '' order by r::text) from pgqueue."+table+" r where namespace = $1", other.ns))
 		}
 		return rows

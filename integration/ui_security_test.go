@@ -221,7 +221,7 @@ func TestUI_Reader(t *testing.T) {
 		site.get(t, path, http.StatusOK, id.String())
 	}
 	eventually(t, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
-	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "0 done, 1 rejected") || !strings.Contains(got.body, "permission denied") {
+	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "stopped after 0 tasks") || !strings.Contains(got.body, "permission denied") {
 		t.Errorf("%s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)

@@ -220,7 +220,7 @@ func TestUI_CountsBeside(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	slow := e.session(t, readCommitted)
 	exec(t, slow, "begin")
-	exec(t, slow, "lock table pgqueue.queue")
+	exec(t, slow, "lock table pgqueue.task_count")
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
 		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}
@@ -271,7 +271,7 @@ func TestUI_Operate(t *testing.T) {
 	e.discard(t, e.pool, id)
 	both := url.Values{"do": {"retry"}, "id": {id.String(), newer.String()}}
 	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
-	if got := site.ask(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 rejected") {
+	if got := site.ask(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 skipped") {
 		t.Errorf("two tasks: %s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)

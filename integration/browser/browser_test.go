@@ -32,17 +32,21 @@ const patience = pgtest.Patience
 // site is the page on a test's database, and a tab that shows it.
 type site struct {
 	t       *testing.T
+	db      *pgtest.DB
 	pool    *pgxpool.Pool
 	client  *pgqueue.Client
 	url     string
 	tab     context.Context
 	console chan chromedp.ConsoleMessage
+	served  servedTags
+	lease   string // of the fixtures' worker
 }
 
 // newSite serves the page as pgqueue ui does where there is a token, else below a path, as a program does that has pages of its own.
 func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	t.Helper()
-	s := &site{t: t, pool: pgtest.New(t).Pool(t), tab: newTab(t), console: make(chan chromedp.ConsoleMessage, 1000)}
+	s := &site{t: t, db: pgtest.New(t), tab: newTab(t), console: make(chan chromedp.ConsoleMessage, 1000)}
+	s.pool = s.db.Pool(t)
 	var err error
 	if s.client, err = pgqueue.NewClient(t.Context(), s.pool, pgqueue.Config{}); err != nil {
 		t.Fatal(err)
@@ -52,7 +56,7 @@ func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 		below, options.SignOut = "", signin.OutPath
 	}
 	page := pgqueueui.New(s.client, options)
-	server := httptest.NewServer(http.StripPrefix(below, signin.Guard(page, strings.Join(token, ""))))
+	server := httptest.NewServer(http.StripPrefix(below, signin.Guard(s.served.collect(page), strings.Join(token, ""))))
 	s.url = server.URL + below
 	t.Cleanup(func() {
 		server.Close()

@@ -27,10 +27,10 @@ func (s *site) outage(tasks int) {
 	}
 }
 
-func (s *site) text(query string) (text string) {
+func (s *site) text(query string, args ...any) (text string) {
 	s.t.Helper()
-	if err := s.pool.QueryRow(s.t.Context(), query).Scan(&text); err != nil {
-		s.t.Fatal(err)
+	if err := s.pool.QueryRow(s.t.Context(), query, args...).Scan(&text); err != nil {
+		s.t.Fatalf("%s: %v", query, err)
 	}
 	return text
 }
@@ -62,14 +62,19 @@ func TestBrowser_Outage(t *testing.T) {
 
 // During an outage, every page fits a phone and a desktop, and shows markup in names and errors as text.
 func TestBrowser_OutagePages(t *testing.T) {
-	s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	s := newSite(t, asOperator)
 	s.outage(12)
-	s.fail(s.enqueue("<i>mail</i>", 1)[0], "\x1b[31mdial tcp 10.0.0.7:25: connect: connection refused\x1b[0m <i>after</i> 3 tries")
+	s.fail(s.enqueue("<i>mail</i>", 1)[0], "\x1b[31mdial tcp 10.0.0.7:25: connect: connection refused\x1b[0m <i>after</i> \u202e3 tries\u009b")
 	s.exec(`select pgqueue.declare_scope('api:<i>acme</i>', 1, 100, '1 minute'), pgqueue.declare_scope('tenant:*', 10),
 		pgqueue.declare_schedule('<i>daily</i>', '{"task_name": "report"}', '0 9 * * *')`)
 	s.exec(`select pgqueue.enqueue_many('[{"task_name": "reserve", "resource_keys": ["api:<i>acme</i>"]}, {"task_name": "<i>check</i>", "resource_keys": ["api:<i>acme</i>"]},
 		{"task_name": "pay", "after": [1, 2]}, {"task_name": "print_the_shipping_label", "after": [2]}, {"task_name": "ship", "after": [1, 3, 4]}]')`)
 	s.exec("select pgqueue.claim(pgqueue.open_lease('<i>worker</i>', '1 hour'), max_tasks => 2)")
+	stuck, waiting, failed := s.given("stuck", "hung"), s.given("waiting", "invoice"), s.given("failed", "order")
+	s.given("ready", "<i>tenant\u202e:13")
+	s.given("ready", "tenant:14")
+	s.exec(`select pgqueue.set_audit_context('<i>ada' || chr(8238), 'Flood after an <i>import</i>'), pgqueue.pause_tasks(fairness_key => 'tenant:14'),
+		pgqueue.change_tasks(array[$1::uuid], priority => 5)`, failed)
 	id := func(name string) string {
 		return s.text("select min(id::text) from pgqueue.task where name = '" + name + "'")
 	}
@@ -77,17 +82,20 @@ func TestBrowser_OutagePages(t *testing.T) {
 		"overview": "/", "errors": "/errors", "tasks": "/tasks", "task": "/tasks/" + id("<i>mail</i>"), "group": "/tasks/" + id("pay"),
 		"ineligible": "/operate?do=retry&id=" + id("pay"),
 		"keys":       "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
+		"queue": "/?queue=default", "fairness": "/fairness", "pause": "/pause?do=pause&type=charge", "audit": "/audit",
+		"entry": "/audit/" + s.text("select id::text from pgqueue.list_audit('change_tasks')"), "stuck": "/tasks/" + stuck, "steps": "/tasks/" + failed,
+		"signal": "/operate?do=signal&id=" + waiting, "copy": "/operate?do=copy&id=" + failed, "move": "/sweeps?do=change&name=charge",
 	}
 	for name, path := range pages {
 		for _, width := range []int64{390, 1280} {
 			s.look(width, "light")
 			s.open(path)
-			s.await("the page has loaded", `!document.querySelector('[hx-trigger="every 1s"]')`)
+			s.loaded()
 			if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 				t.Errorf("%s is %d pixels wider than %d", name, over, width)
 			}
-			if body := eval[string](s, "document.body.innerText"); strings.Contains(body, "\x1b") || eval[bool](s, "!!document.querySelector('i')") {
-				t.Errorf("%s has a user's markup or color codes:\n%s", name, body)
+			if body := eval[string](s, "document.body.innerText"); strings.ContainsAny(body, "\x1b\u202e\u009b") || eval[bool](s, "!!document.querySelector('i')") {
+				t.Errorf("%s has a user's markup or control characters:\n%s", name, body)
 			}
 			if *screenshots != "" {
 				s.capture(name, width)

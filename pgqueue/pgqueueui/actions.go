@@ -110,9 +110,10 @@ func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 // For names the action on a number of tasks.
 func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(tasks)) }
 
-// unconfirmed returns the action before its arguments are known. It counts every task that some choice in the form would accept.
+// unconfirmed returns the action before its arguments are known. It counts every task that some choice in the form would accept, and
+// selects by a wait for any signal.
 func (a action) unconfirmed() (bulk.Action, error) {
-	built, err := a.build(url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}})
+	built, err := a.build(url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}, "step": {"*"}})
 	built.From = a.from
 	if a.defaults != nil {
 		built.Default = a.defaults

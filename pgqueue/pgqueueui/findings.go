@@ -1,6 +1,7 @@
 package pgqueueui
 
 import (
+	"cmp"
 	"net/url"
 	"regexp"
 	"slices"
@@ -56,43 +57,73 @@ func parseCalls(statement string) (calls []remedyCall) {
 	return calls
 }
 
-// actionOfFunction maps the SQL functions in remedies to actions on tasks.
-var actionOfFunction = map[string]string{
-	"retry": "retry", "run_now": "run", "discard": "discard", "cancel": "cancel", "change_tasks": "change", "copy_task": "copy",
+// actionsOfFunction maps the SQL functions in remedies to actions. In the web UI, Cancel is only for tasks that are running.
+var actionsOfFunction = map[string][]string{
+	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
 }
 
 // withOffers adds the buttons to cached findings. Each leads to a preview, which reads the current state. Findings about a pause that
 // has ended meanwhile are dropped.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	for _, one := range cached {
-		f, outdated := finding{Finding: one}, false
-		for _, statement := range parse.CodeSpan.FindAllString(text(one.Remedy), -1) {
-			var search url.Values
-			for _, call := range parseCalls(statement) {
-				switch call.function {
-				case "find_tasks":
-					search = url.Values{"status": strings.Split(strings.Trim(call.argument("statuses", 0), "{}"), ",")}
-					search.Set("name", call.argument("task_name", 1))
-					search.Set("queue", call.argument("queue", 2))
-				case "pause_tasks":
-					if t := targetOf(call); !slices.Contains(paused, t) {
-						f.offer("Pause", t.URL("pause"))
-					}
-				case "resume_queue", "resume_tasks":
-					outdated = !slices.Contains(paused, targetOf(call))
-					f.offer("Resume", targetOf(call).URL("resume"))
-				case "close_scope", "declare_scope":
-					f.Resource = call.argument("key", 0)
-				default:
-					f.offerAction(call, search)
-				}
-			}
-		}
-		if !outdated {
+		f := finding{Finding: one}
+		if f.addOffers(paused) {
 			current = append(current, f)
 		}
 	}
 	return current
+}
+
+// addOffers reports whether the finding still applies.
+func (f *finding) addOffers(paused pauses) bool {
+	var taskName string
+	for _, statement := range parse.CodeSpan.FindAllString(text(f.Remedy), -1) {
+		calls := parseCalls(statement)
+		search := searchIn(calls)
+		taskName = cmp.Or(search.Get("name"), taskName)
+		for _, call := range calls {
+			names := actionsOfFunction[call.function]
+			if _, forced := call.named["force"]; forced {
+				names = []string{"force"}
+			}
+			for _, name := range names {
+				f.offerAction(name, call.argument("task_id", 0), search)
+			}
+			switch t := targetOf(call); call.function {
+			case "pause_tasks":
+				if !slices.Contains(paused, t) {
+					f.offer("Pause", t.URL("pause"))
+				}
+			case "resume_queue", "resume_tasks":
+				if !slices.Contains(paused, t) {
+					return false
+				}
+				f.offer("Resume", t.URL("resume"))
+			case "close_scope", "declare_scope":
+				f.Resource = call.argument("key", 0)
+			}
+		}
+	}
+	// A remedy only names copy_task, because it cannot know the right payload.
+	if strings.Contains(text(f.Remedy), "copy_task") && taskName != "" {
+		f.offerAction("copy", "", url.Values{"name": {taskName}})
+	} else if strings.Contains(text(f.Remedy), "copy_task") {
+		f.offerAction("copy", f.Task, nil)
+	}
+	return true
+}
+
+// searchIn returns the filter of a statement's call to find_tasks, or nil.
+func searchIn(calls []remedyCall) url.Values {
+	for _, call := range calls {
+		if call.function == "find_tasks" {
+			return searchOf(url.Values{
+				"status": strings.Split(strings.Trim(call.argument("statuses", 0), "{}"), ","),
+				"name":   {call.argument("task_name", 1)}, "queue": {call.argument("queue", 2)},
+			})
+		}
+	}
+	return nil
 }
 
 func targetOf(call remedyCall) target {
@@ -104,23 +135,16 @@ func targetOf(call remedyCall) target {
 	return target{"type", call.argument("task_name", 0)}
 }
 
-// offerAction offers a call on one task, or on the results of the search that precedes it in its statement.
-func (f *finding) offerAction(call remedyCall, search url.Values) {
-	name := actionOfFunction[call.function]
-	if _, forced := call.named["force"]; forced {
-		name = "force"
-	}
-	what, err := actionNamed(name)
-	if err != nil {
-		return // the web UI has no such action
-	}
+// offerAction offers an action on the results of a search or, without one, on a task.
+func (f *finding) offerAction(name, task string, search url.Values) {
+	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
 	if search != nil {
 		search.Set("do", name)
-		f.offer(what.Label, "sweeps?"+search.Encode())
-	} else if id, err := parse.ID(call.argument("task_id", 0)); err == nil && (f.Task == "" || f.Task == id.String()) {
+		f.offer(label, "sweeps?"+search.Encode())
+	} else if id, err := parse.ID(task); err == nil && cmp.Or(f.Task, id.String()) == id.String() {
 		// Buttons do not name their task, so they are all for the same one.
 		f.Task = id.String()
-		f.offer(what.Label, "operate?"+url.Values{"do": {name}, "id": {f.Task}}.Encode())
+		f.offer(label, "operate?"+url.Values{"do": {name}, "id": {f.Task}}.Encode())
 	}
 }
 

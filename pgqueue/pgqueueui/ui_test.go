@@ -1,10 +1,13 @@
 package pgqueueui
 
 import (
+	"context"
 	"encoding/json"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -100,4 +103,64 @@ func TestBusiest(t *testing.T) {
 	if got := busiest(sizes[:3], itself); len(got) != 3 {
 		t.Errorf("picked %v of 3", got)
 	}
+}
+
+func TestNeutralize(t *testing.T) {
+	for page, want := range map[string]string{
+		"<p>a\tb\r\nc, עברית</p>":                  "<p>a\tb\r\nc, עברית</p>",
+		"<p>\x1b[31mred\x1b[0m \x1b]0;x\a</p>":     `<p>red \u001b]0;x\u0007</p>`,
+		"<a title=\"\u202e\">\u009b\u2066\x7f</a>": `<a title="\u202e">\u009b\u2066\u007f</a>`,
+		"<input value=\"a\u202e\x1b[0m\">\u202e":   "<input value=\"a\u202e\x1b[0m\">" + `\u202e`,
+	} {
+		if got := string(neutralize([]byte(page))); got != want {
+			t.Errorf("neutralize(%q) = %q, want %q", page, got, want)
+		}
+	}
+}
+
+// Names in remedies reach the buttons unchanged, whatever they contain.
+func TestOffersKeepNames(t *testing.T) {
+	const name, literal = "it's `pgqueue.retry(` \\", "E'it''s `pgqueue.retry(` \\\\'"
+	escaped := url.QueryEscape(name)
+	for remedy, want := range map[string]string{
+		"`select pgqueue.resume_queue(NAME, namespace => 'n')`":                                                   "pause?do=resume&queue=" + escaped,
+		"`select pgqueue.pause_tasks(task_name => NAME, namespace => 'n')`":                                       "pause?do=pause&type=" + escaped,
+		"`select pgqueue.discard(i, 'n') from pgqueue.find_tasks('{READY}', NAME, namespace => 'n') f`":           "sweeps?do=discard&name=" + escaped + "&status=READY",
+		"`select from pgqueue.find_tasks('{READY}', queue => NAME) f, pgqueue.change_tasks(f.ids, queue => 'q')`": "sweeps?do=change&queue=" + escaped + "&status=READY",
+		"`select pgqueue.resume_tasks(fairness_key => NAME)`":                                                     "", // no longer paused
+	} {
+		var got []string
+		for _, f := range withOffers([]pgqueue.Finding{{Remedy: new(strings.ReplaceAll(remedy, "NAME", literal))}}, pauses{{"queue", name}}) {
+			for _, offer := range f.Offers {
+				got = append(got, offer.URL)
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s offers %q, want %q", remedy, got, want)
+		}
+	}
+}
+
+// A refresh that began before a change may have missed it, so it must not delay the next one.
+func TestCacheExpiresDuringRefresh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBackground()
+		defer b.close()
+		refreshes := 0
+		c := newCache(b, func(context.Context) (*int, error) {
+			time.Sleep(time.Minute)
+			refreshes++
+			return new(refreshes), nil
+		})
+		began := time.Now()
+		c.read(t.Context())
+		c.expire()
+		b.all.Wait()
+		if n, fresh := c.read(t.Context()); *n != 1 || !fresh.At.Equal(began) {
+			t.Errorf("read refresh %d from %s, want the first from %s", *n, fresh.At, began)
+		}
+		if b.all.Wait(); refreshes != 2 {
+			t.Errorf("%d refreshes, want 2", refreshes)
+		}
+	})
 }

@@ -1,0 +1,214 @@
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/chromedp/chromedp"
+)
+
+// readChecks compare the page that a route leads to with the database. id is the ID in its path, if it has one.
+var readChecks = map[string]func(s *site, id string, query url.Values){
+	"GET /": func(s *site, _ string, query url.Values) {
+		s.showsValue(`select coalesce(min(case when $1 <> '' then queue else name end), 'nothing of that name') from pgqueue.task
+			where case when $1 <> '' then queue = $1 else name = coalesce(nullif($2, ''), 'ready') end`, query.Get("queue"), query.Get("type"))
+	},
+	"GET errors": func(s *site, _ string, query url.Values) {
+		s.shows(fmt.Sprintf("Page %s of 2", max(query.Get("page"), "1")))
+		s.holds("the cause", fmt.Sprintf("exists (select from pgqueue.attempt where error = '%s')", eval[string](s, "document.querySelector('.cause').innerText")))
+	},
+	"GET tasks": (*site).showsSearch,
+	"GET tasks/ID": func(s *site, id string, _ url.Values) {
+		s.showsValue("select format('%s %s', name, status) from pgqueue.task where id = $1", id)
+	},
+	"GET keys": func(s *site, _ string, query url.Values) {
+		switch {
+		case query.Get("resource") != "":
+			s.showsValue("select format('Resource key %s Capacity %s', key, capacity) from pgqueue.explain_scope($1)", query.Get("resource"))
+		case query.Get("name") != "":
+			s.showsValue("select format('is held Task %s', task_id) from pgqueue.explain_key($1, nullif($2, ''), nullif($3, '')) limit 1",
+				query.Get("name"), query.Get("active"), query.Get("window"))
+		default:
+			s.showsValue("select format('%s %s', window_key, task_name) from pgqueue.list_windows() limit 1")
+		}
+	},
+	"GET fairness": func(s *site, _ string, query url.Values) {
+		s.showsValue("select format('Actions %s %s', coalesce(key, 'No key'), queue) from pgqueue.list_fairness_keys(order_by => nullif($1, '')) limit 1", query.Get("sort"))
+	},
+	"GET schedules": func(s *site, _ string, _ url.Values) { s.showsValue("select min(name) from pgqueue.schedule") },
+	"GET workers":   func(s *site, _ string, _ url.Values) { s.showsValue("select min(worker) from pgqueue.lease") },
+	"GET audit": func(s *site, _ string, query url.Values) {
+		s.lists(".entries a", `select id from pgqueue.list_audit(nullif($1, ''), nullif($2, ''), nullif($3, '')::timestamptz, nullif($4, '')::uuid, 50)`,
+			query.Get("action"), query.Get("actor"), query.Get("since"), query.Get("before"))
+	},
+	"GET audit/ID": func(s *site, id string, query url.Values) {
+		s.showsValue("select 'Audit log / ' || action from pgqueue.list_audit(id => $1)", id)
+		s.lists(".chosen a", "select task_id from pgqueue.list_audit_tasks($1, nullif($2, '')::bigint, 50)", id, query.Get("skip"))
+	},
+	"GET operate": previews, "GET sweeps": previews, "GET pause": previews, "GET schedule": previews,
+}
+
+// previews checks that a button leads to a form, which is a control with a check of its own.
+func previews(s *site, _ string, query url.Values) {
+	s.await("it asks for confirmation of "+query.Encode(), "document.querySelector('.sure') && !document.body.innerText.includes('no effect')")
+}
+
+// downloads are the links that return no page, with a query for the JSON values that they must return.
+var downloads = map[string]string{
+	"GET tasks/ID/payload": "select jsonb_build_array(payload) from pgqueue.task where name = 'keyed'",
+	"GET export":           "select jsonb_agg(e.request order by e.task_id) from (SEARCH) f (ids), pgqueue.export_tasks(f.ids) e",
+}
+
+// findTasksArguments maps the search form's fields to the arguments of find_tasks.
+var findTasksArguments = map[string]string{
+	"name": "task_name", "queue": "queue", "key": "active_key", "resource": "resource_key", "fairness": "fairness_key", "signal": "awaited_signal",
+	"sequence": "sequence_key", "error": "error", "error_contains": "error_contains", "cause": "cause", "payload": "payload",
+	"payload_contains": "payload_contains", "metadata_contains": "metadata_contains", "discard_reason": "discard_reason",
+	"since": "created_from", "until": "created_before", "before": "before",
+}
+
+// findTasks returns a query for the array of the tasks that a search must find.
+func findTasks(query url.Values, limit int) string {
+	arguments := fmt.Sprintf("max_tasks => %d, time_limit => '1 minute'", limit)
+	if query.Has("status") {
+		arguments += ", statuses => '{" + strings.Join(query["status"], ",") + "}'"
+	}
+	if query.Get("created") == "over-1h" {
+		arguments += ", created_before => now() - interval '1 hour'"
+	}
+	for field, argument := range findTasksArguments {
+		if query.Get(field) != "" {
+			arguments += fmt.Sprintf(", %s => '%s'", argument, query.Get(field))
+		}
+	}
+	return "select task_ids from pgqueue.find_tasks(" + arguments + ")"
+}
+
+func (s *site) showsSearch(_ string, query url.Values) {
+	s.t.Helper()
+	s.await("the search has stopped", `!document.querySelector('#further [role=status]')`)
+	s.lists("#found .what a", "select unnest(("+findTasks(query, 50)+"))")
+}
+
+// showsValue waits until the page shows a query's result, with any white space between its words.
+func (s *site) showsValue(query string, args ...any) {
+	s.t.Helper()
+	want := s.text(query, args...)
+	s.await("the page shows "+want, fmt.Sprintf(`document.querySelector('main').innerText.replace(/\s+/g, ' ').includes(%q)`, want))
+}
+
+// lists checks that the selected links lead to the IDs that a query returns.
+func (s *site) lists(selector, query string, args ...any) {
+	s.t.Helper()
+	want := s.text("select coalesce(string_agg(id::text, ' '), '') from ("+query+") q (id)", args...)
+	if got := eval[string](s, fmt.Sprintf("[...document.querySelectorAll(%q)].map((a) => a.href.slice(-36)).join(' ')", selector)); got != want {
+		s.t.Errorf("%s lists\n%s\nwant\n%s", eval[string](s, "location.href"), got, want)
+	}
+}
+
+// checkPage checks the page that a request has led to.
+func (s *site) checkPage(route string, address *url.URL) {
+	s.t.Helper()
+	readChecks[route](s, address.Path[strings.LastIndex(address.Path, "/")+1:], address.Query())
+}
+
+func (s *site) parse(address string) *url.URL {
+	s.t.Helper()
+	parsed, err := url.Parse(address)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return parsed
+}
+
+// useReadingControls uses the pending controls, and those on the pages that they lead to. None may change the database.
+func (s *survey) useReadingControls() {
+	const fingerprint = `select md5(string_agg(t::text, '' order by id)) || (select count(*) from pgqueue.list_audit(max_entries => 1000)) from pgqueue.task t`
+	before := s.text(fingerprint)
+	for len(s.pending) > 0 {
+		c := s.pending[0]
+		s.pending = s.pending[1:]
+		switch {
+		case c.Kind == "script: updates":
+			// TestBrowser_Live uses it, which takes seconds.
+		case c.Route == "anchor":
+			s.visit(c.Page)
+			eval[bool](s.site, "document.querySelector('.skip').click(), true")
+			s.await("the content has the focus", "document.activeElement.id === 'main'")
+		case downloads[c.Route] != "":
+			s.download(c)
+		case readChecks[c.Route] == nil || c.URL == "" && searches[c.Kind] != nil:
+			continue
+		case c.URL != "":
+			s.visit(c.URL)
+			s.checkPage(c.Route, s.parse(c.URL))
+		default:
+			s.visit(c.Page)
+			if slices.Contains(c.Fields, "id") {
+				s.click("#all")
+				s.used[c.Kind+" id"] = true
+			}
+			s.use(c.Kind, nil)
+			s.checkPage(c.Route, s.parse(eval[string](s.site, "location.href")))
+		}
+		s.used[c.Kind] = true
+	}
+	if s.text(fingerprint) != before {
+		s.t.Error("a reading control has changed the database")
+	}
+}
+
+func (s *survey) download(c control) {
+	fetch := fmt.Sprintf(`fetch(%q).then((r) => r.text()).then((text) => '[' + text.split('\n').filter(Boolean).join() + ']')`, c.URL)
+	got, err := chromedp.Run(s.tab, chromedp.Evaluate[string](fetch, chromedp.EvalAwaitPromise))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	want := strings.Replace(downloads[c.Route], "SEARCH", findTasks(s.parse(c.URL).Query(), 10000), 1)
+	if s.text("select (("+want+") is not distinct from $1::jsonb)::text", json.RawMessage(got)) != "true" {
+		s.t.Errorf("%s returns %.300s", c.URL, got)
+	}
+}
+
+// searches have values for the fields of each search form. Every set of values narrows the results in its own way.
+var searches = map[string][]map[string]string{
+	"overview: GET /":  {{"queue": "old 7"}},
+	"keys: GET keys":   {{"name": "keyed", "active": "k"}, {"name": "keyed", "window": "w"}, {"resource": "api"}},
+	"audit: GET audit": {{"action": "discard"}, {"actor": "nobody"}, {"since": "2100-01-01"}},
+	"tasks: GET tasks": {
+		{"status": "FAILED"}, {"name": "keyed"}, {"queue": "keyed"}, {"key": "k"}, {"resource": "api"}, {"fairness": "ready"}, {"signal": "paid"},
+		{"sequence": "s"}, {"error_contains": "DECLINED"}, {"payload": "order"}, {"payload_contains": `{"order": "7"}`},
+		{"metadata_contains": `{"m": 1}`}, {"discard_reason": "expired"}, {"since": "2100-01-01"}, {"until": "2001-01-01"}, {"created": "over-1h"},
+	},
+}
+
+func (s *survey) useSearches() {
+	for _, kind := range slices.Sorted(maps.Keys(searches)) {
+		route := s.found[kind].Route
+		s.visit("/" + strings.Trim(strings.TrimPrefix(route, "GET "), "/"))
+		for _, fields := range searches[kind] {
+			query := url.Values{}
+			for name, value := range fields {
+				query.Set(name, value)
+			}
+			eval[bool](s.site, "document.querySelectorAll('form:not([method]) [name]').forEach((e) => e.type === 'checkbox' ? e.checked = false : e.value = ''), true")
+			s.use(kind, fields)
+			readChecks[route](s.site, "", query)
+		}
+	}
+
+	// The form has these two fields only if a link has set them.
+	const kind = "tasks: GET tasks"
+	for field, value := range map[string]string{"error": "card declined", "cause": s.text("select min(id) from pgqueue.list_causes()")} {
+		s.visit("/tasks?" + field + "=000000000000")
+		s.use(kind, map[string]string{field: value})
+		s.showsSearch("", url.Values{field: {value}})
+	}
+	id := s.text("select max(id::text) from pgqueue.task")
+	s.use(kind, map[string]string{"id": id})
+	readChecks["GET tasks/ID"](s.site, id, nil)
+}

@@ -1,0 +1,185 @@
+package browser
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+const operator = "ada"
+
+var asOperator = pgqueueui.Options{Identify: func(*http.Request) (pgqueueui.User, error) {
+	return pgqueueui.User{Name: operator, AllowWrite: true}, nil
+}}
+
+// control is a link or a button on a page.
+type control struct {
+	// Kind is the same for controls that differ only in their data, such as "overview: GET tasks?queue&status" or
+	// "confirm: POST operate retry".
+	Kind string
+	// Route is the method and path of its request, and URL the address of a link.
+	Route, URL string
+	// Fields are the inputs of a button's form that the user can edit.
+	Fields []string
+	// Page is the address of the page that it was found on.
+	Page string
+}
+
+// findControls describes the controls of the page, and marks each with its kind.
+const findControls = `[...document.querySelectorAll("a[href], button")].map((e) => {
+	const form = e.form, link = e.matches("a");
+	if (!link && !form) return e.dataset.kind = "script: " + e.id, {Kind: e.dataset.kind, Route: "script", Page: location.href};
+	const url = new URL(link ? e.getAttribute("href") : form.getAttribute("action"), document.baseURI);
+	const path = url.pathname.slice(new URL(document.baseURI).pathname.length).replace(/\/[\w-]{26,}/, "/ID") || "/";
+	const Route = url.hash ? "anchor" : (link ? "GET" : (form.getAttribute("method") ?? "get").toUpperCase()) + " " + path;
+	const sent = link ? url.searchParams : new FormData(form, e);
+	const names = link ? [...new Set(sent.keys())] : [...form.querySelectorAll("[type=hidden]")].map((i) => i.name).filter((n) => n !== "id");
+	const query = url.hash ? "" : names.filter((n) => n !== "do").sort().join("&");
+	const place = e.closest("main") ? document.body.dataset.page : "layout";
+	e.dataset.kind = [place + ":", Route + (query && "?" + query), !url.hash && (sent.get("do") ?? form?.dataset.action)].filter(Boolean).join(" ");
+	const Fields = link ? [] : [...new Set([...form.querySelectorAll("[name]:not(button, [type=hidden])")].map((i) => i.name))];
+	return {Kind: e.dataset.kind, Route, URL: link ? url.href : "", Fields, Page: location.href};
+})`
+
+// survey keeps track of the controls that have been found and used.
+type survey struct {
+	*site
+
+	found map[string]control
+	// pending are the found controls that change nothing and have not been used.
+	pending []control
+	// used has each used kind, and each filled field as "kind field".
+	used map[string]bool
+}
+
+// scan notes the controls of the current page.
+func (s *survey) scan() {
+	s.t.Helper()
+	for _, c := range eval[[]control](s.site, findControls) {
+		known, seen := s.found[c.Kind]
+		if !seen && !strings.HasPrefix(c.Route, "POST") {
+			s.pending = append(s.pending, c)
+		}
+		c.Fields = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Fields, known.Fields))))
+		s.found[c.Kind] = c
+	}
+}
+
+func (s *survey) visit(address string) {
+	s.t.Helper()
+	s.open(strings.TrimPrefix(address, s.url))
+	s.loaded()
+	s.scan()
+}
+
+// use fills fields of a button's form and clicks the button.
+func (s *survey) use(kind string, fields map[string]string) {
+	s.t.Helper()
+	s.submit(fmt.Sprintf("[data-kind=%q]", kind), fields)
+	s.used[kind] = true
+	for name := range fields {
+		s.used[kind+" "+name] = true
+	}
+	s.scan()
+}
+
+// TestBrowser_EveryControl finds the links and buttons on all pages and uses each kind. It checks reading controls against the database,
+// and writing controls by their effect on it. It fails for a control or form field without a check, and for one that a template has but no
+// page has shown.
+func TestBrowser_EveryControl(t *testing.T) {
+	s := &survey{site: newSite(t, asOperator), found: map[string]control{}, used: map[string]bool{}}
+	for _, path := range s.populate() {
+		s.visit(path)
+	}
+	s.useReadingControls()
+	s.useSearches()
+	s.useWritingControls()
+	s.useReadingControls() // those on the pages that report results
+	for _, kind := range slices.Sorted(maps.Keys(s.found)) {
+		if !s.used[kind] {
+			t.Errorf("no check uses the control %q on %s", kind, s.found[kind].Page)
+			continue
+		}
+		for _, field := range s.found[kind].Fields {
+			if !s.used[kind+" "+field] {
+				t.Errorf("no check fills the field %s of %q", field, kind)
+			}
+		}
+	}
+	s.templatesWereShown()
+	s.noComplaints()
+	t.Logf("used %d kinds of controls", len(s.found))
+}
+
+var (
+	controlTag = regexp.MustCompile(`<(?:a|button|form)\b(?:\{\{.*?\}\}|[^>])*>`)
+	// unpredictable matches the rest of a tag from its first conditional, and expression any other template action.
+	unpredictable, expression = regexp.MustCompile(`\{\{if .*`), regexp.MustCompile(`\{\{.*?\}\}`)
+)
+
+// templatesWereShown fails for each link, button or form in a template that no response had, because populate lacks the data for it.
+func (s *survey) templatesWereShown() {
+	files, err := filepath.Glob("../../pgqueue/pgqueueui/templates/*.html")
+	if err != nil || len(files) == 0 {
+		s.t.Fatalf("found the templates %q: %v", files, err)
+	}
+	shown := s.served.tags()
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		for line := range strings.Lines(string(source)) {
+			if strings.Contains(line, "{{if .SignOut}}") {
+				continue // pgqueue ui handles it, and TestBrowser_LinkFromElsewhere uses it
+			}
+			for _, tag := range controlTag.FindAllString(line, -1) {
+				literals := expression.Split(unpredictable.ReplaceAllString(tag, ""), -1)
+				for i := range literals {
+					literals[i] = regexp.QuoteMeta(literals[i])
+				}
+				if !slices.ContainsFunc(shown, regexp.MustCompile("^"+strings.Join(literals, `[^"]*`)).MatchString) {
+					s.t.Errorf("no page has shown %s of %s", tag, filepath.Base(file))
+				}
+			}
+		}
+	}
+}
+
+// populate creates the data for every control, and returns the pages from which the survey starts.
+func (s *survey) populate() (paths []string) {
+	// More queues, causes, tasks and audit entries than fit a page.
+	s.exec("select pgqueue.enqueue('old', queue => 'old ' || i) from generate_series(1, 201) i")
+	s.exec("select pgqueue.discard(id) from pgqueue.task")
+	s.exec("select pgqueue.set_fairness_weight('tenant:' || i, 2) from generate_series(1, 51) i")
+	s.exec("select pgqueue.enqueue('call', queue => 'mail', max_attempts => 1) from generate_series(1, 26)")
+	s.exec(s.expand("select pgqueue.fail(id, 1, 'HTTP ' || 499 + row_number() over ()) from pgqueue.claim(LEASE, '{mail}', 26)", "", ""))
+	s.exec(`select pgqueue.enqueue('code', expires_at => '2000-01-01'), pgqueue.declare_scope('api', 1),
+		pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily'), pgqueue.declare_schedule('weekly', '{"task_name": "report"}', '@weekly')`)
+	s.exec("select pgqueue.run_schedule_now('daily'), pgqueue.pause_schedule('weekly'), pgqueue.wake_step()")
+	s.exec("update pgqueue.schedule set next_at = now(), due_at = now() where name = 'daily'")
+	s.exec("select pgqueue.run_schedules()")
+	s.exec(`select pgqueue.enqueue('keyed', jsonb_build_object('text', repeat('x', 20000)), queue => 'keyed', active_key => 'k', window_key => 'w',
+		window_length => '1 hour', resource_keys => '{api}', metadata => '{"m": 1}', sequence_key => 's')`)
+	s.exec("select pgqueue.enqueue('follower', queue => 'keyed', sequence_key => 's')")
+	s.exec(s.expand("select pgqueue.claim(LEASE, '{keyed}', 1)", "", ""))
+	for _, state := range slices.Sorted(maps.Keys(fixtures)) {
+		s.given(state, state)
+	}
+	s.exec(s.expand(`select pgqueue.spawn_children(ID, 1, 'parts', '[{"task_name": "part"}]')`, "", s.given("running", "parent")))
+	s.exec(s.expand(`select pgqueue.copy_task(ID, '2', discard_original => true)`, "", s.given("ready", "original")))
+	s.given("ready", "paused")
+	s.exec("select pgqueue.pause_queue('paused'), pgqueue.pause_tasks(task_name => 'paused'), pgqueue.pause_tasks(fairness_key => 'paused')")
+	for id := range strings.SplitSeq(s.text("select string_agg(id, ' ') from (select max(id::text) as id from pgqueue.task where name not in ('old', 'call') group by name) t"), " ") {
+		paths = append(paths, "/tasks/"+id)
+	}
+	return append(paths, "/", "/tasks", "/audit/"+s.text("select id::text from pgqueue.list_audit('discard') where count = 201"), "/?type=paused", "/?queue=mail")
+}
