@@ -73,7 +73,7 @@ func cliSweep(t *testing.T, bin string) {
 	}
 }
 
-// cliSweepRefusals is Case19: one rejection never stops the rest, and a task whose key has a newer holder runs alongside it (L7). An error
+// cliSweepRefusals is Case19: a task that changed meanwhile is skipped, and a task whose key has a newer holder runs alongside it (L7). An error
 // that would affect every task stops the command, and the summary says how many are left.
 func cliSweepRefusals(t *testing.T, bin string) {
 	s, e := onEnv(t, bin)
@@ -92,12 +92,15 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	const want = `1 REFUSED: invalid state: cannot retry task …, it is SUCCESSFUL; it must be FAILED, LOST or DISCARDED
-1 RETRIED
+	const want = `1 RETRIED
 1 RETRIED: in addition to …, a newer task that holds its key
+1 SKIPPED: it is SUCCESSFUL
 `
-	if code := sweep.wait(t); code != 1 || sweep.stdout.String() != want || sweep.stderr.String() != "Error: 1 of 3 tasks failed\n" {
-		t.Errorf("exit code %d, output %q, %q, want 1 and %q", code, &sweep.stdout, &sweep.stderr, want)
+	if code := sweep.wait(t); code != 0 || sweep.stdout.String() != want || sweep.stderr.String() != "" {
+		t.Errorf("exit code %d, output %q, %q, want 0 and %q", code, &sweep.stdout, &sweep.stderr, want)
+	}
+	if last := e.auditLog(t); len(last) != 1 || last[0].Action != "retry" || last[0].Count != 2 || *last[0].Selection != "--all" {
+		t.Errorf("the audit log is %s, want one retry of 2 tasks", show(last))
 	}
 
 	first := pick("status = 'READY'")

@@ -66,6 +66,12 @@ func TestCommandLine(t *testing.T) {
 		"sweep refusals": cliSweepRefusals,
 		"tasks":          cliTasks,
 		"terminal":       cliTerminal,
+		"wrong queue":    cliWrongQueue,
+		"bad payload":    cliBadPayload,
+		"tenant flood":   cliTenantFlood,
+		"signal repairs": cliSignalRepairs,
+		"retry preview":  cliRetryPreview,
+		"export":         cliExport,
 		"watch":          cliWatch,
 	} {
 		t.Run(name, func(t *testing.T) {

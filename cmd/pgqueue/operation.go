@@ -229,6 +229,7 @@ func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total int, filter string) error {
 	t := tally{total: total, outcomes: map[string]int{}}
 	p := s.app.newProgress(int64(total))
+	defer context.AfterFunc(ctx, func() { p.describe("stopping") })()
 	totals, err := plan.Apply(ctx, bulk.Options{Selection: filter, Concurrency: int(s.app.pool.Config().MaxConns), OnResult: func(r bulk.Result) error {
 		o := s.output(r)
 		t.add(o)

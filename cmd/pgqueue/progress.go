@@ -44,6 +44,13 @@ func (p *progress) show(text string, done int64) {
 	p.text, p.done = text, done
 }
 
+// describe sets only the bar's text.
+func (p *progress) describe(text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.text = text
+}
+
 // setTotal changes the operation's size.
 func (p *progress) setTotal(total int64) {
 	p.mu.Lock()

@@ -39,7 +39,11 @@ begin
 	select coalesce(c.queue, q.name)::text, coalesce(c.ready, 0), coalesce(c.scheduled, 0), coalesce(c.running, 0), coalesce(c.successful, 0),
 		coalesce(c.failed, 0), coalesce(c.lost, 0), coalesce(c.discarded, 0), c.oldest_ready_at, coalesce(q.paused_at is not null, false)
 	from counted c
-	full join (select p.name, p.paused_at from pgqueue.queue p where p.namespace = v_namespace and p.name <> '*') q on q.name = c.queue
+	full join (
+		-- A row that no worker has ever waited for is only left over from a pause.
+		select p.name, p.paused_at from pgqueue.queue p
+		where p.namespace = v_namespace and p.name <> '*' and coalesce(p.paused_at, p.idle_until) is not null
+	) q on q.name = c.queue
 	order by 1;
 end
 $$;

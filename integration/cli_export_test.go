@@ -1,0 +1,56 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+)
+
+// cliExport: tasks that are exported and enqueued in another namespace are equal to the originals, and in the same order.
+func cliExport(t *testing.T, bin string) {
+	s, e := onEnv(t, bin)
+	items := []string{`{"task_name": "all ' \"options\"", "queue": "q 1", "priority": -7, "max_attempts": 3, "active_key": "007",
+		"metadata": {"trace": null}, "resource_keys": ["a", "b:1"], "fairness_key": "tenant:1", "sequence_key": "s", "continue_sequence": true,
+		"backoff": "1.5 seconds", "max_backoff": "26 hours", "timeout": "1 millisecond", "lease": "2 minutes",
+		"run_after": "2100-01-01T00:00:00.123456Z", "expires_at": "2101-01-01T00:00:00Z"}`,
+		`{"task_name": "unique", "unique": true, "payload": {"a": 1}, "expires_after": "30 days"}`,
+	}
+	for _, payload := range []string{
+		`null`, `""`, `"-"`, `"null"`, `false`, `[]`, `[null, {}]`, `{"a": null, "": {"b": [null]}}`, `{"task": "x", "payload": 1}`,
+		`12345678901234567890123456789.000000000000000000010`, `1e400`, `"line\nbreak\r\t\\u0000 \" <&> \u2028"`,
+		`"\ud83d\ude00 \ufeff \ufffd \u202e \u009b2J \u001b[2J"`, strings.Repeat("[", 200) + strings.Repeat("]", 200),
+		`"` + strings.Repeat("x", 1<<20-2) + `"`,
+	} {
+		items = append(items, `{"task_name": "awkward", "payload": `+payload+`}`)
+	}
+	exec(t, e.pool, "select pgqueue.enqueue_many($1::text::jsonb)", "["+strings.Join(items, ",")+"]")
+	describe := func(namespace string) string {
+		return value[string](t, e.pool, `select string_agg(row(name, queue, priority, max_attempts, active_key, lock_key is null,
+				left(payload::text, 60), md5(payload::text), metadata, resource_keys, fairness_key, sequence_key, policy, scheduled_at,
+				case when run_after > now() + interval '1 day' then run_after end)::text, e'\n' order by id)
+			from pgqueue.task where namespace = $1`, namespace)
+	}
+
+	exported := s.run(t, "", "export")
+	if created := strings.Count(s.run(t, exported, "enqueue", "--ndjson", "-", "--namespace", "copy"), "CREATED"); created != len(items) {
+		t.Errorf("the import has created %d of %d tasks", created, len(items))
+	}
+	if got, want := describe("copy"), describe("default"); got != want {
+		t.Errorf("the imported tasks are\n%s\nwant\n%s", got, want)
+	}
+	if keyed := s.run(t, "", "export", "--sequence-key", "s"); !strings.HasPrefix(exported, keyed) || strings.Count(keyed, "\n") != 1 {
+		t.Errorf("the export of one sequence is %q", keyed)
+	}
+
+	screen := s.onTerminal(t, "", "export", "--payload", "2J")
+	wantHarmless(t, "export", screen)
+	var line struct{ Payload string }
+	noError(t, json.NewDecoder(strings.NewReader(screen)).Decode(&line))
+	if line.Payload != "😀 \ufeff \ufffd \u202e \u009b2J \x1b[2J" {
+		t.Errorf("on a terminal the payload is %q", line.Payload)
+	}
+	s.prints(t, 0, "export --name none", "", "no task matches")
+	s.prints(t, 1, "export "+uuid.NewString(), "", "1 task not found")
+}

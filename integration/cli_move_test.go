@@ -1,0 +1,146 @@
+package integration_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	osexec "os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+var movedTasks = flag.Int("move-tasks", 2600, "tasks in TestMoveWhileWorkersRun, at least 2600; try 1000000")
+
+// Moving tasks shows progress, can be interrupted and repeated, and loses or duplicates none while workers serve both queues.
+func TestMoveWhileWorkersRun(t *testing.T) {
+	slow.Test(t)
+	notOnCitus(t, "the test holds the command with a trigger")
+	t.Parallel()
+	s, e := onEnv(t, cliBinary(t))
+	n := *movedTasks
+	const batch = 20_000
+	for first := 0; first < n; first += batch {
+		exec(t, e.pool, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'mail', 'queue', 'wrong',
+			'payload', i) order by i) from generate_series($1::integer, $2::integer) i))`, first, min(first+batch, n)-1)
+	}
+	await := func(what string, reached func() bool) {
+		t.Helper()
+		for deadline := time.Now().Add(patience + time.Duration(n)*time.Millisecond); !reached(); time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("timed out waiting for " + what)
+			}
+		}
+	}
+
+	// The trigger holds the command at the middle task, which is neither in its first batch nor in its last.
+	exec(t, e.pool, `create function public.gate() returns trigger language plpgsql as $$ begin perform pg_advisory_xact_lock_shared(1); return new; end $$`)
+	exec(t, e.pool, fmt.Sprintf(`create trigger gate before update of queue on pgqueue.task_live for each row
+		when (new.payload = '%d') execute function public.gate()`, n/2))
+	gate := e.openTransaction(t, readCommitted)
+	exec(t, gate, "select pg_advisory_xact_lock(1)")
+
+	// The wrong queue's worker races with the command for a tenth of the tasks, and then stalls.
+	runs := make([]atomic.Int32, n)
+	var total, inWrongQueue atomic.Int64
+	moved := make(chan struct{})
+	ctx, stop := context.WithCancel(t.Context())
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer stop()
+	release := sync.OnceFunc(func() { close(moved) })
+	defer release()
+	work := func(queue string, concurrency int) {
+		w := pgqueue.NewWorker(e.client(t), pgqueue.WorkerConfig{Queues: []string{queue}, Concurrency: concurrency, NoPrefetch: queue == "wrong"})
+		pgqueue.Handle(w, pgqueue.Define("mail", pgqueue.TaskOptions[int]{Queue: queue}), func(_ context.Context, task *pgqueue.Task[int]) error {
+			if queue == "wrong" && inWrongQueue.Add(1) > int64(n/10) {
+				<-moved
+			}
+			runs[task.Args].Add(1)
+			total.Add(1)
+			return nil
+		})
+		workers.Go(func() {
+			if err := w.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	work("right", 100)
+	work("wrong", 10)
+
+	move := func(during func(*os.Process, *watched)) (screen string, code int) {
+		cmd := osexec.CommandContext(t.Context(), s.bin, "change", "--queue", "wrong", "--set-queue", "right", "--yes")
+		cmd.Env = s.env
+		terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: 80})
+		noError(t, err)
+		defer terminal.Close()
+		var output watched
+		var reading sync.WaitGroup
+		reading.Go(func() { _, _ = io.Copy(&output, terminal) }) // Linux reports the end of the command as an error
+		during(cmd.Process, &output)
+		reading.Wait()
+		if err := cmd.Wait(); cmd.ProcessState == nil {
+			t.Fatal(err)
+		}
+		return wiped.ReplaceAllString(strings.ReplaceAll(output.String(), "\r\n", "\n"), ""), cmd.ProcessState.ExitCode()
+	}
+	changed := func(screen string) int {
+		found := regexp.MustCompile(`(\d+) CHANGED\n`).FindStringSubmatch(screen)
+		if found == nil || strings.Contains(screen, "REFUSED") {
+			t.Fatalf("the command printed\n%s", screen)
+		}
+		count, err := strconv.Atoi(found[1])
+		noError(t, err)
+		return count
+	}
+
+	began := time.Now()
+	first, code := move(func(command *os.Process, screen *watched) {
+		await("the trigger", func() bool {
+			return value[bool](t, e.pool, `select exists (select from pg_locks l join pg_database d on d.oid = l.database
+				where l.locktype = 'advisory' and not l.granted and d.datname = current_database())`)
+		})
+		await("a progress bar", func() bool { return regexp.MustCompile(`[1-9]\d* of \d+ tasks`).MatchString(screen.String()) })
+		noError(t, command.Signal(os.Interrupt))
+		screen.await(t, "stopping", 1)
+		exec(t, gate, "commit")
+	})
+	if wantInOutput(t, first, "NOT TRIED", "repeat the command", "Error: interrupted"); code != 1 {
+		t.Errorf("the interrupted command has exit code %d", code)
+	}
+	second, code := move(func(*os.Process, *watched) {})
+	if code != 0 {
+		t.Errorf("the repeated command has exit code %d", code)
+	}
+	t.Logf("moving took %s:\n%s\n%s", time.Since(began), first, second)
+	if left := value[int](t, e.pool, "select count(*) from pgqueue.task_live where queue = 'wrong' and status = 'READY'"); left != 0 {
+		t.Errorf("%d tasks wait in the wrong queue", left)
+	}
+	release()
+	await("all tasks to run", func() bool { return total.Load() >= int64(n) })
+	stop()
+	workers.Wait()
+
+	for i := range runs {
+		if got := runs[i].Load(); got != 1 {
+			t.Fatalf("task %d ran %d times", i, got)
+		}
+	}
+	want := fmt.Sprint(n, " ", changed(first)+changed(second))
+	if got := value[string](t, e.pool, "select sum(successful) || ' ' || sum(successful) filter (where queue = 'right') from pgqueue.queue_stats()"); got != want {
+		t.Errorf("successful tasks in all and in the right queue: %s, want %s", got, want)
+	}
+	e.wantAudit(t, fmt.Sprint("change_tasks ", changed(first), " ", systemUser(t)), fmt.Sprint("change_tasks ", changed(second), " ", systemUser(t)))
+}
