@@ -44,10 +44,10 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 		}
 	}
 
-	// The trigger holds the command at the middle task, which is neither in its first batch nor in its last.
+	// The trigger holds the command in the middle, which is neither in its first batch nor in its last.
 	exec(t, e.pool, `create function public.gate() returns trigger language plpgsql as $$ begin perform pg_advisory_xact_lock_shared(1); return new; end $$`)
 	exec(t, e.pool, fmt.Sprintf(`create trigger gate before update of queue on pgqueue.task_live for each row
-		when (new.payload = '%d') execute function public.gate()`, n/2))
+		when (new.payload::integer between %d and %d) execute function public.gate()`, n/2, n/2+n/100))
 	gate := e.openTransaction(t, readCommitted)
 	exec(t, gate, "select pg_advisory_xact_lock(1)")
 

@@ -67,7 +67,7 @@ func cliWrongQueue(t *testing.T, bin string) {
 	s.prints(t, 2, "change --all --set-max-attempts 0", "", "from 1 to 10000")
 	s.prints(t, 2, "change --status FAILED --set-delay 1h", "", "applies to READY tasks")
 	s.prints(t, 1, "change --all --yes --set-priority 101", "", "priority")
-	s.prints(t, 1, move+" --yes --reason "+strings.Repeat("x", 1001), "", "reason")
+	s.prints(t, 2, move+" --yes --reason "+strings.Repeat("x", 1001), "", "reason")
 	wantInOutput(t, s.run(t, "", strings.Fields(move+" --dry-run")...), "2 tasks to change")
 	e.wantAudit(t)
 

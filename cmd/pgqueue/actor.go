@@ -5,6 +5,7 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,10 @@ func audited(cmd *cobra.Command) *cobra.Command {
 	reason := cmd.Flags().String("reason", "", "a `text` for the audit log that says why")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		const maxReason = 1000
+		if len(*reason) > maxReason || !utf8.ValidString(*reason) {
+			return usagef("--reason must be up to %d bytes of UTF-8", maxReason)
+		}
 		cmd.SetContext(pgqueue.WithAudit(cmd.Context(), pgqueue.Audit{Actor: systemUser(), Reason: *reason}))
 		return run(cmd, args)
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
@@ -14,6 +15,16 @@ func newChangeCommand(a *app) *cobra.Command {
 	var change pgqueue.TaskChange
 	var priority int
 	var delay time.Duration
+	define := func(flags *pflag.FlagSet) {
+		flags.Var((*filled)(&change.Queue), "set-queue", "move the tasks to this `queue`")
+		flags.Var((*integer)(&priority), "set-priority", "the new `priority`, -100 to 100")
+		flags.Var((*duration)(&delay), "set-delay", "make the tasks due after this delay")
+		flags.Func("set-run-after", "make the tasks due at this `time`, such as 2030-01-31T09:00:00Z", func(text string) (err error) {
+			change.RunAfter, err = parse.Time(text)
+			return err
+		})
+		flags.Var((*integer)(&change.MaxAttempts), "set-max-attempts", "the new `limit` of attempts, including those already used")
+	}
 	cmd := a.operation("Change the queue, priority, start time or attempts of tasks",
 		`Applies the --set flags to each task. It keeps its ID, payload, keys and steps.
 Without --status, a filter selects READY tasks. FAILED, LOST and DISCARDED tasks
@@ -21,7 +32,7 @@ can be changed for a later retry, except for their start time.
 
 A RUNNING task is skipped, so if it fails, its next attempt has the old values.
 To change a payload, use pgqueue copy.`,
-		operation{name: "change", done: "CHANGED", action: func(cmd *cobra.Command, _ string) (none bulk.Action, _ error) {
+		operation{name: "change", done: "CHANGED", flags: define, action: func(cmd *cobra.Command, _ string) (none bulk.Action, _ error) {
 			given := cmd.Flags().Changed
 			if given("set-priority") {
 				change.Priority = &priority
@@ -45,15 +56,6 @@ To change a payload, use pgqueue copy.`,
 	cmd.Example = `  pgqueue change --queue mails --set-queue mail
   pgqueue change 1b2c3d4e --set-priority 50 --set-max-attempts 20
   pgqueue change --fairness-key tenant:13 --set-delay 2h --yes`
-	flags := cmd.Flags()
-	flags.Var((*filled)(&change.Queue), "set-queue", "move the tasks to this `queue`")
-	flags.Var((*integer)(&priority), "set-priority", "the new `priority`, -100 to 100")
-	flags.Var((*duration)(&delay), "set-delay", "make the tasks due after this delay")
-	flags.Func("set-run-after", "make the tasks due at this `time`, such as 2030-01-31T09:00:00Z", func(text string) (err error) {
-		change.RunAfter, err = parse.Time(text)
-		return err
-	})
-	flags.Var((*integer)(&change.MaxAttempts), "set-max-attempts", "the new `limit` of attempts, including those already used")
 	complete(cmd, "set-queue", a.queueNames)
 	return cmd
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -13,6 +14,12 @@ import (
 func newCopyCommand(a *app) *cobra.Command {
 	var options pgqueue.CopyOptions
 	var keep bool
+	define := func(flags *pflag.FlagSet) {
+		flags.String("set-payload", "", "the copy's payload as `JSON`, or - to read it from stdin")
+		flags.String("patch", "", "a `JSON` object whose fields replace those at the top level of the payload")
+		flags.String("set-options", "", "a `JSON` object with other fields of the copy, as in an item of pgqueue.enqueue_many")
+		flags.BoolVar(&keep, "keep-original", false, "do not discard the original")
+	}
 	cmd := a.operation("Replace tasks with copies that have an edited payload",
 		`Enqueues a copy of each task and discards the original in the same transaction.
 Without --status, a filter selects FAILED, LOST and RETRYING tasks.
@@ -21,7 +28,7 @@ The copy has the original's options, but none of its attempts, steps or signals,
 so it repeats work that the original has done. It passes through deduplication
 like any new task. pgqueue task links the two.`,
 		operation{
-			name: "copy", done: "COPIED",
+			name: "copy", done: "COPIED", flags: define,
 			action: func(cmd *cobra.Command, _ string) (none bulk.Action, err error) {
 				if cmd.Flags().Changed("set-payload") && cmd.Flags().Changed("patch") {
 					return none, usagef("--set-payload and --patch are mutually exclusive")
@@ -59,10 +66,5 @@ like any new task. pgqueue task links the two.`,
 	cmd.Example = `  pgqueue copy 1b2c3d4e --set-payload '{"order":7}'
   pgqueue copy --name send_invoice --patch '{"currency":"EUR"}'
   pgqueue copy --status READY --name sned --set-options '{"task_name":"send"}'`
-	flags := cmd.Flags()
-	flags.String("set-payload", "", "the copy's payload as `JSON`, or - to read it from stdin")
-	flags.String("patch", "", "a `JSON` object whose fields replace those at the top level of the payload")
-	flags.String("set-options", "", "a `JSON` object with other fields of the copy, as in an item of pgqueue.enqueue_many")
-	flags.BoolVar(&keep, "keep-original", false, "do not discard the original")
 	return cmd
 }

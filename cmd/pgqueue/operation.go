@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/pgqueue/pgqueue/internal/bulk"
 	"github.com/pgqueue/pgqueue/internal/states"
@@ -22,6 +23,8 @@ type operation struct {
 	done string
 	// operand names an argument that comes before the IDs, if there is one.
 	operand string
+	// flags, if set, defines flags that the help should list before the many filters.
+	flags func(*pflag.FlagSet)
 	// action validates the command's own flags and its operand.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
 
@@ -62,6 +65,9 @@ func (a *app) operation(short, long string, op operation) *cobra.Command {
 			}
 			return s.run(cmd, action, args)
 		},
+	}
+	if op.flags != nil {
+		op.flags(cmd.Flags())
 	}
 	s.addFlags(cmd)
 	return cmd
