@@ -24,6 +24,7 @@ var workloadBars = map[string]func(group, *targets){
 	"W26": batchHandlerBars,
 	"W27": sequenceBars,
 	"W28": expiryBars,
+	"W29": repairBars,
 }
 
 // bars compares what this run measured with the targets.

@@ -30,7 +30,7 @@ type variant struct {
 }
 
 func workloads() []workload {
-	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28()}
+	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29()}
 }
 
 // run measures in rounds, A B C, B C A, C A B: what drifts on the machine meets all alike. No round but the first of a group

@@ -90,6 +90,12 @@ var bystanderCalls = map[string][]string{
 	"save_step":        {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
 	"await_signal": {`'{run 1}', 1, 'c', '0'`}, "send_signal": {`'d', task_id => '{run 1}'`, `'d', task_name => '{type}', active_key => '{held}'`},
 
+	"change_tasks": {`array['{ready}', '{failed}']::uuid[], '{type} moved'`}, "copy_task": {`'{ready}', '1', discard_original => true`},
+	"pause_tasks": {`'{type} held'`}, "resume_tasks": {`'{type} held'`}, "time_out_signals": {`array['{ready}']::uuid[]`},
+	"replace_signal": {`'{failed}', 'a'`}, "delete_signal": {`'{failed}', 'a'`}, "delete_step": {`'{failed}', 'a'`},
+	"list_pauses": {``}, "list_copies": {`'{ready}'`}, "export_tasks": {`array['{ready}']::uuid[]`}, "scope_warning": {`'{type}'`},
+	"explain_signal": {`'{ready}', 'a'`},
+
 	"set_audit_context": {`'{type}', bulk_id => '00000000-0000-0000-0000-000000000001'`}, "set_audit_retention": {`'1 day', namespace => '{type}'`},
 	"list_audit": {``}, "list_audit_tasks": {`'{ready}'`}, "list_task_actions": {`'{ready}'`}, "get_audit_retention": {``},
 

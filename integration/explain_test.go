@@ -199,6 +199,9 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 			fmt.Sprintf(update, "status = 'LOST', claimable = false, attempt = 1")},
 		"attempts stay within their bounds": {fmt.Sprintf(update, "attempt = -1"), fmt.Sprintf(update, "attempt = max_attempts"),
 			fmt.Sprintf(update, "status = 'FAILED', claimable = false, finished_at = now(), attempt = max_attempts + 1")},
+		"only a READY task waits for a pause, and only for its own type or fairness key": {
+			fmt.Sprintf(update, "claimable = false, waits_for = 'pause type another'"),
+		},
 		"a task waits for no group but its own": {fmt.Sprintf(update, "claimable = false, waits_for = 'group 00000000-0000-0000-0000-000000000001 end'")},
 		"the task that waits for a group's members is there": {`with gone as (delete from pgqueue.task where namespace = $1::text and id = $2::uuid returning id)
 			insert into pgqueue.group_member select $1::text, id, id, now() from gone`},

@@ -31,6 +31,8 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1) from pgqueue.enqueue('order', namespace => $1) r", ns)
 		exec(t, e.pool, "select pgqueue.enqueue('t', queue => 'ordered', sequence_key => 's', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue.set_audit_retention('1 year', $1)", ns)
+		exec(t, e.pool, `select pgqueue.pause_tasks('held', namespace => $1), pgqueue.copy_task(r.task_id, namespace => $1)
+			from pgqueue.enqueue('held', namespace => $1) r`, ns)
 		for range 9 { // enough for a row in resource_state
 			exec(t, e.pool, "select pgqueue.enqueue('busy', queue => 'busy', resource_keys => '{busy}', namespace => $1)", ns)
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)

@@ -149,7 +149,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
 		DiscardReason: optional(string(filter.DiscardReason)),
 		AwaitedSignal: optional(filter.AwaitedSignal), SequenceKey: optional(filter.SequenceKey),
-		MaxTasks:      &most, Before: before, Namespace: &c.namespace,
+		MaxTasks: &most, Before: before, Namespace: &c.namespace,
 	}
 	for _, state := range filter.WaitStates {
 		p.Statuses = append(p.Statuses, string(state))

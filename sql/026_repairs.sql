@@ -10,6 +10,11 @@ create table pgqueue.pause (
 comment on table pgqueue.pause is 'The task types and fairness keys whose tasks may not start. Write it with pause_tasks and resume_tasks.';
 comment on column pgqueue.pause.kind is 'type or fairness.';
 
+comment on column pgqueue.task_view.waits_for is
+'The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.';
+comment on column pgqueue.task_summary.waits_for is
+'The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.';
+
 alter type pgqueue._claimed add attribute paused boolean;
 comment on column pgqueue._claimed.paused is 'True if a pause may apply to one of the tasks.';
 

@@ -74,6 +74,7 @@ func (s site) fill(t testing.TB) {
 		select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]');
 		select pgqueue.set_retention('1 day');
 		select pgqueue.set_audit_retention('1 year');
+		select pgqueue.pause_tasks('held'), pgqueue.copy_task(r.task_id) from pgqueue.enqueue('held', queue => 'billing') r;
 		select pgqueue.prune_step();
 		insert into pgqueue.group_check (namespace, task_id, id, as_member) select namespace, id, id, false from pgqueue.task where name = 'second';
 		select pgqueue.discard((pgqueue.enqueue('archived')).task_id), pgqueue._archive_step('default', 'infinity', 100);

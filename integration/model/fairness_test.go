@@ -84,6 +84,9 @@ func (m *model) noteWaitingLanes() {
 		soFar, seen := sure[t.lane()]
 		sure[t.lane()] = (soFar || !seen) && len(t.resources) == 0 && !t.suspect
 	}
+	for _, t := range m.dueButHeld() {
+		delete(sure, t.lane())
+	}
 	for l := range sure {
 		if m.turns.passed[l] == nil {
 			m.turns.passed[l] = map[string]int{}

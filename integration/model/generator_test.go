@@ -14,6 +14,7 @@ var features = []string{
 	"failure tasks", "batch handlers",
 	"sequences",
 	"expiry",
+	"repairs",
 }
 
 // The task types: one undeclared, one declared with LATEST and a resource key, and one that gets its key mid-history.

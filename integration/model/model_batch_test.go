@@ -37,7 +37,7 @@ func (m *model) checkBatch(a args, wanted []*task, claimed []row) (maySkip bool)
 				return m.now.Sub(t.due) >= arg[time.Duration](a, "batch_wait") || t.expiredBy(m.now.Add(time.Second))
 			})
 	}
-	if len(claimed) > 0 && !due(wanted) {
+	if len(claimed) > 0 && !due(slices.Concat(wanted, m.dueButHeld())) { // held tasks count until they have their reason
 		differ("Y2 a partial batch did not wait", "%s", claimed[0].ID)
 	}
 	m.reached.when(len(claimed) > 1, "batch of several tasks")

@@ -75,7 +75,7 @@ func (m *model) room(t *task) (may, must bool) {
 }
 
 // runnable reports whether nothing but resource keys can keep the task from starting.
-func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] }
+func (m *model) runnable(t *task) bool { return m.isDue(t) && !m.paused[t.queue] && !m.held(t) }
 
 func (m *model) isDue(t *task) bool {
 	return t.is(ready) && !t.blocked() && !t.due.After(m.now) && !t.expiredBy(m.now)
@@ -91,7 +91,8 @@ func (m *model) claim(a args, claimed []row) {
 	wanted := func(t *task) bool {
 		return m.runnable(t) && m.claims(a, t) && (from[0] == "*" || slices.Contains(from, t.queue))
 	}
-	maySkip := m.checkBatch(a, m.where(wanted), claimed)
+	maySkip := m.checkBatch(a, m.where(wanted), claimed) || len(m.dueButHeld()) >= 10 // a claim passes held tasks in ten rounds
+	m.reached.when(len(claimed) > 0 && len(m.dueButHeld()) > 0, "start beside a pause")
 	m.noteWaitingLanes()
 	for _, r := range claimed {
 		t := m.byID[r.ID]

@@ -60,6 +60,7 @@ type model struct {
 	windows   map[scoped]window
 	leases    map[string]*lease
 	paused    map[string]bool
+	pauses    map[string]bool // of types and fairness keys, see pauseOf
 	retention map[scoped]args // by task name and queue
 	limits    limits
 	turns     turns
@@ -91,7 +92,7 @@ func newModel(reached counts, askHolder func(scoped) string) *model {
 	return &model{
 		byID: map[string]*task{}, holders: map[scoped]*task{}, windows: map[scoped]window{}, leases: map[string]*lease{},
 		paused: map[string]bool{}, retention: map[scoped]args{}, limits: newLimits(), reached: reached, askHolder: askHolder,
-		unannounced: map[*task]bool{}, turns: newTurns(),
+		unannounced: map[*task]bool{}, turns: newTurns(), pauses: map[string]bool{},
 		onFailure: map[string]args{}, sequences: sequences{gaps: map[string]int{}},
 	}
 }
@@ -132,6 +133,8 @@ func (m *model) rejections(c *call) []string {
 		valid = valid && (c.function != "retry" || !t.heldByFailureTask(arg[bool](c.args, "ignore_failure_task")))
 	case "save_step", "save_step_error", "delete_step_errors", "sleep", "await_signal", "await_any_signal", "spawn_children", "await_children":
 		return m.stepRejections(c)
+	case "delete_signal", "replace_signal", "delete_step":
+		return m.repairRejections(c)
 	case "seal_group":
 		valid = m.byID[arg[string](c.args, "group_id")].joinable()
 	case "claim":
@@ -183,6 +186,8 @@ func (m *model) perform(c *call, a answer) {
 		m.maintained = c.args.has("max_steps")
 	case "pause_queue", "resume_queue":
 		m.paused[arg[string](c.args, "queue")] = c.function == "pause_queue"
+	case "pause_tasks", "resume_tasks", "change_tasks", "time_out_signals", "delete_signal", "replace_signal", "delete_step":
+		m.repair(c, a)
 	case "forget_window":
 		delete(m.windows, scoped{arg[string](c.args, "task_name"), arg[string](c.args, "window_key")})
 	case "declare_task":
@@ -237,6 +242,7 @@ func (m *model) compare() {
 		t.finished, t.suspended = r.FinishedAt, t.suspended && t.status == ready
 		m.compareWaits(t, r)
 		m.compareExpiry(t, r)
+		m.comparePause(t, r)
 	}
 }
 

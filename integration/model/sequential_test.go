@@ -49,6 +49,9 @@ func (s *sequential) step() {
 	if s.with("failure tasks", 5) && *schemaFile == "" {
 		s.useFailureTasks(level)
 	}
+	if s.with("repairs", 15) && *schemaFile == "" {
+		s.useRepairs(level)
+	}
 	if audit {
 		s.audit()
 	}
@@ -121,6 +124,7 @@ func (s *sequential) audit() {
 
 func (s *sequential) finish() {
 	s.audit()
+	s.resumeAll()
 	s.drain(s)
 	for _, t := range s.model.where(func(t *task) bool { return t.pending() && !t.blocked() }) {
 		differ("a task that may run never ran", "%s", t.id)

@@ -105,6 +105,8 @@ begin
 	perform pgqueue.declare_task('refund', 'refunds', namespace => ns), pgqueue.declare_task('order', on_failure => 'refund', namespace => ns);
 	compensated := scenario.start(ns, healthy, '{"task_name": "order", "max_attempts": 1}');
 	perform pgqueue.fail(compensated, 1, 'boom', namespace => ns);
+	-- A paused type, with one task that has its reason and one that a claim will meet.
+	perform scenario.add(ns, '{"task_name": "held"}'), pgqueue.pause_tasks('held', namespace => ns), scenario.add(ns, '{"task_name": "held"}');
 	if tuned then
 		perform scenario.tune(ns);
 	end if;

@@ -117,6 +117,20 @@ var arguments = map[string][]string{
 	"resume_schedule":   {`'due'`},
 	"run_schedule_now":  {`'due'`},
 
+	"change_tasks":     {`array['{ready}', '{failed}', '{running}']::uuid[], 'fair'`},
+	"copy_task":        {`'{ready}', '1'`, `'{failed}', '1', discard_original => true`},
+	"list_copies":      {`'{ready}'`},
+	"export_tasks":     {`array['{ready}', '{failed}']::uuid[]`},
+	"pause_tasks":      {`fairness_key => 'b'`},
+	"resume_tasks":     {`'held'`},
+	"list_pauses":      {``},
+	"scope_warning":    {`'unknown'`},
+	"time_out_signals": {`array['{asleep}', '{running}']::uuid[]`},
+	"explain_signal":   {`'{asleep}', 'go'`},
+	"replace_signal":   {`'{asleep}', 'go'`},
+	"delete_signal":    {`'{asleep}', 'go'`},
+	"delete_step":      {`'{asleep}', 'go'`},
+
 	"set_audit_context":   {`'ada', 'incident'`},
 	"set_audit_retention": {`'1 day'`},
 	"get_audit_retention": {``},
@@ -132,6 +146,7 @@ var arguments = map[string][]string{
 	"renew_grants":   {``},
 	"distribute":     {``},
 
+<<<<<<< HEAD
 	"get_task":         {`'{running}'`},
 	"get_result":       {`'{failed}'`},
 	"explain_task":     {`'{parent}'`},
@@ -146,6 +161,21 @@ var arguments = map[string][]string{
 	"find_tasks":       {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`},
 	"group_graph":      {`'{parent}'`},
 	"group_results":    {`'{parent}'`},
+=======
+	"get_task":      {`'{running}'`},
+	"get_result":    {`'{failed}'`},
+	"explain_task":  {`'{parent}'`},
+	"get_expiry":    {`'{ready}'`},
+	"count_expired": {``},
+	"expand_id":     {`right('{ready}', 12)`},
+	"list_attempts": {`'{failed}'`},
+	"list_steps":    {`'{asleep}'`},
+	"list_tasks":    {`array['{running}', '{failed}']::uuid[]`},
+	"list_settled":  {`array['{running}', '{failed}']::uuid[]`},
+	"find_tasks":    {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`},
+	"group_graph":   {`'{parent}'`},
+	"group_results": {`'{parent}'`},
+>>>>>>> 23887fd (Test and document the repairs)
 
 	"get_failure":        {`'{failure_task}'`},
 	"list_failure_links": {`array['{failure_task}', '{compensated}']::uuid[]`},

@@ -52,6 +52,7 @@ begin
 	select ns, gen_random_uuid(), 'past', '1 minute', pgqueue._now(), pgqueue._now(), pgqueue._now() from generate_series(1, n);
 	insert into pgqueue.queue (namespace, name) select ns, 'bulk' || i from generate_series(1, n) i;
 	insert into pgqueue.fairness_weight (namespace, key, weight) select 'other', 'bulk' || i, 2 from generate_series(1, n) i;
+	insert into pgqueue.task_copy select ns, id, '', gen_random_uuid(), pgqueue._now() from unnest(ids) id;
 	insert into pgqueue.task_type
 	select c.*
 	from pgqueue.task_type t, generate_series(1, n) i, jsonb_populate_record(t, jsonb_build_object('name', 'bulk' || i)) c

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+const (
+	movedPerCall = 2000
+	notPaused    = "no pause"
+)
+
+// W29: a backlog moves to another queue while workers run it, and a worker drains a queue beside a paused backlog.
+func workload29() workload {
+	return workload{"W29", "repairs", func(e *env) []group {
+		return []group{
+			{Name: fmt.Sprintf("moving %d tasks beside workers", e.pending), rounds: 1, Variants: []variant{{Name: mine, run: e.moveBacklog}}},
+			{Name: fmt.Sprintf("W5 beside %d paused tasks", e.pending), rounds: 1, Variants: []variant{
+				e.drainBesidePause(notPaused, 0), e.drainBesidePause(mine, e.pending),
+			}},
+		}
+	}}
+}
+
+// moveBacklog measures the rate of the move. Workers serve both queues until all tasks have run, which each must do once.
+func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
+	i, err := e.instance(ctx, pgqueueSystem(), "")
+	if err != nil {
+		return s, err
+	}
+	if err := errors.Join(i.empty(ctx), loadKeys(ctx, i, e.pending, "", 0, "{}"), i.vacuum(ctx), e.checkpoint(ctx)); err != nil {
+		return s, err
+	}
+	pool, _, err := i.connect(ctx, workerConnections)
+	if err != nil {
+		return s, err
+	}
+	defer pool.Close()
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
+	if err != nil {
+		return s, err
+	}
+	start, err := e.read(ctx)
+	if err != nil {
+		return s, err
+	}
+	var ran sync.Map
+	var distinct, repeated atomic.Int64
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	var workers sync.WaitGroup
+	errs := make([]error, 2)
+	for n, queue := range []string{"default", "moved"} {
+		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Queues: []string{queue}})
+		pgqueue.Handle(w, liveTask, func(_ context.Context, task *pgqueue.Task[struct{ Sent time.Time }]) error {
+			if _, again := ran.LoadOrStore(task.ID, true); again {
+				repeated.Add(1)
+			} else if distinct.Add(1) == int64(e.pending) {
+				stop()
+			}
+			return nil
+		})
+		workers.Go(func() {
+			defer stop()
+			errs[n] = w.Run(working)
+		})
+	}
+	moved, err := moveAll(ctx, client)
+	elapsed := time.Since(start.at)
+	if err == nil {
+		s, err = e.since(ctx, start, moved, elapsed)
+	}
+	for seen := int64(-1); err == nil && working.Err() == nil && seen < distinct.Load(); { // a lost task ends the progress
+		seen = distinct.Load()
+		select {
+		case <-working.Done():
+		case <-time.After(30 * time.Second):
+		}
+	}
+	stop()
+	workers.Wait()
+	s.Extra = map[string]float64{
+		"moved": float64(moved), "lost": float64(int64(e.pending) - distinct.Load()), "repeated": float64(repeated.Load()),
+	}
+	return s, errors.Join(append(errs, err, i.empty(ctx))...)
+}
+
+// moveAll moves the READY tasks of the default queue, as one audited action, and returns how many it has changed.
+func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error) {
+	ctx = pgqueue.WithBulkAction(ctx, "W29")
+	filter := pgqueue.TaskFilter{Queue: "default", Statuses: []pgqueue.TaskStatus{pgqueue.Ready}}
+	var page pgqueue.TaskPage
+	for more := true; more; more = page.NextID != nil {
+		if page, err = client.FindTasks(ctx, filter, movedPerCall, page.NextID); err != nil {
+			return moved, err
+		}
+		results, err := client.ChangeTasks(ctx, page.TaskIDs, pgqueue.TaskChange{Queue: "moved"})
+		if err != nil {
+			return moved, err
+		}
+		for _, r := range results {
+			if r.Outcome == pgqueue.RepairChanged {
+				moved++
+			}
+		}
+	}
+	return moved, nil
+}
+
+// drainBesidePause measures a worker on the tasks of 100 tenants, behind the older tasks of one more that is paused.
+func (e *env) drainBesidePause(name string, paused int) variant {
+	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
+	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
+		i, err := e.instance(ctx, cell.system, cell.label)
+		if err != nil {
+			return sample{}, err
+		}
+		err = errors.Join(i.empty(ctx), loadKeys(ctx, i, paused, "flood:", 1, "{}"), loadKeys(ctx, i, cell.backlog, "tenant:", 100, "{}"))
+		if err == nil && paused > 0 {
+			err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+				_, err := conn.Exec(ctx, "select pgqueue.pause_tasks(fairness_key => 'flood:0')")
+				for next := time.Duration(0); err == nil && next == 0; {
+					err = conn.QueryRow(ctx, "select pgqueue.wake_step(max_steps => 1)").Scan(&next)
+				}
+				return err
+			})
+		}
+		if err = errors.Join(err, i.vacuum(ctx), e.checkpoint(ctx)); err != nil {
+			return sample{}, err
+		}
+		return e.work(ctx, cell)
+	}}
+}
+
+func repairBars(g group, t *targets) {
+	if len(g.Variants) > 1 {
+		t.rateAtLeast(0.9, notPaused)
+		return
+	}
+	t.atMost(0, "tasks that never ran", median(pick(g.samples(mine), extra("lost"))))
+	t.atMost(0, "tasks that ran again", median(pick(g.samples(mine), extra("repeated"))))
+}

@@ -1,0 +1,9 @@
+select pgqueue.enqueue('order', '{"order_id": 42}');
+select pgqueue.open_lease('worker 1') as lease \gset
+select id, lease_number from pgqueue.claim(:'lease') \gset
+select * from pgqueue.save_step(:'id', :lease_number, 'charge', '"ch_1"');
+select * from pgqueue.await_signal(:'id', :lease_number, 'paid', timeout => '1 hour');
+select pgqueue.snooze(:'id', :lease_number, '1 hour');
+select pgqueue.send_signal('paid', '"yes"', :'id');
+-- example
+select pgqueue.delete_signal(:'id', 'paid');

@@ -1,0 +1,1 @@
+select pgqueue.pause_tasks(fairness_key => 'tenant:13');

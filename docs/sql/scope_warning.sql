@@ -1,0 +1,3 @@
+select pgqueue.enqueue('report', fairness_key => 'tenant:13');
+-- example
+select pgqueue.scope_warning('tenant:13');

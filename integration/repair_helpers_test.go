@@ -1,0 +1,191 @@
+package integration_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// repairing is a namespace with a stopped clock, and a client for it.
+type repairing struct {
+	expiring
+
+	c *pgqueue.Client
+}
+
+// repairCases runs each case in its own namespace of one database, and then checks its invariants.
+func repairCases(t *testing.T, cases map[string]func(*testing.T, repairing)) {
+	t.Helper()
+	wrapped := map[string]func(*testing.T, expiring){}
+	for name, run := range cases {
+		wrapped[name] = func(t *testing.T, q expiring) { run(t, repairing{q, q.client(t)}) }
+	}
+	expiryCases(t, wrapped)
+}
+
+// run executes a statement in which $1 is the namespace.
+func (q repairing) run(t *testing.T, db gen.DB, statement string, args ...any) {
+	t.Helper()
+	exec(t, db, statement, append([]any{q.ns}, args...)...)
+}
+
+// open returns a session with an open transaction.
+func (q repairing) open(t *testing.T) gen.DB {
+	t.Helper()
+	conn := q.session(t, readCommitted)
+	exec(t, conn, "begin")
+	return conn
+}
+
+// wantResults compares the outcome of each task, or its reason if it was skipped.
+func wantResults(t *testing.T, got []pgqueue.RepairResult, ids []uuid.UUID, want string) {
+	t.Helper()
+	results := map[uuid.UUID]string{}
+	for _, r := range got {
+		if (r.Outcome == pgqueue.RepairSkipped) != (r.Reason != "") {
+			t.Errorf("the result is %s", show(r))
+		}
+		results[r.TaskID] = cmp.Or(string(r.Reason), string(r.Outcome))
+	}
+	var list []string
+	for _, id := range ids {
+		list = append(list, results[id])
+	}
+	if strings.Join(list, ", ") != want || len(got) != len(results) {
+		t.Fatalf("the results are %s, want %s", show(got), want)
+	}
+}
+
+func (q repairing) wantChange(t *testing.T, change pgqueue.TaskChange, want string, ids ...uuid.UUID) {
+	t.Helper()
+	got, err := q.c.ChangeTasks(t.Context(), ids, change)
+	noError(t, err)
+	wantResults(t, got, ids, want)
+}
+
+func (q repairing) wantTimeOut(t *testing.T, name, want string, ids ...uuid.UUID) {
+	t.Helper()
+	got, err := q.c.TimeOutSignals(t.Context(), ids, name)
+	noError(t, err)
+	wantResults(t, got, ids, want)
+}
+
+// wantAnswer returns a check for the results of a repair that says whether it changed anything.
+func wantAnswer(t *testing.T, want bool) func(bool, error) {
+	t.Helper()
+	return func(got bool, err error) {
+		t.Helper()
+		if err != nil || got != want {
+			t.Fatalf("the repair returned %t, %v; want %t", got, err, want)
+		}
+	}
+}
+
+func (q repairing) pause(t *testing.T, target pgqueue.PauseTarget) {
+	t.Helper()
+	wantAnswer(t, true)(q.c.PauseTasks(t.Context(), target))
+}
+
+func (q repairing) resume(t *testing.T, target pgqueue.PauseTarget) {
+	t.Helper()
+	wantAnswer(t, true)(q.c.ResumeTasks(t.Context(), target))
+}
+
+// held counts the tasks that have a pause as their reason to wait.
+func (q repairing) held(t *testing.T) int {
+	t.Helper()
+	return value[int](t, q.pool, "select count(*) from pgqueue.task_view where namespace = $1::text and waits_for like 'pause %'", q.ns)
+}
+
+// replace runs a patched copy instead of a task, and returns the copy.
+func (q repairing) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
+	t.Helper()
+	receipt, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: json.RawMessage(patch), DiscardOriginal: true})
+	if err != nil || !receipt.Created() {
+		t.Fatalf("the copy is %s, %v", show(receipt), err)
+	}
+	return receipt.TaskID
+}
+
+// awaiting returns a task that has saved the step charge and is suspended for an hour, or until the signal arrives.
+func (q repairing) awaiting(t *testing.T, signal string) uuid.UUID {
+	t.Helper()
+	task := q.wantDue(t, q.one(t, `"max_attempts": 1`))[0]
+	q.call(t, "save_step", task, `'charge', '"ch_1"'`)
+	q.wantWait(t, task, signal, "WAITING")
+	q.call(t, "snooze", task, "'1 hour'")
+	return task.ID
+}
+
+// wantWait calls await_signal, and compares the state and value.
+func (q repairing) wantWait(t *testing.T, task gen.ClaimedTask, signal, want string) {
+	t.Helper()
+	got := value[string](t, q.pool,
+		"select concat_ws(' ', state, value) from pgqueue.await_signal($1::uuid, $2::integer, $3::text, '1 hour', $4::text)",
+		task.ID, task.LeaseNumber, signal, q.ns)
+	if got != want {
+		t.Fatalf("the wait for %s is %s, want %s", signal, got, want)
+	}
+}
+
+func (q repairing) wantSteps(t *testing.T, id uuid.UUID, want string) {
+	t.Helper()
+	const list = "select coalesce(string_agg(concat_ws(' ', name, state, result), ', '), '') from pgqueue.list_steps($1::uuid, $2::text)"
+	if got := value[string](t, q.pool, list, id, q.ns); got != want {
+		t.Fatalf("the steps are %s, want %s", got, want)
+	}
+}
+
+func (q repairing) signal(t *testing.T, id uuid.UUID, name string, v any, want pgqueue.SignalDisposition) {
+	t.Helper()
+	if got, err := q.c.Signal(t.Context(), pgqueue.Signal{TaskID: id, Name: name, Value: v}); err != nil || got.Disposition != want {
+		t.Fatalf("the signal is %s, %v; want %s", show(got), err, want)
+	}
+}
+
+func (q repairing) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uuid.UUID) {
+	t.Helper()
+	page, err := q.c.FindTasks(t.Context(), filter, 100, nil)
+	noError(t, err)
+	missing := map[uuid.UUID]bool{}
+	for _, id := range want {
+		missing[id] = true
+	}
+	for _, id := range page.TaskIDs {
+		delete(missing, id)
+	}
+	if len(missing) > 0 || len(page.TaskIDs) != len(want) {
+		t.Fatalf("found %v, want %v", page.TaskIDs, want)
+	}
+}
+
+// wantAudit compares the actions and counts of the audit log, sorted by action.
+func (q repairing) wantAudit(t *testing.T, want ...string) {
+	t.Helper()
+	got := value[string](t, q.pool, `select coalesce(string_agg(action || ' ' || count, ', ' order by action, count), '')
+		from pgqueue.list_audit(namespace => $1::text)`, q.ns)
+	if got != strings.Join(want, ", ") {
+		t.Errorf("the audit log has %s, want %s", got, want)
+	}
+}
+
+// concurrently runs the functions at the same time, and fails on their errors.
+func concurrently(t *testing.T, functions ...func() error) {
+	t.Helper()
+	var all sync.WaitGroup
+	for _, f := range functions {
+		all.Go(func() {
+			if err := f(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+}

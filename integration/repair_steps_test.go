@@ -1,0 +1,139 @@
+package integration_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+func TestO12_O13_SignalsAndSteps(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	repairCases(t, map[string]func(*testing.T, repairing){
+		"a forced timeout": func(t *testing.T, q repairing) {
+			paid, packed := q.awaiting(t, "paid"), q.awaiting(t, "packed")
+			sleeping := q.wantDue(t, q.one(t, `"payload": 1`))[0]
+			q.call(t, "sleep", sleeping, "'paid', '1 hour'")
+			q.wantTimeOut(t, "", "running", sleeping.ID)
+			q.call(t, "snooze", sleeping, "'1 hour'")
+			q.wantTimeOut(t, "paid", "CHANGED, not waiting, not waiting, unknown", paid, packed, sleeping.ID, uuid.New())
+			q.wantTimeOut(t, "", "UNCHANGED, CHANGED, not waiting", paid, packed, sleeping.ID)
+			q.signal(t, paid, "paid", true, pgqueue.SignalTooLate)
+			q.wantWait(t, q.wantDue(t, paid, packed)[0], "paid", "TIMED_OUT")
+			q.wantAudit(t, "time_out_signals 1", "time_out_signals 1")
+		},
+		"filters": func(t *testing.T, q repairing) {
+			paid, packed := q.awaiting(t, "paid"), q.awaiting(t, "packed")
+			either := q.wantDue(t, q.one(t, `"sequence_key": "customer:1"`))[0]
+			q.call(t, "await_any_signal", either, "'round', '{cancelled,paid}', '1 day'")
+			q.call(t, "snooze", either, "'1 day'")
+			other := q.one(t, `"sequence_key": "customer:2"`)
+			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "paid"}, paid, either.ID)
+			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "*"}, paid, packed, either.ID)
+			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "round"})
+			q.wantFound(t, pgqueue.TaskFilter{SequenceKey: "customer:2"}, other)
+			q.wantFound(t, pgqueue.TaskFilter{SequenceKey: "customer:*"}, either.ID, other)
+			q.signal(t, either.ID, "cancelled", nil, pgqueue.SignalSent)
+			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "paid"}, paid)
+			q.clock.forward(t, time.Hour)
+			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "*"})
+		},
+		"a wrong value is replaced without repeating a step": func(t *testing.T, q repairing) {
+			id := q.awaiting(t, "paid")
+			q.signal(t, id, "paid", "yes", pgqueue.SignalSent)
+			task := q.wantDue(t, id)[0]
+			q.wantWait(t, task, "paid", `DONE "yes"`)
+			q.fail(t, q.pool, task, gen.TaskStatusFailed)
+			q.archiveAll(t)
+			wantAnswer(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
+			wantAnswer(t, false)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
+			q.checkScope(t)
+			q.retry(t, q.pool, id)
+			q.wantWait(t, q.wantDue(t, id)[0], "paid", "DONE true")
+			q.wantSteps(t, id, `charge DONE "ch_1", paid DONE true`)
+			q.wantAudit(t, "replace_signal 1", "retry 1")
+		},
+		"a replacement wakes the task": func(t *testing.T, q repairing) {
+			id := q.awaiting(t, "paid")
+			wantAnswer(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", 1))
+			q.wantWait(t, q.wantDue(t, id)[0], "paid", "DONE 1")
+		},
+		"a deleted signal or timeout can be sent again": func(t *testing.T, q repairing) {
+			id := q.awaiting(t, "paid")
+			q.signal(t, id, "paid", 1, pgqueue.SignalSent)
+			wantAnswer(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			wantAnswer(t, false)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			q.clock.forward(t, time.Hour)
+			task := q.wantDue(t, id)[0]
+			q.wantWait(t, task, "paid", "TIMED_OUT") // the wait kept its deadline
+			q.fail(t, q.pool, task, gen.TaskStatusFailed)
+			wantAnswer(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			q.retry(t, q.pool, id)
+			q.wantWait(t, q.wantDue(t, id)[0], "paid", "WAITING")
+			q.signal(t, id, "paid", 2, pgqueue.SignalSent)
+		},
+		"steps": func(t *testing.T, q repairing) {
+			id := q.awaiting(t, "paid")
+			q.signal(t, id, "payed", 1, pgqueue.SignalSent)
+			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "payed"))
+			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
+			wantAnswer(t, false)(q.c.DeleteStep(t.Context(), id, "charge"))
+			q.wantSteps(t, id, "paid WAITING")
+			q.wantDue(t)
+			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "paid"))
+			task := q.wantDue(t, id)[0] // no signal could wake it now
+			q.call(t, "spawn_children", task, `'fan', '[{"task_name": "child"}]'`)
+			if _, err := q.c.DeleteStep(t.Context(), id, "charge"); !errors.Is(err, pgqueue.ErrInvalidState) {
+				t.Errorf("of a running task: %v", err)
+			}
+			q.call(t, "snooze", task, "'1 hour'")
+			if _, err := q.c.DeleteStep(t.Context(), id, "fan"); !errors.Is(err, pgqueue.ErrInvalidState) {
+				t.Errorf("with children: %v", err)
+			}
+			if _, err := q.c.DeleteStep(t.Context(), uuid.New(), "fan"); !errors.Is(err, pgqueue.ErrUnknownTask) {
+				t.Errorf("of an unknown task: %v", err)
+			}
+		},
+		"a sender learns why its signal had no effect": func(t *testing.T, q repairing) {
+			id := q.awaiting(t, "paid")
+			var notices []string
+			config := q.pool.Config().ConnConfig
+			config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices = append(notices, n.Message) }
+			sender, err := pgx.ConnectConfig(t.Context(), config)
+			noError(t, err)
+			defer func() { noError(t, sender.Close(t.Context())) }()
+			for _, send := range []struct {
+				name    string
+				value   int
+				notice  string
+				differs bool
+				awaited []string
+			}{
+				{"payed", 1, `still waits for ["paid"]`, false, []string{"paid"}},
+				{"paid", 1, "", false, nil},
+				{"paid", 1, "", false, nil},
+				{"paid", 2, "with another value, which stays", true, nil},
+			} {
+				notices = nil
+				q.run(t, sender, "select pgqueue.send_signal($2::text, to_jsonb($3::integer), $4::uuid, namespace => $1::text)", send.name, send.value, id)
+				if got := strings.Join(notices, "\n"); !strings.HasSuffix(got, send.notice) || (got == "") != (send.notice == "") {
+					t.Errorf("%+v has the notices %q", send, notices)
+				}
+				got, err := q.c.ExplainSignal(t.Context(), id, send.name, send.value)
+				if err != nil || got.Differs != send.differs || !slices.Equal(got.Awaited, send.awaited) {
+					t.Errorf("%+v is explained as %+v, %v", send, got, err)
+				}
+			}
+		},
+	})
+}
