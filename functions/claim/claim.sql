@@ -144,7 +144,8 @@ begin
 					end if;
 				end if;
 				if v_found.limited then
-					select a.tasks, a.woken into v_tasks, v_woken from pgqueue._admit(v_namespace, v_tasks, v_now) a;
+					select a.tasks, coalesce(a.woken, case when v_found.paused then v_woken end) into v_tasks, v_woken
+					from pgqueue._admit(v_namespace, v_tasks, v_now) a;
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 			end if;

@@ -90,4 +90,4 @@ comment on function pgqueue.copy_task is
 The copy is a new task. It has no steps or signals, so it repeats the work that the original has done, and it is not a member of the original''s groups.
 payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
 discard_original: if true, first discard the original if discard accepts it, which frees its active key. The copy then takes its place in their sequence. Default false. namespace: default ''default''.
-Errors: those of enqueue with wait false, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key.';
+Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key.';

@@ -38,5 +38,5 @@ begin
 end
 $$;
 comment on function pgqueue.scope_warning is
-'Returns a warning if no pending task has a resource key, so that declare_scope and close_scope hold none back, or null otherwise. It says so if the name is a fairness key or task type instead; see pause_tasks. It can read all pending tasks of the namespace.
+'Returns a warning if no pending task has a resource key, so that declare_scope and close_scope hold none back, or null when one has. It says so if the name is a fairness key or task type instead; see pause_tasks. It can read all pending tasks of the namespace.
 key: a resource key or a class such as tenant:*. namespace: default ''default''. Errors: 22023 bad key.';

@@ -439,4 +439,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, auditLog)...)
+}, slices.Concat(steps, combined, fairness, failureTasks, batchHandlers, auditLog, repairs)...)

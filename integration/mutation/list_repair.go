@@ -1,0 +1,35 @@
+package mutation
+
+// repairs are the faults in operators' repairs and pauses.
+var repairs = []Mutation{
+	{
+		Name:  "moved task hidden from claim positions",
+		Edits: []Edit{{"change_tasks", "requeued_at = v_now", "requeued_at = t.requeued_at"}},
+		Tests: "TestO7_O8_",
+	},
+	{
+		Name:  "moved outcome counted in the new queue",
+		Edits: []Edit{{"change_tasks", "(o.status = 'READY' or o.counted)", "true"}, {"change_tasks", "where v_due is null);", "where false);"}},
+		Tests: "TestO7_O8_",
+	},
+	{
+		Name:  "copy at the end of its sequence",
+		Edits: []Edit{{"_replace_original", "v_entry.key = pgqueue._sequence_id(v_sequence_key)", "false"}},
+		Tests: "TestO9_",
+	},
+	{
+		Name:  "claims ignore pauses",
+		Edits: []Edit{{"claim", "if v_found.paused then\n", "if false then\n"}},
+		Tests: "TestO10_",
+	},
+	{
+		Name:  "task left waiting for an ended pause",
+		Edits: []Edit{{"_sweep_pauses", "if p_searching and not unfinished then", "if false then"}},
+		Tests: "TestO_Repairs",
+	},
+	{
+		Name:  "deleted signal keeps its wait decided",
+		Edits: []Edit{{"_delete_signal", "and s.kind = 'SIGNAL'", "and false"}},
+		Tests: "TestO12_",
+	},
+}
