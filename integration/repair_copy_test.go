@@ -131,6 +131,7 @@ func TestO9_CopyTask(t *testing.T) {
 			kept, discarded := q.one(t, `"payload": {}`), q.one(t, `"payload": {}`)
 			got, err := q.c.CopyTask(t.Context(), kept, pgqueue.CopyOptions{Payload: fixed})
 			noError(t, err)
+			q.wantNoCopy(t, kept, pgqueue.CopyOptions{Payload: fixed, DiscardOriginal: true}, pgqueue.ErrInvalidState)
 			for _, task := range q.wantDue(t, kept, got.TaskID, q.replace(t, discarded, string(fixed))) {
 				q.complete(t, q.pool, task)
 			}

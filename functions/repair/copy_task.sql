@@ -28,6 +28,7 @@ declare
 	end;
 	v_hash bytea := pgqueue._sha256(jsonb_build_array(copy_task.payload is null, copy_task.payload, copy_task.patch, copy_task.options));
 	v_request pgqueue._request;
+	v_status pgqueue.task_status;
 	v_waits text[];
 	v_receipt pgqueue.receipt;
 	v_replaced record;
@@ -47,13 +48,17 @@ begin
 		where o.namespace = v_namespace and o.id = c.copy_id limit 1
 	) t on true
 	where c.namespace = v_namespace and c.original_id = copy_task.task_id and c.request_hash = v_hash;
-	if found then
-		return v_receipt;
-	end if;
-	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
+	select t.status, pgqueue._waits(t.waits_for, t.also_waits_for) into v_status, v_waits
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = copy_task.task_id;
-	if coalesce(pgqueue._find_wait(v_waits, 'group'), pgqueue._find_wait(v_waits, 'member')) is not null then
+	if v_receipt.task_id is not null and copy_task.discard_original and v_status in ('READY', 'FAILED', 'LOST') then
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot replace task %s by a copy, task %s is that copy already', copy_task.task_id,
+				v_receipt.task_id),
+			detail = jsonb_build_object('task_id', copy_task.task_id, 'copy_id', v_receipt.task_id)::text, hint = 'Discard the original.';
+	elsif v_receipt.task_id is not null then
+		return v_receipt;
+	elsif coalesce(pgqueue._find_wait(v_waits, 'group'), pgqueue._find_wait(v_waits, 'member')) is not null then
 		raise exception using errcode = 'PQ009',
 			message = format('invalid state: cannot copy task %s, the copy would not wait for the members of its group', copy_task.task_id),
 			detail = jsonb_build_object('task_id', copy_task.task_id)::text;
@@ -81,7 +86,11 @@ begin
 	end if;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',
-		jsonb_build_object('copy_id', v_copy_id, 'discard_original', copy_task.discard_original), array[copy_task.task_id]);
+		jsonb_build_object('copy_id', v_copy_id, 'discard_original', copy_task.discard_original,
+			'edit', case when copy_task.payload is not null then 'payload' when copy_task.patch is not null then 'patch' end,
+			'options', (select jsonb_agg(k order by k) from jsonb_object_keys(copy_task.options) k)),
+		case when v_receipt.disposition = 'REPLACED' and v_copy_id <> copy_task.task_id then array[copy_task.task_id, v_copy_id]
+			else array[copy_task.task_id] end);
 	return v_receipt;
 end
 $$;
@@ -90,4 +99,4 @@ comment on function pgqueue.copy_task is
 The copy is a new task. It has no steps or signals, so it repeats the work that the original has done, and it is not a member of the original''s groups.
 payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same payload. options: members of an enqueue_many item that override the original''s, such as {"queue": "mail"}; null removes one.
 discard_original: if true, first discard the original if discard accepts it, which frees its active key. The copy then takes its place in their sequence. Default false. namespace: default ''default''.
-Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key.';
+Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its group, the copy would have expired, or discard_original is true and another task has the copy''s key or the copy was made without it.';
