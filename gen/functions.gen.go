@@ -61,6 +61,19 @@ const (
 	DuplicateMatchBoth   DuplicateMatch = "BOTH"
 )
 
+// RepairOutcome is the enum pgqueue.repair_outcome.
+//
+// What a bulk repair did to a task. CHANGED: it was changed. UNCHANGED: it was as requested already. SKIPPED: the repair does
+// not apply to it now.
+type RepairOutcome string
+
+// Values of RepairOutcome.
+const (
+	RepairOutcomeChanged   RepairOutcome = "CHANGED"
+	RepairOutcomeUnchanged RepairOutcome = "UNCHANGED"
+	RepairOutcomeSkipped   RepairOutcome = "SKIPPED"
+)
+
 // RoleKind is the enum pgqueue.role_kind.
 //
 // A set of privileges. PRODUCER: enqueue tasks. WORKER: run tasks and maintenance. READER: inspect the queue. ADMIN: all of
@@ -263,6 +276,66 @@ func attemptTargets(r *Attempt) []any {
 	}
 }
 
+// AuditEntry is a row of pgqueue.audit_entry.
+//
+// An operator's action; see list_audit.
+type AuditEntry struct {
+	// The entry's ID.
+	ID uuid.UUID
+	// When its first call was made.
+	StartedAt time.Time
+	// When its latest call was made.
+	EndedAt time.Time
+	// The caller's database role: that of SET ROLE, or else the login role.
+	RoleName string
+	// The login role.
+	LoginName string
+	// The person or program, as the caller named it.
+	Actor *string
+	// The function that was called, such as cancel.
+	Action string
+	// The reason that the caller gave.
+	Reason *string
+	// How the tasks were selected, as the caller described it.
+	Selection *string
+	// The arguments of the first call, without task IDs, payloads and signal values.
+	Arguments json.RawMessage
+	// How many tasks it has changed or deleted so far. 0 if the action is not about tasks.
+	Count int64
+	// The first of these tasks, if the entry lists them; see list_audit_tasks.
+	TaskID *uuid.UUID
+}
+
+const auditEntryColumns = "r.id, r.started_at, r.ended_at, r.role_name, r.login_name, r.actor, r.action, r.reason, r.selection, r.arguments, " +
+	"r.count, r.task_id"
+
+func auditEntryTargets(r *AuditEntry) []any {
+	return []any{
+		(*[16]byte)(&r.ID), &r.StartedAt, &r.EndedAt, &r.RoleName, &r.LoginName, &r.Actor, &r.Action, &r.Reason,
+		&r.Selection, (*[]byte)(&r.Arguments), &r.Count, nullUUID{&r.TaskID},
+	}
+}
+
+// AuditedTask is a row of pgqueue.audited_task.
+//
+// A task of an audit entry; see list_audit_tasks.
+type AuditedTask struct {
+	// The task, which may have been deleted since.
+	TaskID uuid.UUID
+	// When it was changed.
+	ActedAt time.Time
+	// The arguments of the call that changed it.
+	Arguments json.RawMessage
+}
+
+const auditedTaskColumns = "r.task_id, r.acted_at, r.arguments"
+
+func auditedTaskTargets(r *AuditedTask) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.ActedAt, (*[]byte)(&r.Arguments),
+	}
+}
+
 // ChildTask is a row of pgqueue.child_task.
 //
 // A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
@@ -339,6 +412,26 @@ func claimedTaskTargets(r *ClaimedTask) []any {
 		(*[16]byte)(&r.ID), &r.Name, &r.Queue, (*[]byte)(&r.Payload), (*[]byte)(&r.Metadata), &r.ResourceKeys,
 		&r.Priority, &r.Attempt, &r.MaxAttempts, &r.LeaseNumber, &r.Timeout, &r.RunAfter, &r.ScheduledAt, &r.CreatedAt,
 		&r.ClaimedAt, &r.Fence,
+	}
+}
+
+// CopyLink is a row of pgqueue.copy_link.
+//
+// A task and a copy of it; see list_copies.
+type CopyLink struct {
+	// The task that was copied.
+	OriginalID uuid.UUID
+	// The copy, which may have been pruned.
+	CopyID uuid.UUID
+	// When the copy was made.
+	CopiedAt time.Time
+}
+
+const copyLinkColumns = "r.original_id, r.copy_id, r.copied_at"
+
+func copyLinkTargets(r *CopyLink) []any {
+	return []any{
+		(*[16]byte)(&r.OriginalID), (*[16]byte)(&r.CopyID), &r.CopiedAt,
 	}
 }
 
@@ -427,6 +520,24 @@ const expiredCountColumns = "r.queue, r.task_name, r.tasks"
 func expiredCountTargets(r *ExpiredCount) []any {
 	return []any{
 		&r.Queue, &r.TaskName, &r.Tasks,
+	}
+}
+
+// ExportedTask is a row of pgqueue.exported_task.
+//
+// A task as a request that can be enqueued again; see export_tasks.
+type ExportedTask struct {
+	// The task.
+	TaskID uuid.UUID
+	// Its payload and options, as an item of enqueue_many.
+	Request json.RawMessage
+}
+
+const exportedTaskColumns = "r.task_id, r.request"
+
+func exportedTaskTargets(r *ExportedTask) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), (*[]byte)(&r.Request),
 	}
 }
 
@@ -891,6 +1002,29 @@ func receiptTargets(r *Receipt) []any {
 	}
 }
 
+// RepairResult is a row of pgqueue.repair_result.
+//
+// The result of change_tasks or time_out_signals for one task.
+type RepairResult struct {
+	// The task.
+	TaskID uuid.UUID
+	// Whether it was changed.
+	Outcome RepairOutcome
+	// Why it was skipped: unknown, running, finished, locked (by another transaction; try again), suspended, expiry, attempts or
+	// not waiting.
+	Reason *string
+	// Its status, or null if it is unknown.
+	Status TaskStatus
+}
+
+const repairResultColumns = "r.task_id, r.outcome, r.reason, r.status"
+
+func repairResultTargets(r *RepairResult) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.Outcome, &r.Reason, (*label)(&r.Status),
+	}
+}
+
 // RetentionRule is a row of pgqueue.retention_rule.
 //
 // A retention setting; see list_retention. The first row has no task_name or queue, and holds the namespace's defaults.
@@ -1129,6 +1263,24 @@ func settledTaskTargets(r *SettledTask) []any {
 	}
 }
 
+// SignalExplanation is a row of pgqueue.signal_explanation.
+//
+// Why a signal may not have had the intended effect; see explain_signal.
+type SignalExplanation struct {
+	// Whether the task has a signal of this name with another value.
+	Differs bool
+	// The signals that the task is still suspended for.
+	Awaited []string
+}
+
+const signalExplanationColumns = "r.differs, r.awaited"
+
+func signalExplanationTargets(r *SignalExplanation) []any {
+	return []any{
+		&r.Differs, &r.Awaited,
+	}
+}
+
 // SignalReceipt is a row of pgqueue.signal_receipt.
 //
 // The result of send_signal, with the task and its status if it was found.
@@ -1192,6 +1344,39 @@ const stuckHandlerColumns = "r.namespace, r.task_id, r.task_name, r.queue, r.wor
 func stuckHandlerTargets(r *StuckHandler) []any {
 	return []any{
 		&r.Namespace, (*[16]byte)(&r.TaskID), &r.TaskName, &r.Queue, &r.Worker, &r.Cause, &r.Since,
+	}
+}
+
+// TaskAction is a row of pgqueue.task_action.
+//
+// An operator's action on one task; see list_task_actions.
+type TaskAction struct {
+	// The audit entry, which may cover more tasks.
+	EntryID uuid.UUID
+	// When this task was changed.
+	ActedAt time.Time
+	// The caller's database role: that of SET ROLE, or else the login role.
+	RoleName string
+	// The login role.
+	LoginName string
+	// The person or program, as the caller named it.
+	Actor *string
+	// The function that was called, such as cancel.
+	Action string
+	// The reason that the caller gave.
+	Reason *string
+	// How the tasks were selected, as the caller described it.
+	Selection *string
+	// The arguments of the call that changed this task.
+	Arguments json.RawMessage
+}
+
+const taskActionColumns = "r.entry_id, r.acted_at, r.role_name, r.login_name, r.actor, r.action, r.reason, r.selection, r.arguments"
+
+func taskActionTargets(r *TaskAction) []any {
+	return []any{
+		(*[16]byte)(&r.EntryID), &r.ActedAt, &r.RoleName, &r.LoginName, &r.Actor, &r.Action, &r.Reason, &r.Selection,
+		(*[]byte)(&r.Arguments),
 	}
 }
 
@@ -1315,6 +1500,30 @@ func taskPageTargets(r *TaskPage) []any {
 	}
 }
 
+// TaskPause is a row of pgqueue.task_pause.
+//
+// A paused queue, task type or fairness key; see list_pauses.
+type TaskPause struct {
+	// The paused queue, or null.
+	Queue *string
+	// The paused task type, or null.
+	TaskName *string
+	// The paused fairness key, or null.
+	FairnessKey *string
+	// When it was paused.
+	PausedAt time.Time
+	// How many tasks have this pause as their reason to wait, counted up to 10,000. 0 for a queue.
+	Waiting int64
+}
+
+const taskPauseColumns = "r.queue, r.task_name, r.fairness_key, r.paused_at, r.waiting"
+
+func taskPauseTargets(r *TaskPause) []any {
+	return []any{
+		&r.Queue, &r.TaskName, &r.FairnessKey, &r.PausedAt, &r.Waiting,
+	}
+}
+
 // TaskResult is a row of pgqueue.task_result.
 //
 // A task's status and result; see get_result.
@@ -1398,7 +1607,7 @@ type TaskSummary struct {
 	// The task's state.
 	Status TaskStatus
 	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
-	// end or key K. Null for none.
+	// end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
 	WaitsFor *string
 	// From -100 to 100; higher runs first.
 	Priority int
@@ -1452,7 +1661,7 @@ type TaskView struct {
 	// The task's state.
 	Status TaskStatus
 	// The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID
-	// end or key K. Null for none.
+	// end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
 	WaitsFor *string
 	// From -100 to 100; higher runs first.
 	Priority int
@@ -1813,6 +2022,45 @@ func Cancel(ctx context.Context, db DB, p CancelParams) (TaskStatus, error) {
 	return one(ctx, db, "r", "pgqueue.cancel", &a, value[TaskStatus])
 }
 
+// ChangeTasksParams are the arguments of pgqueue.change_tasks. What is nil is left out and takes the function's default.
+type ChangeTasksParams struct {
+	TaskIDs []uuid.UUID
+
+	Queue       *string
+	Priority    *int
+	RunAfter    *time.Time
+	Delay       *time.Duration
+	MaxAttempts *int
+	Namespace   *string
+}
+
+// ChangeTasks calls pgqueue.change_tasks.
+//
+// Changes the queue, priority, start time or attempt limit of tasks, and returns one row per task, oldest first. It changes
+// READY tasks and, unless a start time is given, unsuccessful ones for a later retry. It skips the others instead of failing,
+// and does not wait for locked ones.
+//
+// A task keeps its ID, keys, dependencies, place in its sequence and expiry. An active key that was derived from the old queue
+// stays as it is, and repeating the original request with its window key still returns the task.
+//
+// task_ids: up to 10000 IDs, for example a page of find_tasks. queue, priority: as in enqueue. run_after, delay: the new start,
+// as a time or from now. It skips tasks that would expire first, and those that sleep or wait for a signal or children, whose
+// deadline only reschedule moves. max_attempts: the new limit, which must exceed the attempts used. Null keeps a value.
+// namespace: default 'default'.
+//
+// Errors: 22023 bad argument, or nothing to change.
+func ChangeTasks(ctx context.Context, db DB, p ChangeTasksParams) ([]RepairResult, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "queue", "text", p.Queue)
+	optional(&a, "priority", "integer", p.Priority)
+	optional(&a, "run_after", "timestamptz", p.RunAfter)
+	optional(&a, "delay", "interval", p.Delay)
+	optional(&a, "max_attempts", "integer", p.MaxAttempts)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, repairResultColumns, "pgqueue.change_tasks", &a, repairResultTargets)
+}
+
 // CheckInvariantsParams are the arguments of pgqueue.check_invariants. What is nil is left out and takes the function's
 // default.
 type CheckInvariantsParams struct {
@@ -1849,7 +2097,7 @@ type ClaimParams struct {
 // Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then
 // by priority (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of
 // each key. Locked rows are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused
-// queues and task types that the lease does not list are skipped too.
+// queues, types and fairness keys, and task types that the lease does not list are skipped too.
 //
 // lease_id: from open_lease. queues: default the lease's queues, or {default}. * means all queues in rotation, after the named
 // ones. max_tasks: 1 to 10000, default 1. wait_for: for workers that LISTEN. If the claim finds nothing, enqueues to these
@@ -1999,6 +2247,46 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 
+// CopyTaskParams are the arguments of pgqueue.copy_task. What is nil is left out and takes the function's default.
+type CopyTaskParams struct {
+	TaskID uuid.UUID
+
+	Payload         json.RawMessage
+	Patch           json.RawMessage
+	Options         json.RawMessage
+	DiscardOriginal *bool
+	Namespace       *string
+}
+
+// CopyTask calls pgqueue.copy_task.
+//
+// Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy
+// has the options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request,
+// so REUSED means that nothing was enqueued. Repeating a call returns the first call's copy as REUSED.
+//
+// The copy is a new task. It has no steps or signals, so it repeats the work that the original has done, and it is not a member
+// of the original's groups.
+//
+// payload: the new payload. patch: instead, an object whose top-level members replace those of the payload. Default the same
+// payload. options: members of an enqueue_many item that override the original's, such as {"queue": "mail"}; null removes one.
+//
+// discard_original: if true, first discard the original if discard accepts it, which frees its active key. The copy then takes
+// its place in their sequence. Default false. namespace: default 'default'.
+//
+// Errors: those of enqueue with wait false, 22023 bad argument, PQ008 unknown task, PQ009 the task is RUNNING or waits for its
+// group, the copy would have expired, or discard_original is true and another task has the copy's key or the copy was made
+// without it.
+func CopyTask(ctx context.Context, db DB, p CopyTaskParams) (Receipt, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optionalSlice(&a, "payload", "jsonb", p.Payload)
+	optionalSlice(&a, "patch", "jsonb", p.Patch)
+	optionalSlice(&a, "options", "jsonb", p.Options)
+	optional(&a, "discard_original", "boolean", p.DiscardOriginal)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, receiptColumns, "pgqueue.copy_task", &a, receiptTargets)
+}
+
 // CountExpiredParams are the arguments of pgqueue.count_expired. What is nil is left out and takes the function's default.
 type CountExpiredParams struct {
 	Since     *time.Time
@@ -2139,7 +2427,7 @@ type DeclareScopeParams struct {
 //
 // Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all
 // workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and
-// declare_task.
+// declare_task. A fairness key is not a resource key; see scope_warning and pause_tasks.
 //
 // key: a resource key such as tenant:42, or a class such as tenant:*, which limits each key with that prefix separately. A key
 // inherits from its class the limits that it does not set.
@@ -2268,9 +2556,9 @@ type DeleteNamespaceParams struct {
 
 // DeleteNamespace calls pgqueue.delete_namespace.
 //
-// Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights,
-// schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of
-// tasks deleted. Other namespaces are not blocked.
+// Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types,
+// limits, weights, pauses, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant.
+// Returns the number of tasks deleted. Other namespaces are not blocked.
 //
 // force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as
 // LEASE_LOST. Default false. namespace: required.
@@ -2281,6 +2569,53 @@ func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64
 	optional(&a, "force", "boolean", p.Force)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.delete_namespace", &a, value[int64])
+}
+
+// DeleteSignalParams are the arguments of pgqueue.delete_signal. What is nil is left out and takes the function's default.
+type DeleteSignalParams struct {
+	TaskID uuid.UUID
+	Name   string
+
+	Namespace *string
+}
+
+// DeleteSignal calls pgqueue.delete_signal.
+//
+// Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has
+// received it begins again, with a new deadline, when the handler next runs. The task's other steps, its status and its due
+// time stay.
+//
+// namespace: default 'default'. Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, 22023 bad name.
+func DeleteSignal(ctx context.Context, db DB, p DeleteSignalParams) (bool, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("name", "text", p.Name)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.delete_signal", &a, value[bool])
+}
+
+// DeleteStepParams are the arguments of pgqueue.delete_step. What is nil is left out and takes the function's default.
+type DeleteStepParams struct {
+	TaskID uuid.UUID
+	Name   string
+
+	Namespace *string
+}
+
+// DeleteStep calls pgqueue.delete_step.
+//
+// Deletes one row of list_steps, so that the handler runs that step, sleep or wait again. Returns false if there is none. A
+// signal is deleted with its wait, as by delete_signal. Later steps stay saved, and the step keeps its idempotency key. The
+// task's status and due time stay, unless it is suspended at this step: it then becomes due.
+//
+// namespace: default 'default'. Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, or the step has spawned
+// children, 22023 bad name.
+func DeleteStep(ctx context.Context, db DB, p DeleteStepParams) (bool, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("name", "text", p.Name)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.delete_step", &a, value[bool])
 }
 
 // DeleteStepErrorsParams are the arguments of pgqueue.delete_step_errors. What is nil is left out and takes the function's
@@ -2832,6 +3167,30 @@ func ExplainSequence(ctx context.Context, db DB, p ExplainSequenceParams) ([]Seq
 	return many(ctx, db, sequenceExplanationColumns, "pgqueue.explain_sequence", &a, sequenceExplanationTargets)
 }
 
+// ExplainSignalParams are the arguments of pgqueue.explain_signal. What is nil is left out and takes the function's default.
+type ExplainSignalParams struct {
+	TaskID uuid.UUID
+	Name   string
+
+	Value     json.RawMessage
+	Namespace *string
+}
+
+// ExplainSignal calls pgqueue.explain_signal.
+//
+// Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task
+// still waits for, which reveals a misspelled name. Returns no row for an unknown task.
+//
+// name, value: as passed to send_signal. namespace: default 'default'.
+func ExplainSignal(ctx context.Context, db DB, p ExplainSignalParams) ([]SignalExplanation, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("name", "text", p.Name)
+	optionalSlice(&a, "value", "jsonb", p.Value)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, signalExplanationColumns, "pgqueue.explain_signal", &a, signalExplanationTargets)
+}
+
 // ExplainTaskParams are the arguments of pgqueue.explain_task. What is nil is left out and takes the function's default.
 type ExplainTaskParams struct {
 	TaskID uuid.UUID
@@ -2849,6 +3208,26 @@ func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplana
 	a.add("task_id", "uuid", p.TaskID)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, taskExplanationColumns, "pgqueue.explain_task", &a, taskExplanationTargets)
+}
+
+// ExportTasksParams are the arguments of pgqueue.export_tasks. What is nil is left out and takes the function's default.
+type ExportTasksParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ExportTasks calls pgqueue.export_tasks.
+//
+// Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item
+// has a start time only if the task is still waiting for its first one. It has no window key, dependencies, steps or signals.
+//
+// task_ids: up to 10000 IDs, for example a page of find_tasks. namespace: default 'default'. Errors: 22023 bad argument.
+func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTask, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, exportedTaskColumns, "pgqueue.export_tasks", &a, exportedTaskTargets)
 }
 
 // FailParams are the arguments of pgqueue.fail. What is nil is left out and takes the function's default.
@@ -2951,6 +3330,8 @@ type FindTasksParams struct {
 	TimeLimit        *time.Duration
 	FairnessKey      *string
 	DiscardReason    *string
+	AwaitedSignal    *string
+	SequenceKey      *string
 }
 
 // FindTasks calls pgqueue.find_tasks.
@@ -2961,7 +3342,8 @@ type FindTasksParams struct {
 //
 // statuses: for example {FAILED,LOST}; default all. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does.
 // task_name, queue, active_key: exact matches; default any. explain_key finds a key's holder faster. resource_key,
-// fairness_key: a key that the task has, or a class such as tenant:*.
+// fairness_key, sequence_key: a key that the task has, or a class such as tenant:*. awaited_signal: only tasks that are
+// suspended until this signal arrives, or any signal for *.
 //
 // discard_reason: only tasks that the queue discarded because they expired, were superseded by LATEST, or needed a member that
 // did not succeed: expired, superseded or member.
@@ -2996,6 +3378,8 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	optional(&a, "time_limit", "interval", p.TimeLimit)
 	optional(&a, "fairness_key", "text", p.FairnessKey)
 	optional(&a, "discard_reason", "text", p.DiscardReason)
+	optional(&a, "awaited_signal", "text", p.AwaitedSignal)
+	optional(&a, "sequence_key", "text", p.SequenceKey)
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
@@ -3060,6 +3444,21 @@ func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error
 	a.add("window_key", "text", p.WindowKey)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.forget_window", &a, value[bool])
+}
+
+// GetAuditRetentionParams are the arguments of pgqueue.get_audit_retention. What is nil is left out and takes the function's
+// default.
+type GetAuditRetentionParams struct {
+	Namespace *string
+}
+
+// GetAuditRetention calls pgqueue.get_audit_retention.
+//
+// Returns how long audit entries are kept; see set_audit_retention. namespace: default 'default'.
+func GetAuditRetention(ctx context.Context, db DB, p GetAuditRetentionParams) (time.Duration, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.get_audit_retention", &a, value[time.Duration])
 }
 
 // GetCheckpointParams are the arguments of pgqueue.get_checkpoint. What is nil is left out and takes the function's default.
@@ -3438,6 +3837,69 @@ func ListAttempts(ctx context.Context, db DB, p ListAttemptsParams) ([]Attempt, 
 	return many(ctx, db, attemptColumns, "pgqueue.list_attempts", &a, attemptTargets)
 }
 
+// ListAuditParams are the arguments of pgqueue.list_audit. What is nil is left out and takes the function's default.
+type ListAuditParams struct {
+	Action     *string
+	Actor      *string
+	Since      *time.Time
+	Before     *uuid.UUID
+	MaxEntries *int
+	Namespace  *string
+	ID         *uuid.UUID
+}
+
+// ListAudit calls pgqueue.list_audit.
+//
+// Lists the audit log, newest first: one entry per action of an operator, however many tasks it changed. The count of a bulk
+// action that is still running grows as its transactions commit. See docs/audit.md.
+//
+// action: only calls of this function, such as discard. actor: only this actor's entries. since: only entries that started at
+// or after this time. before: the ID of the last entry of the previous page. max_entries: 1 to 1000; default 100. id: only this
+// entry.
+//
+// namespace: default 'default'. The empty string selects the actions on the whole database, which are grants for all
+// namespaces.
+//
+// Errors: 22023 bad max_entries.
+func ListAudit(ctx context.Context, db DB, p ListAuditParams) ([]AuditEntry, error) {
+	var a args
+	optional(&a, "action", "text", p.Action)
+	optional(&a, "actor", "text", p.Actor)
+	optional(&a, "since", "timestamptz", p.Since)
+	optional(&a, "before", "uuid", p.Before)
+	optional(&a, "max_entries", "integer", p.MaxEntries)
+	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "id", "uuid", p.ID)
+	return many(ctx, db, auditEntryColumns, "pgqueue.list_audit", &a, auditEntryTargets)
+}
+
+// ListAuditTasksParams are the arguments of pgqueue.list_audit_tasks. What is nil is left out and takes the function's default.
+type ListAuditTasksParams struct {
+	EntryID uuid.UUID
+
+	Skip      *int64
+	MaxTasks  *int
+	Namespace *string
+}
+
+// ListAuditTasks calls pgqueue.list_audit_tasks.
+//
+// Lists the tasks that an audit entry changed. Their order is stable once the action has ended. Returns no rows for an unknown
+// entry.
+//
+// entry_id: from list_audit. skip: how many tasks to leave out, for paging; default 0. max_tasks: 1 to 10000; default 100.
+// namespace: default 'default'.
+//
+// Errors: 22023 bad argument.
+func ListAuditTasks(ctx context.Context, db DB, p ListAuditTasksParams) ([]AuditedTask, error) {
+	var a args
+	a.add("entry_id", "uuid", p.EntryID)
+	optional(&a, "skip", "bigint", p.Skip)
+	optional(&a, "max_tasks", "integer", p.MaxTasks)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, auditedTaskColumns, "pgqueue.list_audit_tasks", &a, auditedTaskTargets)
+}
+
 // ListCausesParams are the arguments of pgqueue.list_causes. What is nil is left out and takes the function's default.
 type ListCausesParams struct {
 	Since     *time.Time
@@ -3498,6 +3960,24 @@ func ListChildren(ctx context.Context, db DB, p ListChildrenParams) ([]ChildTask
 	optional(&a, "results", "boolean", p.Results)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, childTaskColumns, "pgqueue.list_children", &a, childTaskTargets)
+}
+
+// ListCopiesParams are the arguments of pgqueue.list_copies. What is nil is left out and takes the function's default.
+type ListCopiesParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// ListCopies calls pgqueue.list_copies.
+//
+// Lists the links of copy_task in which a task is the original or the copy, oldest first. A link lasts until its original is
+// pruned. namespace: default 'default'.
+func ListCopies(ctx context.Context, db DB, p ListCopiesParams) ([]CopyLink, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, copyLinkColumns, "pgqueue.list_copies", &a, copyLinkTargets)
 }
 
 // ListErrorsParams are the arguments of pgqueue.list_errors. What is nil is left out and takes the function's default.
@@ -3654,6 +4134,38 @@ func ListNamespaces(ctx context.Context, db DB) ([]string, error) {
 	return many(ctx, db, "r", "pgqueue.list_namespaces", &a, value[string])
 }
 
+// ListPastExpiryParams are the arguments of pgqueue.list_past_expiry. What is nil is left out and takes the function's default.
+type ListPastExpiryParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ListPastExpiry calls pgqueue.list_past_expiry.
+//
+// Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs
+// ignore_expiry. namespace: default 'default'.
+func ListPastExpiry(ctx context.Context, db DB, p ListPastExpiryParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.list_past_expiry", &a, value[uuid.UUID])
+}
+
+// ListPausesParams are the arguments of pgqueue.list_pauses. What is nil is left out and takes the function's default.
+type ListPausesParams struct {
+	Namespace *string
+}
+
+// ListPauses calls pgqueue.list_pauses.
+//
+// Lists the paused queues, task types and fairness keys, in that order and then by name. namespace: default 'default'.
+func ListPauses(ctx context.Context, db DB, p ListPausesParams) ([]TaskPause, error) {
+	var a args
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskPauseColumns, "pgqueue.list_pauses", &a, taskPauseTargets)
+}
+
 // ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.
 type ListRetentionParams struct {
 	Namespace *string
@@ -3762,6 +4274,31 @@ func ListStuckHandlers(ctx context.Context, db DB, p ListStuckHandlersParams) ([
 	optional(&a, "thorough", "boolean", p.Thorough)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, stuckHandlerColumns, "pgqueue.list_stuck_handlers", &a, stuckHandlerTargets)
+}
+
+// ListTaskActionsParams are the arguments of pgqueue.list_task_actions. What is nil is left out and takes the function's
+// default.
+type ListTaskActionsParams struct {
+	TaskID uuid.UUID
+
+	MaxEntries *int
+	Namespace  *string
+}
+
+// ListTaskActions calls pgqueue.list_task_actions.
+//
+// Lists what operators have done to a task, newest first, including as part of bulk actions. It also works after the task has
+// been deleted. Indirect effects are not listed, such as a discard because a required member was cancelled.
+//
+// max_entries: 1 to 1000; default 100. namespace: default 'default'.
+//
+// Errors: 22023 bad max_entries.
+func ListTaskActions(ctx context.Context, db DB, p ListTaskActionsParams) ([]TaskAction, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "max_entries", "integer", p.MaxEntries)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, taskActionColumns, "pgqueue.list_task_actions", &a, taskActionTargets)
 }
 
 // ListTasksParams are the arguments of pgqueue.list_tasks. What is nil is left out and takes the function's default.
@@ -4057,6 +4594,33 @@ func PauseSchedule(ctx context.Context, db DB, p PauseScheduleParams) error {
 	return exec(ctx, db, "pgqueue.pause_schedule", &a)
 }
 
+// PauseTasksParams are the arguments of pgqueue.pause_tasks. What is nil is left out and takes the function's default.
+type PauseTasksParams struct {
+	TaskName    *string
+	FairnessKey *string
+	Namespace   *string
+}
+
+// PauseTasks calls pgqueue.pause_tasks.
+//
+// Stops claims of one task type or one fairness key, in all queues, until resume_tasks. Returns false if it was paused already.
+// The pause applies on commit, also to tasks that are enqueued or retried later. Running tasks continue, and held tasks use no
+// attempts but can expire.
+//
+// Held tasks are READY and get the wait reason pause type NAME or pause fairness KEY. For a large backlog, wake_step does that
+// in the background.
+//
+// task_name, fairness_key: pass exactly one. A class such as tenant:* is not accepted. namespace: default 'default'.
+//
+// Errors: 22023 bad argument, or more than 1000 pauses.
+func PauseTasks(ctx context.Context, db DB, p PauseTasksParams) (bool, error) {
+	var a args
+	optional(&a, "task_name", "text", p.TaskName)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.pause_tasks", &a, value[bool])
+}
+
 // PendingHolderParams are the arguments of pgqueue.pending_holder. What is nil is left out and takes the function's default.
 type PendingHolderParams struct {
 	TaskName  string
@@ -4111,9 +4675,10 @@ type PruneParams struct {
 
 // Prune calls pgqueue.prune.
 //
-// Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows and stale locks.
-// Repeat until it deletes fewer than max_tasks. Pending tasks and open windows are never deleted. Locked rows are skipped, so
-// concurrent calls are safe. Go workers prune automatically with prune_step. For a dry run, use preview_prune.
+// Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows, expired audit
+// entries and stale locks. Repeat until it deletes fewer than max_tasks. Pending tasks and open windows are never deleted.
+// Locked rows are skipped, so concurrent calls are safe. Go workers prune automatically with prune_step. For a dry run, use
+// preview_prune.
 //
 // retention: how long to keep SUCCESSFUL tasks after they finish, 0 to 200 years; default as configured by set_retention.
 // failed_retention: the same for FAILED, LOST and DISCARDED tasks.
@@ -4294,6 +4859,33 @@ func RenewLease(ctx context.Context, db DB, p RenewLeaseParams) (LeaseRenewal, e
 	return one(ctx, db, leaseRenewalColumns, "pgqueue.renew_lease", &a, leaseRenewalTargets)
 }
 
+// ReplaceSignalParams are the arguments of pgqueue.replace_signal. What is nil is left out and takes the function's default.
+type ReplaceSignalParams struct {
+	TaskID uuid.UUID
+	Name   string
+
+	Value     json.RawMessage
+	Namespace *string
+}
+
+// ReplaceSignal calls pgqueue.replace_signal.
+//
+// Sends a signal in place of an earlier one or its timeout, if any. Returns false if the task has this value already. The
+// handler receives the new value when it next runs, and does not repeat its saved steps. A task that waits for the signal
+// becomes due; an unsuccessful one still needs retry.
+//
+// name, value: as in send_signal. namespace: default 'default'.
+//
+// Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, 22023 bad argument or a limit is exceeded.
+func ReplaceSignal(ctx context.Context, db DB, p ReplaceSignalParams) (bool, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	a.add("name", "text", p.Name)
+	optionalSlice(&a, "value", "jsonb", p.Value)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.replace_signal", &a, value[bool])
+}
+
 // ReportStuckParams are the arguments of pgqueue.report_stuck. What is nil is left out and takes the function's default.
 type ReportStuckParams struct {
 	LeaseID      uuid.UUID
@@ -4383,6 +4975,27 @@ func ResumeSchedule(ctx context.Context, db DB, p ResumeScheduleParams) (time.Ti
 	a.add("name", "text", p.Name)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, "r", "pgqueue.resume_schedule", &a, value[time.Time])
+}
+
+// ResumeTasksParams are the arguments of pgqueue.resume_tasks. What is nil is left out and takes the function's default.
+type ResumeTasksParams struct {
+	TaskName    *string
+	FairnessKey *string
+	Namespace   *string
+}
+
+// ResumeTasks calls pgqueue.resume_tasks.
+//
+// Ends a pause of pause_tasks and wakes the workers. Returns false if there was none. It releases the first 2000 held tasks
+// itself, and wake_step the others. They keep their due times.
+//
+// task_name, fairness_key: pass exactly one. namespace: default 'default'. Errors: 22023 bad argument.
+func ResumeTasks(ctx context.Context, db DB, p ResumeTasksParams) (bool, error) {
+	var a args
+	optional(&a, "task_name", "text", p.TaskName)
+	optional(&a, "fairness_key", "text", p.FairnessKey)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.resume_tasks", &a, value[bool])
 }
 
 // RetryParams are the arguments of pgqueue.retry. What is nil is left out and takes the function's default.
@@ -4610,6 +5223,27 @@ func SchemaVersion(ctx context.Context, db DB) (int, error) {
 	return one(ctx, db, "r", "pgqueue.schema_version", &a, value[int])
 }
 
+// ScopeWarningParams are the arguments of pgqueue.scope_warning. What is nil is left out and takes the function's default.
+type ScopeWarningParams struct {
+	Key string
+
+	Namespace *string
+}
+
+// ScopeWarning calls pgqueue.scope_warning.
+//
+// Returns a warning if no pending task has a resource key, so that declare_scope and close_scope hold none back, or null when
+// one has. It says so if the name is a fairness key or task type instead; see pause_tasks. It can read all pending tasks of the
+// namespace.
+//
+// key: a resource key or a class such as tenant:*. namespace: default 'default'. Errors: 22023 bad key.
+func ScopeWarning(ctx context.Context, db DB, p ScopeWarningParams) (*string, error) {
+	var a args
+	a.add("key", "text", p.Key)
+	optional(&a, "namespace", "text", p.Namespace)
+	return one(ctx, db, "r", "pgqueue.scope_warning", &a, value[*string])
+}
+
 // SealGroupParams are the arguments of pgqueue.seal_group. What is nil is left out and takes the function's default.
 type SealGroupParams struct {
 	GroupID uuid.UUID
@@ -4652,7 +5286,8 @@ type SendSignalParams struct {
 //
 // Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An
 // early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the
-// returned disposition: only SENT stores anything.
+// returned disposition: only SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for
+// another signal; explain_signal returns the same facts.
 //
 // The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait.
 // Workers are not blocked.
@@ -4672,6 +5307,58 @@ func SendSignal(ctx context.Context, db DB, p SendSignalParams) (SignalReceipt, 
 	optional(&a, "active_key", "text", p.ActiveKey)
 	optional(&a, "namespace", "text", p.Namespace)
 	return one(ctx, db, signalReceiptColumns, "pgqueue.send_signal", &a, signalReceiptTargets)
+}
+
+// SetAuditContextParams are the arguments of pgqueue.set_audit_context. What is nil is left out and takes the function's
+// default.
+type SetAuditContextParams struct {
+	Actor     *string
+	Reason    *string
+	BulkID    *uuid.UUID
+	Selection *string
+}
+
+// SetAuditContext calls pgqueue.set_audit_context.
+//
+// Says who is acting and why, for the audit entries of the following calls in this transaction. It is safe behind a transaction
+// pooler. A session can instead SET pgqueue.actor and pgqueue.reason. See docs/audit.md.
+//
+// actor: the person or program, up to 200 bytes; default the current pgqueue.actor. reason: up to 1000 bytes; default none.
+//
+// bulk_id: any new UUID. Transactions of one role that pass the same four arguments and call the same function share one entry,
+// also if they are concurrent. selection: how the tasks were selected, such as a filter, up to 2000 bytes.
+//
+// Errors: 22023 an argument is too long.
+func SetAuditContext(ctx context.Context, db DB, p SetAuditContextParams) error {
+	var a args
+	optional(&a, "actor", "text", p.Actor)
+	optional(&a, "reason", "text", p.Reason)
+	optional(&a, "bulk_id", "uuid", p.BulkID)
+	optional(&a, "selection", "text", p.Selection)
+	return exec(ctx, db, "pgqueue.set_audit_context", &a)
+}
+
+// SetAuditRetentionParams are the arguments of pgqueue.set_audit_retention. What is nil is left out and takes the function's
+// default.
+type SetAuditRetentionParams struct {
+	Retention *time.Duration
+	Namespace *string
+}
+
+// SetAuditRetention calls pgqueue.set_audit_retention.
+//
+// Sets how long audit entries are kept, including existing ones. Maintenance deletes an entry about a day after that. Only the
+// schema owner and superusers can call it, so that no granted role can erase the log.
+//
+// retention: 0 to 200 years; default 90 days. namespace: default 'default'. The empty string selects the actions on the whole
+// database.
+//
+// Errors: 22023 bad argument.
+func SetAuditRetention(ctx context.Context, db DB, p SetAuditRetentionParams) error {
+	var a args
+	optional(&a, "retention", "interval", p.Retention)
+	optional(&a, "namespace", "text", p.Namespace)
+	return exec(ctx, db, "pgqueue.set_audit_retention", &a)
 }
 
 // SetFairnessWeightParams are the arguments of pgqueue.set_fairness_weight. What is nil is left out and takes the function's
@@ -4867,6 +5554,32 @@ func SpawnChildren(ctx context.Context, db DB, p SpawnChildrenParams) ([]Receipt
 	return many(ctx, db, receiptColumns, "pgqueue.spawn_children", &a, receiptTargets)
 }
 
+// TimeOutSignalsParams are the arguments of pgqueue.time_out_signals. What is nil is left out and takes the function's default.
+type TimeOutSignalsParams struct {
+	TaskIDs []uuid.UUID
+
+	Name      *string
+	Namespace *string
+}
+
+// TimeOutSignals calls pgqueue.time_out_signals.
+//
+// Ends the waits of suspended tasks for a signal as if their deadline had passed, and returns one row per task, oldest first.
+// The tasks become due, and their handlers get the timeout. It skips tasks that do not wait for the signal, and does not wait
+// for locked ones.
+//
+// task_ids: up to 10000 IDs, for example from find_tasks with awaited_signal. name: the signal; default any. namespace: default
+// 'default'.
+//
+// Errors: 22023 bad argument.
+func TimeOutSignals(ctx context.Context, db DB, p TimeOutSignalsParams) ([]RepairResult, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "name", "text", p.Name)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, repairResultColumns, "pgqueue.time_out_signals", &a, repairResultTargets)
+}
+
 // TryEnqueueParams are the arguments of pgqueue.try_enqueue. What is nil is left out and takes the function's default.
 type TryEnqueueParams struct {
 	TaskName string
@@ -5047,8 +5760,8 @@ type WakeStepParams struct {
 //
 // Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free
 // capacity again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals
-// that raced with a snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving
-// is ten minutes behind.
+// that raced with a snooze, holds and releases the backlog of a paused type or fairness key, and continues long cascades of
+// discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
 //
 // Go workers call it continuously. Without them, call it once a second, or rely on maintain, which does the same work. Returns
 // how long to wait before the next call: at most a second, and 0 if more work is ready. One session at a time does the work in

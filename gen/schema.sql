@@ -28,6 +28,10 @@ create type pgqueue.disposition as enum ('CREATED', 'REUSED', 'REPLACED');
 -- Which key matched the existing task: the active key, the window key or both.
 create type pgqueue.duplicate_match as enum ('ACTIVE', 'WINDOW', 'BOTH');
 
+-- What a bulk repair did to a task. CHANGED: it was changed. UNCHANGED: it was as requested already. SKIPPED: the repair does not apply to
+-- it now.
+create type pgqueue.repair_outcome as enum ('CHANGED', 'UNCHANGED', 'SKIPPED');
+
 -- A set of privileges. PRODUCER: enqueue tasks. WORKER: run tasks and maintenance. READER: inspect the queue. ADMIN: all of these, plus the
 -- operator and setup functions.
 create type pgqueue.role_kind as enum ('PRODUCER', 'WORKER', 'READER', 'ADMIN');
@@ -102,6 +106,44 @@ create table pgqueue.adoption ( -- type
 	error text
 );
 
+-- An operator's action; see list_audit.
+create table pgqueue.audit_entry ( -- type
+	-- The entry's ID.
+	id uuid not null,
+	-- When its first call was made.
+	started_at timestamptz not null,
+	-- When its latest call was made.
+	ended_at timestamptz not null,
+	-- The caller's database role: that of SET ROLE, or else the login role.
+	role_name text not null,
+	-- The login role.
+	login_name text not null,
+	-- The person or program, as the caller named it.
+	actor text,
+	-- The function that was called, such as cancel.
+	action text not null,
+	-- The reason that the caller gave.
+	reason text,
+	-- How the tasks were selected, as the caller described it.
+	selection text,
+	-- The arguments of the first call, without task IDs, payloads and signal values.
+	arguments jsonb not null,
+	-- How many tasks it has changed or deleted so far. 0 if the action is not about tasks.
+	count bigint not null,
+	-- The first of these tasks, if the entry lists them; see list_audit_tasks.
+	task_id uuid
+);
+
+-- A task of an audit entry; see list_audit_tasks.
+create table pgqueue.audited_task ( -- type
+	-- The task, which may have been deleted since.
+	task_id uuid not null,
+	-- When it was changed.
+	acted_at timestamptz not null,
+	-- The arguments of the call that changed it.
+	arguments jsonb not null
+);
+
 -- A child, see list_children. name and status are null if it was deleted without a record, for example by hand.
 create table pgqueue.child_task ( -- type
 	-- The name that was passed to spawn_children.
@@ -155,6 +197,16 @@ create table pgqueue.claimed_task ( -- type
 	-- A fencing token, higher than that of every earlier task that shares a resource key. External systems can use it to reject stale workers.
 	-- Null without resource keys.
 	fence bigint
+);
+
+-- A task and a copy of it; see list_copies.
+create table pgqueue.copy_link ( -- type
+	-- The task that was copied.
+	original_id uuid not null,
+	-- The copy, which may have been pruned.
+	copy_id uuid not null,
+	-- When the copy was made.
+	copied_at timestamptz not null
 );
 
 -- Tasks whose last errors have the same cause; see list_causes.
@@ -211,6 +263,14 @@ create table pgqueue.expired_count ( -- type
 	task_name text not null,
 	-- How many were discarded because they expired.
 	tasks bigint not null
+);
+
+-- A task as a request that can be enqueued again; see export_tasks.
+create table pgqueue.exported_task ( -- type
+	-- The task.
+	task_id uuid not null,
+	-- Its payload and options, as an item of enqueue_many.
+	request jsonb not null
 );
 
 -- The result of fail or fail_many.
@@ -486,6 +546,18 @@ create table pgqueue.receipt ( -- type
 	conflicting_holder_id uuid
 );
 
+-- The result of change_tasks or time_out_signals for one task.
+create table pgqueue.repair_result ( -- type
+	-- The task.
+	task_id uuid not null,
+	-- Whether it was changed.
+	outcome pgqueue.repair_outcome not null,
+	-- Why it was skipped: unknown, running, finished, locked (by another transaction; try again), suspended, expiry, attempts or not waiting.
+	reason text,
+	-- Its status, or null if it is unknown.
+	status pgqueue.task_status
+);
+
 -- A retention setting; see list_retention. The first row has no task_name or queue, and holds the namespace's defaults.
 create table pgqueue.retention_rule ( -- type
 	-- The task type that the rule applies to, if any.
@@ -630,6 +702,14 @@ create table pgqueue.settled_task ( -- type
 	error_type text
 );
 
+-- Why a signal may not have had the intended effect; see explain_signal.
+create table pgqueue.signal_explanation ( -- type
+	-- Whether the task has a signal of this name with another value.
+	differs boolean not null,
+	-- The signals that the task is still suspended for.
+	awaited text[] not null
+);
+
 -- The result of send_signal, with the task and its status if it was found.
 create table pgqueue.signal_receipt ( -- type
 	disposition pgqueue.signal_disposition not null,
@@ -664,6 +744,28 @@ create table pgqueue.stuck_handler ( -- type
 	cause text not null,
 	-- When the attempt timed out or was cancelled.
 	since timestamptz not null
+);
+
+-- An operator's action on one task; see list_task_actions.
+create table pgqueue.task_action ( -- type
+	-- The audit entry, which may cover more tasks.
+	entry_id uuid not null,
+	-- When this task was changed.
+	acted_at timestamptz not null,
+	-- The caller's database role: that of SET ROLE, or else the login role.
+	role_name text not null,
+	-- The login role.
+	login_name text not null,
+	-- The person or program, as the caller named it.
+	actor text,
+	-- The function that was called, such as cancel.
+	action text not null,
+	-- The reason that the caller gave.
+	reason text,
+	-- How the tasks were selected, as the caller described it.
+	selection text,
+	-- The arguments of the call that changed this task.
+	arguments jsonb not null
 );
 
 -- What earlier attempts have stored, see get_checkpoint.
@@ -734,6 +836,20 @@ create table pgqueue.task_page ( -- type
 	next_id uuid
 );
 
+-- A paused queue, task type or fairness key; see list_pauses.
+create table pgqueue.task_pause ( -- type
+	-- The paused queue, or null.
+	queue text,
+	-- The paused task type, or null.
+	task_name text,
+	-- The paused fairness key, or null.
+	fairness_key text,
+	-- When it was paused.
+	paused_at timestamptz not null,
+	-- How many tasks have this pause as their reason to wait, counted up to 10,000. 0 for a queue.
+	waiting bigint not null
+);
+
 -- A task's status and result; see get_result.
 create table pgqueue.task_result ( -- type
 	-- The task ID.
@@ -791,8 +907,8 @@ create table pgqueue.task_summary ( -- type
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end or key
-	-- K. Null for none.
+	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end,
+	-- sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority integer not null,
@@ -974,8 +1090,8 @@ create table pgqueue.task_view ( -- view
 	queue text not null,
 	-- The task's state.
 	status pgqueue.task_status not null,
-	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end or key
-	-- K. Null for none.
+	-- The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end,
+	-- sequence K, key K, pause type NAME or pause fairness KEY. Null for none.
 	waits_for text,
 	-- From -100 to 100; higher runs first.
 	priority smallint not null,
@@ -1072,14 +1188,27 @@ create function pgqueue.await_signal(
 -- next heartbeat, and the task becomes DISCARDED without a retry, or SUCCESSFUL if it completes first.
 create function pgqueue.cancel(task_id uuid, namespace text default null, force boolean default null) returns pgqueue.task_status;
 
+-- Changes the queue, priority, start time or attempt limit of tasks, and returns one row per task, oldest first. It changes READY tasks
+-- and, unless a start time is given, unsuccessful ones for a later retry. It skips the others instead of failing, and does not wait for
+-- locked ones.
+create function pgqueue.change_tasks(
+	task_ids uuid[],
+	queue text default null,
+	priority integer default null,
+	run_after timestamptz default null,
+	delay interval default null,
+	max_attempts integer default null,
+	namespace text default null
+) returns setof pgqueue.repair_result;
+
 -- Returns one row per invariant violation, such as two pending tasks with the same active key. A healthy database returns no rows. Scans
 -- every task. namespace: default all.
 create function pgqueue.check_invariants(namespace text default null) returns setof pgqueue.violation;
 
 -- Claims due READY tasks under a lease, marks them RUNNING and returns them. Tasks are ordered by the given queue order, then by priority
 -- (highest first), then by due time. Within a priority, fairness keys take turns, and due time orders the tasks of each key. Locked rows
--- are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues and task types that the lease
--- does not list are skipped too.
+-- are skipped, so the call does not block and no two callers get the same task. Expired tasks, paused queues, types and fairness keys, and
+-- task types that the lease does not list are skipped too.
 create function pgqueue.claim(
 	lease_id uuid,
 	queues text[] default null,
@@ -1125,6 +1254,18 @@ create function pgqueue.complete_many(
 	wait boolean default null
 ) returns setof uuid;
 
+-- Enqueues a copy of a task with an edited payload, links the two (see list_copies) and returns the copy's receipt. The copy has the
+-- options of export_tasks, and the keys that its type takes from the new payload. It is deduplicated like any request, so REUSED means that
+-- nothing was enqueued. Repeating a call returns the first call's copy as REUSED.
+create function pgqueue.copy_task(
+	task_id uuid,
+	payload jsonb default null,
+	patch jsonb default null,
+	options jsonb default null,
+	discard_original boolean default null,
+	namespace text default null
+) returns pgqueue.receipt;
+
 -- Counts the tasks that were discarded because they expired, by queue and type. It reads statistics, so it includes pruned tasks. To list
 -- the tasks, pass discard_reason to find_tasks.
 create function pgqueue.count_expired(since timestamptz default null, namespace text default null) returns setof pgqueue.expired_count;
@@ -1154,7 +1295,8 @@ create function pgqueue.declare_schedule(
 create function pgqueue.declare_schedules(owner text, schedules jsonb, namespace text default null) returns void;
 
 -- Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers;
--- running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task.
+-- running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task. A fairness
+-- key is not a resource key; see scope_warning and pause_tasks.
 create function pgqueue.declare_scope(
 	key text,
 	capacity integer default null,
@@ -1193,10 +1335,19 @@ create function pgqueue.declare_task(
 	window_key_only boolean default null
 ) returns void;
 
--- Deletes everything in a namespace except role grants: tasks in every state, keys, windows, declared types, limits, weights, schedules,
--- retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other
--- namespaces are not blocked.
+-- Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits,
+-- weights, pauses, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number
+-- of tasks deleted. Other namespaces are not blocked.
 create function pgqueue.delete_namespace(force boolean default null, namespace text default null) returns bigint;
+
+-- Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has received it
+-- begins again, with a new deadline, when the handler next runs. The task's other steps, its status and its due time stay.
+create function pgqueue.delete_signal(task_id uuid, name text, namespace text default null) returns boolean;
+
+-- Deletes one row of list_steps, so that the handler runs that step, sleep or wait again. Returns false if there is none. A signal is
+-- deleted with its wait, as by delete_signal. Later steps stay saved, and the step keeps its idempotency key. The task's status and due
+-- time stay, unless it is suspended at this step: it then becomes due.
+create function pgqueue.delete_step(task_id uuid, name text, namespace text default null) returns boolean;
 
 -- Deletes errors that save_step_error stored, so that those steps run again, and returns their number. Call it before failing the attempt
 -- because of such an error. It never deletes a step's result.
@@ -1365,10 +1516,23 @@ create function pgqueue.explain_scope(key text, namespace text default null) ret
 -- unknown task or one without a sequence key. namespace: default 'default'.
 create function pgqueue.explain_sequence(task_id uuid, namespace text default null) returns setof pgqueue.sequence_explanation;
 
+-- Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task still waits for,
+-- which reveals a misspelled name. Returns no row for an unknown task.
+create function pgqueue.explain_signal(
+	task_id uuid,
+	name text,
+	value jsonb default null,
+	namespace text default null
+) returns setof pgqueue.signal_explanation;
+
 -- Returns everything that a task waits for, the follower that superseded it, if any, and its fairness key. A suspended task has the reason
 -- sleep NAME, signal NAME or children NAME, which task_view does not show. Returns no row for an unknown task. namespace: default
 -- 'default'.
 create function pgqueue.explain_task(task_id uuid, namespace text default null) returns setof pgqueue.task_explanation;
+
+-- Returns the full payload and options of each task as an item of enqueue_many, in input order, skipping unknown IDs. The item has a start
+-- time only if the task is still waiting for its first one. It has no window key, dependencies, steps or signals.
+create function pgqueue.export_tasks(task_ids uuid[], namespace text default null) returns setof pgqueue.exported_task;
 
 -- Records a failed attempt. If attempts remain, the task becomes READY and keeps its active key. It is due after retry_after or its
 -- exponential backoff (with 10% jitter), capped at 3650 days. After its last attempt it becomes FAILED. With discard => true, or after a
@@ -1422,7 +1586,9 @@ create function pgqueue.find_tasks(
 	resource_key text default null,
 	time_limit interval default null,
 	fairness_key text default null,
-	discard_reason text default null
+	discard_reason text default null,
+	awaited_signal text default null,
+	sequence_key text default null
 ) returns pgqueue.task_page;
 
 -- Returns the hash that identifies a request under a window key: the SHA-256 of the canonical JSON of the task name, queue, priority,
@@ -1445,6 +1611,9 @@ create function pgqueue.fingerprint(
 
 -- Expires a window early, so the next enqueue with its key is a new request. The task is not changed. Returns whether the window existed.
 create function pgqueue.forget_window(task_name text, window_key text, namespace text default null) returns boolean;
+
+-- Returns how long audit entries are kept; see set_audit_retention. namespace: default 'default'.
+create function pgqueue.get_audit_retention(namespace text default null) returns interval;
 
 -- Returns what a handler needs to continue a task: its steps, its progress and the basis of its idempotency keys. Call it once per attempt,
 -- before the first step.
@@ -1531,6 +1700,26 @@ create function pgqueue.list_abandoned_sessions(namespace text default null) ret
 -- Lists a task's unsuccessful attempts, oldest first.
 create function pgqueue.list_attempts(task_id uuid, namespace text default null) returns setof pgqueue.attempt;
 
+-- Lists the audit log, newest first: one entry per action of an operator, however many tasks it changed. The count of a bulk action that is
+-- still running grows as its transactions commit. See docs/audit.md.
+create function pgqueue.list_audit(
+	action text default null,
+	actor text default null,
+	since timestamptz default null,
+	before uuid default null,
+	max_entries integer default null,
+	namespace text default null,
+	id uuid default null
+) returns setof pgqueue.audit_entry;
+
+-- Lists the tasks that an audit entry changed. Their order is stable once the action has ended. Returns no rows for an unknown entry.
+create function pgqueue.list_audit_tasks(
+	entry_id uuid,
+	skip bigint default null,
+	max_tasks integer default null,
+	namespace text default null
+) returns setof pgqueue.audited_task;
+
 -- Groups retrying, FAILED and LOST tasks by the cause of their last error, most frequent first. A task that was superseded or expired after
 -- a failed attempt counts as failed. Errors that differ only in IDs, addresses or numbers have the same cause, but status codes such as
 -- HTTP 429 and 503 stay apart. Pass a cause to find_tasks to get its tasks.
@@ -1553,6 +1742,10 @@ create function pgqueue.list_children(
 	results boolean default null,
 	namespace text default null
 ) returns setof pgqueue.child_task;
+
+-- Lists the links of copy_task in which a task is the original or the copy, oldest first. A link lasts until its original is pruned.
+-- namespace: default 'default'.
+create function pgqueue.list_copies(task_id uuid, namespace text default null) returns setof pgqueue.copy_link;
 
 -- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or
 -- expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and
@@ -1598,6 +1791,13 @@ create function pgqueue.list_locked(task_ids uuid[], lease_numbers integer[], na
 -- Lists the namespaces that have tasks, keys, schedules or workers, in byte order. It omits those that the caller may not read.
 create function pgqueue.list_namespaces() returns setof text;
 
+-- Returns those of the tasks whose expiry has passed, whatever their status, in input order. Retrying one of them needs ignore_expiry.
+-- namespace: default 'default'.
+create function pgqueue.list_past_expiry(task_ids uuid[], namespace text default null) returns setof uuid;
+
+-- Lists the paused queues, task types and fairness keys, in that order and then by name. namespace: default 'default'.
+create function pgqueue.list_pauses(namespace text default null) returns setof pgqueue.task_pause;
+
 -- Lists retention periods for finished tasks: the namespace's first, then the overrides for queues and task types. namespace: default
 -- 'default'.
 create function pgqueue.list_retention(namespace text default null) returns setof pgqueue.retention_rule;
@@ -1621,6 +1821,14 @@ create function pgqueue.list_steps(task_id uuid, namespace text default null, er
 -- Lists tasks of live workers that are still RUNNING 5 seconds after their timeout, or one lease length plus 5 seconds after their
 -- cancellation. A task passed to report_stuck is listed without these delays.
 create function pgqueue.list_stuck_handlers(thorough boolean default null, namespace text default null) returns setof pgqueue.stuck_handler;
+
+-- Lists what operators have done to a task, newest first, including as part of bulk actions. It also works after the task has been deleted.
+-- Indirect effects are not listed, such as a discard because a required member was cancelled.
+create function pgqueue.list_task_actions(
+	task_id uuid,
+	max_entries integer default null,
+	namespace text default null
+) returns setof pgqueue.task_action;
 
 -- Returns a summary of each task in input order, skipping unknown IDs. A derived active key is returned as null. waits_for can also be
 -- sleep NAME, signal NAME or children NAME. For full details, use get_task and list_attempts. namespace: default 'default'.
@@ -1710,6 +1918,15 @@ create function pgqueue.pause_queue(queue text, namespace text default null) ret
 -- schedule.
 create function pgqueue.pause_schedule(name text, namespace text default null) returns void;
 
+-- Stops claims of one task type or one fairness key, in all queues, until resume_tasks. Returns false if it was paused already. The pause
+-- applies on commit, also to tasks that are enqueued or retried later. Running tasks continue, and held tasks use no attempts but can
+-- expire.
+create function pgqueue.pause_tasks(
+	task_name text default null,
+	fairness_key text default null,
+	namespace text default null
+) returns boolean;
+
 -- Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free.
 -- It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 create function pgqueue.pending_holder(task_name text, active_key text, namespace text default null) returns setof pgqueue.receipt;
@@ -1722,9 +1939,9 @@ create function pgqueue.preview_prune(
 	namespace text default null
 ) returns setof pgqueue.prunable;
 
--- Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows and stale locks. Repeat until
--- it deletes fewer than max_tasks. Pending tasks and open windows are never deleted. Locked rows are skipped, so concurrent calls are safe.
--- Go workers prune automatically with prune_step. For a dry run, use preview_prune.
+-- Deletes one batch of finished tasks past their retention, with their attempts, as well as expired windows, expired audit entries and
+-- stale locks. Repeat until it deletes fewer than max_tasks. Pending tasks and open windows are never deleted. Locked rows are skipped, so
+-- concurrent calls are safe. Go workers prune automatically with prune_step. For a dry run, use preview_prune.
 create function pgqueue.prune(
 	retention interval default null,
 	failed_retention interval default null,
@@ -1778,6 +1995,11 @@ create function pgqueue.renew_grants() returns integer;
 -- would be rejected. cancelled lists running tasks with a cancellation request and, for one lease length, tasks cancelled by force.
 create function pgqueue.renew_lease(lease_id uuid, namespace text default null) returns pgqueue.lease_renewal;
 
+-- Sends a signal in place of an earlier one or its timeout, if any. Returns false if the task has this value already. The handler receives
+-- the new value when it next runs, and does not repeat its saved steps. A task that waits for the signal becomes due; an unsuccessful one
+-- still needs retry.
+create function pgqueue.replace_signal(task_id uuid, name text, value jsonb default null, namespace text default null) returns boolean;
+
 -- Records which handlers of a worker have outlived their timeout or cancellation, so that diagnose and list_stuck_handlers find them in a
 -- table of any size. Each call replaces the previous list. Returns the tasks whose attempt was ended by a forced cancel: the worker can
 -- stop waiting for those handlers.
@@ -1801,6 +2023,14 @@ create function pgqueue.resume_queue(queue text, namespace text default null) re
 -- Resumes a schedule and returns its next run time. Runs missed during the pause are skipped. namespace: default 'default'. Errors: PQ009
 -- unknown schedule.
 create function pgqueue.resume_schedule(name text, namespace text default null) returns timestamptz;
+
+-- Ends a pause of pause_tasks and wakes the workers. Returns false if there was none. It releases the first 2000 held tasks itself, and
+-- wake_step the others. They keep their due times.
+create function pgqueue.resume_tasks(
+	task_name text default null,
+	fairness_key text default null,
+	namespace text default null
+) returns boolean;
 
 -- Makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt. The task regains its active key if the key is free. If a
 -- newer pending task holds the key (key_holder_id), both run, and this task inherits the key if the newer one finishes first. Tasks that
@@ -1864,6 +2094,10 @@ create function pgqueue.schedule_warning(task_name text, namespace text default 
 -- Returns the number of the latest migration applied to this database.
 create function pgqueue.schema_version() returns integer;
 
+-- Returns a warning if no pending task has a resource key, so that declare_scope and close_scope hold none back, or null when one has. It
+-- says so if the name is a fairness key or task type instead; see pause_tasks. It can read all pending tasks of the namespace.
+create function pgqueue.scope_warning(key text, namespace text default null) returns text;
+
 -- Closes a group to new members. Its task starts when all members have finished, which may be immediately. Above READ COMMITTED,
 -- maintenance releases a non-empty group after the commit (see wake_step). For an approval step, open a group without members and seal it
 -- to approve.
@@ -1871,7 +2105,8 @@ create function pgqueue.seal_group(group_id uuid, needs_success boolean default 
 
 -- Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is
 -- kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only
--- SENT stores anything.
+-- SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for another signal; explain_signal returns the
+-- same facts.
 create function pgqueue.send_signal(
 	name text,
 	value jsonb default null,
@@ -1880,6 +2115,19 @@ create function pgqueue.send_signal(
 	active_key text default null,
 	namespace text default null
 ) returns pgqueue.signal_receipt;
+
+-- Says who is acting and why, for the audit entries of the following calls in this transaction. It is safe behind a transaction pooler. A
+-- session can instead SET pgqueue.actor and pgqueue.reason. See docs/audit.md.
+create function pgqueue.set_audit_context(
+	actor text default null,
+	reason text default null,
+	bulk_id uuid default null,
+	selection text default null
+) returns void;
+
+-- Sets how long audit entries are kept, including existing ones. Maintenance deletes an entry about a day after that. Only the schema owner
+-- and superusers can call it, so that no granted role can erase the log.
+create function pgqueue.set_audit_retention(retention interval default null, namespace text default null) returns void;
 
 -- Sets how many tasks a fairness key starts in each of its turns. It applies from the next claim, in every queue, including to tasks that
 -- are already enqueued.
@@ -1947,6 +2195,14 @@ create function pgqueue.spawn_children(
 	wait boolean default null,
 	namespace text default null
 ) returns setof pgqueue.receipt;
+
+-- Ends the waits of suspended tasks for a signal as if their deadline had passed, and returns one row per task, oldest first. The tasks
+-- become due, and their handlers get the timeout. It skips tasks that do not wait for the signal, and does not wait for locked ones.
+create function pgqueue.time_out_signals(
+	task_ids uuid[],
+	name text default null,
+	namespace text default null
+) returns setof pgqueue.repair_result;
 
 -- Like pgqueue.enqueue, but returns a rejection in the receipt instead of raising it, so the caller's transaction can continue. error_code
 -- is null if the task was accepted. Otherwise see error_message, error_detail, conflicting_task_id and conflicting_holder_id.
@@ -2025,7 +2281,8 @@ create function pgqueue.unique_key(
 
 -- Runs one bounded step of maintenance for waiting tasks. It discards expired tasks, wakes tasks whose resource key has free capacity
 -- again, releases the groups, LATEST followers and next tasks of sequences that an outcome could not, delivers signals that raced with a
--- snooze, and continues long cascades of discards. Without max_steps, it also runs archive_step if archiving is ten minutes behind.
+-- snooze, holds and releases the backlog of a paused type or fairness key, and continues long cascades of discards. Without max_steps, it
+-- also runs archive_step if archiving is ten minutes behind.
 create function pgqueue.wake_step(namespace text default null, max_steps integer default null) returns interval;
 
 -- =========================================================================================================================================
@@ -2109,6 +2366,45 @@ create table pgqueue.attempt ( -- table
 	error_trace text
 );
 
+-- The entries of the audit log; read them with list_audit. An entry that concurrent transactions wrote has a part for each of them.
+create table pgqueue.audit_part ( -- table
+	-- Empty for an action on the whole database.
+	namespace text not null,
+	-- Sorts by started_at. The lowest ID among the parts of an entry is the ID of the entry.
+	id uuid not null,
+	-- The same for all parts of an entry.
+	key uuid,
+	started_at timestamptz not null,
+	-- What the call counted without listing it in audit_task.
+	count bigint not null,
+	action text,
+	role_name text not null,
+	login_name text not null,
+	actor text,
+	reason text,
+	selection text,
+	-- The arguments of the part's first call.
+	arguments jsonb not null
+);
+
+-- How long audit entries are kept, where that is not the default; see set_audit_retention.
+create table pgqueue.audit_retention ( -- table
+	namespace text not null,
+	retention interval not null
+);
+
+-- The tasks that each part of an audit entry changed.
+create table pgqueue.audit_task ( -- table
+	namespace text not null,
+	part_id uuid not null,
+	-- Counts from 1 without gaps, so the highest number is the part's running count.
+	number bigint not null,
+	task_id uuid,
+	acted_at timestamptz not null,
+	-- Null if they are those of the part.
+	arguments jsonb
+);
+
 -- Internal state of a namespace's periodic maintenance jobs. The session that locks a row runs that job.
 create table pgqueue.chore ( -- table
 	-- The namespace.
@@ -2124,7 +2420,13 @@ create table pgqueue.chore ( -- table
 	-- With expiry_id, where the last step stopped in task_cancel_expiry_idx.
 	expiry_time timestamptz,
 	-- Null if that step reached the last expired task.
-	expiry_id uuid
+	expiry_id uuid,
+	-- The last task that the current pass has compared with the pauses; null if there is no pass.
+	pause_position uuid,
+	-- A hash of the pauses when that pass began.
+	pause_hash bigint,
+	-- When the pass begins again although the pauses are the same.
+	pause_rescan_at timestamptz
 );
 
 -- Where the claimable tasks are, for claims that found task_claim_idx expensive to scan. Rows are appended and read newest first. Deleting
@@ -2246,6 +2548,15 @@ create table pgqueue.lease ( -- table
 	stuck_task_ids uuid[],
 	-- Those of task_names that the worker runs in batches; null if there are none.
 	batch_names text[]
+);
+
+-- The task types and fairness keys whose tasks may not start. Write it with pause_tasks and resume_tasks.
+create table pgqueue.pause ( -- table
+	namespace text not null,
+	key text not null,
+	-- type or fairness.
+	kind text not null,
+	paused_at timestamptz not null
 );
 
 -- State of queues that are paused or waited for. A queue needs no row to exist. The row * is for workers that wait for every queue.
@@ -2564,6 +2875,16 @@ create table pgqueue.task ( -- table
 	expires_at timestamptz,
 	-- True if the task is DISCARDED because it could not start before expires_at; otherwise null.
 	expired boolean
+);
+
+-- Links a task to the copies that copy_task made of it. A row is deleted with its original.
+create table pgqueue.task_copy ( -- table
+	namespace text not null,
+	original_id uuid not null,
+	-- A hash of the requested edit, which makes a repeated call return the same copy.
+	request_hash bytea not null,
+	copy_id uuid not null,
+	copied_at timestamptz not null
 );
 
 -- Running totals. kept: rows in task_history. finished: outcomes so far. timed: those of tasks that had started, whose seconds are summed

@@ -31,16 +31,12 @@ var rolesMatrix = map[string]string{
 	"archive_step": "-W-A", "recount_tasks": "---A",
 	"reap_lost": "-W-A", "release_stale": "-W-A", "prune": "-W-A", "prune_step": "-W-A", "preview_prune": "-WRA", "maintain": "-W-A", "maintain_all": "-W-A",
 
-<<<<<<< HEAD
 	"get_expiry": "--RA", "count_expired": "--RA", "list_past_expiry": "--RA",
-=======
-	"get_expiry": "--RA", "count_expired": "--RA",
 
 	"change_tasks": "---A", "copy_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",
 	"delete_signal": "---A", "replace_signal": "---A", "delete_step": "---A",
 	"list_pauses": "--RA", "list_copies": "--RA", "export_tasks": "--RA", "scope_warning": "--RA", "explain_signal": "P-RA",
 
->>>>>>> 23887fd (Test and document the repairs)
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"count_waiting": "--RA", "list_causes": "--RA", "get_scope": "--RA", "group_graph": "--RA", "run_now": "---A",
 	"find_tasks": "--RA", "list_errors": "--RA", "list_tasks": "--RA", "list_windows": "--RA", "list_workers": "--RA", "queue_activity": "--RA",

@@ -146,7 +146,6 @@ var arguments = map[string][]string{
 	"renew_grants":   {``},
 	"distribute":     {``},
 
-<<<<<<< HEAD
 	"get_task":         {`'{running}'`},
 	"get_result":       {`'{failed}'`},
 	"explain_task":     {`'{parent}'`},
@@ -158,24 +157,9 @@ var arguments = map[string][]string{
 	"list_steps":       {`'{asleep}'`},
 	"list_tasks":       {`array['{running}', '{failed}']::uuid[]`},
 	"list_settled":     {`array['{running}', '{failed}']::uuid[]`},
-	"find_tasks":       {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`},
+	"find_tasks":       {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`},
 	"group_graph":      {`'{parent}'`},
 	"group_results":    {`'{parent}'`},
-=======
-	"get_task":      {`'{running}'`},
-	"get_result":    {`'{failed}'`},
-	"explain_task":  {`'{parent}'`},
-	"get_expiry":    {`'{ready}'`},
-	"count_expired": {``},
-	"expand_id":     {`right('{ready}', 12)`},
-	"list_attempts": {`'{failed}'`},
-	"list_steps":    {`'{asleep}'`},
-	"list_tasks":    {`array['{running}', '{failed}']::uuid[]`},
-	"list_settled":  {`array['{running}', '{failed}']::uuid[]`},
-	"find_tasks":    {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`},
-	"group_graph":   {`'{parent}'`},
-	"group_results": {`'{parent}'`},
->>>>>>> 23887fd (Test and document the repairs)
 
 	"get_failure":        {`'{failure_task}'`},
 	"list_failure_links": {`array['{failure_task}', '{compensated}']::uuid[]`},
