@@ -56,7 +56,7 @@ var actions = []action{
 	}, {
 		Name: "copy", Label: "Edit payload", phrase: "Copy %s", Done: "This is the copy with the edited payload.",
 		Means: "Each task is enqueued again, as a copy that links to the original. The copy passes through deduplication, and has no saved steps.",
-		from:  repairable, build: buildCopy,
+		from:  slices.Concat(repairable, []pgqueue.TaskStatus{pgqueue.Successful}), build: buildCopy,
 	}, {
 		Name: "discard", Label: "Discard", phrase: "Discard %s", Done: "The task was discarded.",
 		Means: "Each task becomes DISCARDED: it will not run, and its active key is released.",
