@@ -18,7 +18,7 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 			where case when $1 <> '' then queue = $1 else name = coalesce(nullif($2, ''), 'ready') end`, query.Get("queue"), query.Get("type"))
 	},
 	"GET errors": func(s *site, _ string, query url.Values) {
-		s.shows(fmt.Sprintf("Page %s of 2", max(query.Get("page"), "1")))
+		s.showsValue("select format('Page %s of 2', coalesce(nullif($1, ''), '1'))", query.Get("page"))
 		s.holds("the cause", fmt.Sprintf("exists (select from pgqueue.attempt where error = '%s')", eval[string](s, "document.querySelector('.cause').innerText")))
 	},
 	"GET tasks": (*site).showsSearch,
@@ -54,7 +54,10 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 
 // previews checks that a button leads to a form, which is a control with a check of its own.
 func previews(s *site, _ string, query url.Values) {
-	s.await("it asks for confirmation of "+query.Encode(), "document.querySelector('.sure') && !document.body.innerText.includes('no effect')")
+	s.expect("it asks for confirmation", "document.querySelector('.sure')")
+	if name := query.Get("queue") + query.Get("type") + query.Get("fairness"); name != "" {
+		s.holds("the target", "exists (select from pgqueue.task where '"+name+"' in (queue, name, fairness_key))")
+	}
 }
 
 // downloads are the links that return no page, with a query for the JSON values that they must return.
@@ -94,11 +97,11 @@ func (s *site) showsSearch(_ string, query url.Values) {
 	s.lists("#found .what a", "select unnest(("+findTasks(query, 50)+"))")
 }
 
-// showsValue waits until the page shows a query's result, with any white space between its words.
+// showsValue checks that the page shows a query's result, with any white space between its words.
 func (s *site) showsValue(query string, args ...any) {
 	s.t.Helper()
 	want := s.text(query, args...)
-	s.await("the page shows "+want, fmt.Sprintf(`document.querySelector('main').innerText.replace(/\s+/g, ' ').includes(%q)`, want))
+	s.expect("the page shows "+want, fmt.Sprintf(`document.querySelector('main').innerText.replace(/\s+/g, ' ').includes(%q)`, want))
 }
 
 // lists checks that the selected links lead to the IDs that a query returns.
@@ -132,34 +135,41 @@ func (s *survey) useReadingControls() {
 	for len(s.pending) > 0 {
 		c := s.pending[0]
 		s.pending = s.pending[1:]
-		switch {
-		case c.Kind == "script: updates":
-			// TestBrowser_Live uses it, which takes seconds.
-		case c.Route == "anchor":
-			s.visit(c.Page)
-			eval[bool](s.site, "document.querySelector('.skip').click(), true")
-			s.await("the content has the focus", "document.activeElement.id === 'main'")
-		case downloads[c.Route] != "":
-			s.download(c)
-		case readChecks[c.Route] == nil || c.URL == "" && searches[c.Kind] != nil:
-			continue
-		case c.URL != "":
-			s.visit(c.URL)
-			s.checkPage(c.Route, s.parse(c.URL))
-		default:
-			s.visit(c.Page)
-			if slices.Contains(c.Fields, "id") {
-				s.click("#all")
-				s.used[c.Kind+" id"] = true
-			}
-			s.use(c.Kind, nil)
-			s.checkPage(c.Route, s.parse(eval[string](s.site, "location.href")))
+		if c.URL != "" || searches[c.Kind] == nil {
+			s.step(c.Kind, func() { s.used[c.Kind] = s.useReading(c) })
 		}
-		s.used[c.Kind] = true
 	}
 	if s.text(fingerprint) != before {
 		s.t.Error("a reading control has changed the database")
 	}
+}
+
+// useReading reports whether it knows how to check the control.
+func (s *survey) useReading(c control) bool {
+	switch {
+	case c.Kind == "script: updates":
+		// TestBrowser_Live uses it, which takes seconds.
+	case c.Route == "anchor":
+		s.visit(c.Page)
+		eval[bool](s.site, "document.querySelector('.skip').click(), true")
+		s.await("the content has the focus", "document.activeElement.id === 'main'")
+	case downloads[c.Route] != "":
+		s.download(c)
+	case readChecks[c.Route] == nil:
+		return false
+	case c.URL != "":
+		s.visit(c.URL)
+		s.checkPage(c.Route, s.parse(c.URL))
+	default:
+		s.visit(c.Page)
+		if slices.Contains(c.Fields, "id") {
+			s.click("#all")
+			s.used[c.Kind+" id"] = true
+		}
+		s.use(c.Kind, nil)
+		s.checkPage(c.Route, s.parse(eval[string](s.site, "location.href")))
+	}
+	return true
 }
 
 func (s *survey) download(c control) {

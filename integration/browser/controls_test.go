@@ -73,6 +73,16 @@ func (s *survey) scan() {
 	}
 }
 
+// step runs a check as a subtest, so that the survey continues if it fails.
+func (s *survey) step(name string, check func()) {
+	parent := s.t
+	defer func() { s.t = parent }()
+	parent.Run(name, func(t *testing.T) {
+		s.t = t
+		check()
+	})
+}
+
 func (s *survey) visit(address string) {
 	s.t.Helper()
 	s.open(strings.TrimPrefix(address, s.url))
@@ -83,7 +93,9 @@ func (s *survey) visit(address string) {
 // use fills fields of a button's form and clicks the button.
 func (s *survey) use(kind string, fields map[string]string) {
 	s.t.Helper()
-	s.submit(fmt.Sprintf("[data-kind=%q]", kind), fields)
+	button := fmt.Sprintf("[data-kind=%q]", kind)
+	s.expect("the page has "+kind, fmt.Sprintf("document.querySelector(%q)", button))
+	s.submit(button, fields)
 	s.used[kind] = true
 	for name := range fields {
 		s.used[kind+" "+name] = true
@@ -100,7 +112,7 @@ func TestBrowser_EveryControl(t *testing.T) {
 		s.visit(path)
 	}
 	s.useReadingControls()
-	s.useSearches()
+	s.step("searches", s.useSearches)
 	s.useWritingControls()
 	s.useReadingControls() // those on the pages that report results
 	for _, kind := range slices.Sorted(maps.Keys(s.found)) {

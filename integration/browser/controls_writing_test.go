@@ -85,27 +85,32 @@ func isPaused(column string) string {
 func (s *survey) useWritingControls() {
 	bystander := s.given("delayed", "bystander")
 	for i, c := range taskChanges {
-		id := s.given(c.fixture, fmt.Sprint("one", i))
-		s.apply("/operate?do="+c.action+"&id="+id, "confirm: POST operate "+c.action, id, c.change)
-
-		id = s.given(c.fixture, fmt.Sprint("all", i))
-		status := s.text("select status::text from pgqueue.task where id = $1", id)
-		s.apply(fmt.Sprintf("/sweeps?do=%s&status=%s&name=all%d", c.action, status, i), "bulk: POST sweeps/ID "+c.action, id, c.change)
-		s.shows("Done: 1 changed")
+		s.step(c.action+" one", func() {
+			id := s.given(c.fixture, fmt.Sprint("one", i))
+			s.apply("/operate?do="+c.action+"&id="+id, "confirm: POST operate "+c.action, id, c.change)
+		})
+		s.step(c.action+" all", func() {
+			id := s.given(c.fixture, fmt.Sprint("all", i))
+			status := s.text("select status::text from pgqueue.task where id = $1", id)
+			s.apply(fmt.Sprintf("/sweeps?do=%s&status=%s&name=all%d", c.action, status, i), "bulk: POST sweeps/ID "+c.action, id, c.change)
+			s.showsValue("select 'Done: 1 changed'")
+		})
 	}
 	for action, c := range groupChanges {
-		first, id := s.given(c.fixture, "two "+action), s.given(c.fixture, "two "+action)
-		s.apply("/operate?do="+action+"&id="+first+"&id="+id, "confirm: POST operate "+action, id, c)
-		s.given(c.fixture, "both "+action)
-		id = s.given(c.fixture, "both "+action)
-		s.apply("/sweeps?do="+action+"&status=READY&name=both+"+action, "bulk: POST sweeps/ID "+action, id, c)
+		s.step(action+" two", func() {
+			first, id := s.given(c.fixture, "two "+action), s.given(c.fixture, "two "+action)
+			s.apply("/operate?do="+action+"&id="+first+"&id="+id, "confirm: POST operate "+action, id, c)
+			s.given(c.fixture, "both "+action)
+			id = s.given(c.fixture, "both "+action)
+			s.apply("/sweeps?do="+action+"&status=READY&name=both+"+action, "bulk: POST sweeps/ID "+action, id, c)
+		})
 	}
 	id := s.given("ready", "other")
 	s.exec(`select pgqueue.declare_schedule('other', '{"task_name": "on demand"}', '@yearly')`)
 	for _, c := range otherChanges {
-		s.apply(c.page, c.kind, id, c.change)
+		s.step(c.kind, func() { s.apply(c.page, c.kind, id, c.change) })
 	}
-	s.stopBulkAction()
+	s.step("stop", s.stopBulkAction)
 	s.holds("a task that was never selected", s.expand("select status = 'READY' and run_after > now() from pgqueue.task where id = ID", "", bystander))
 }
 

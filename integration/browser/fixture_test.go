@@ -67,7 +67,7 @@ func (s *site) expand(statement, name, id string) string {
 func (s *site) holds(what, condition string) {
 	s.t.Helper()
 	if got := s.text("select coalesce((" + condition + ")::text, 'null')"); got != "true" {
-		s.t.Errorf("%s: %s is %s. The page shows:\n%s", what, condition, got, eval[string](s, "document.body.innerText"))
+		s.t.Errorf("%s: %s is %s. The page shows:\n%s", what, condition, got, eval[string](s, `document.querySelector("main").innerText.replace(/\s+/g, " ")`))
 	}
 }
 

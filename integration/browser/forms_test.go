@@ -16,6 +16,14 @@ func (s *site) loaded() {
 	s.await("the page has loaded", `!document.querySelector('[hx-trigger="every 1s"]')`)
 }
 
+// expect is await for a page that has loaded: the expression must be true immediately.
+func (s *site) expect(what, expression string) {
+	s.t.Helper()
+	if !eval[bool](s, "Boolean("+expression+")") {
+		s.t.Fatalf("want that %s. The page shows:\n%s", what, eval[string](s, `location.href + "\n" + document.querySelector("main").innerText.replace(/\s+/g, " ")`))
+	}
+}
+
 // clickThrough clicks with the mouse, and waits for the next page.
 func (s *site) clickThrough(selector string) {
 	s.t.Helper()
