@@ -8,7 +8,7 @@ import (
 // counts as one.
 func TestBrowser_Incidents(t *testing.T) {
 	s := newSite(t, asOperator)
-	for _, incident := range []struct {
+	incidents := []struct {
 		name, fixture, task string
 		// clicks lead to the form. Its field, if any, gets the value.
 		clicks               []string
@@ -16,7 +16,7 @@ func TestBrowser_Incidents(t *testing.T) {
 		function, resolution string
 	}{
 		{
-			name: "wrong queue", fixture: "ready", task: "mails", clicks: []string{`.findings a[href*="do=change"]`}, field: "new_queue", value: "mail",
+			name: "wrong queue", fixture: "ready", task: "mails", clicks: []string{`.findings a[href*="do=change&queue=mails"]`}, field: "new_queue", value: "mail",
 			function: "change_tasks", resolution: "select count(*) = 2 from pgqueue.claim(LEASE, '{mail}', 10)",
 		}, {
 			name: "bad payload", fixture: "retrying", task: "order", clicks: []string{"#by-cause", ".cause", "#do-copy"}, field: "new_payload", value: `{"order": 7}`,
@@ -29,9 +29,13 @@ func TestBrowser_Incidents(t *testing.T) {
 			field: "value", value: "true",
 			function: "send_signal", resolution: "select (pgqueue.await_signal(id, lease_number, 'paid', '1 hour')).value = 'true' from pgqueue.claim(LEASE, '{invoice}', 10)",
 		},
-	} {
+	}
+	for _, incident := range incidents {
 		s.given(incident.fixture, incident.task)
 		s.given(incident.fixture, incident.task)
+	}
+	id := s.given("stuck", "hung")
+	for _, incident := range incidents {
 		s.open("/")
 		for _, selector := range incident.clicks {
 			s.clickThrough(selector)
@@ -51,7 +55,6 @@ func TestBrowser_Incidents(t *testing.T) {
 	}
 
 	// A stuck task's finding leads to its page, which says so and ends it.
-	id := s.given("stuck", "hung")
 	s.open("/")
 	s.clickThrough(`.findings a[href="tasks/` + id + `"]`)
 	s.shows("This task is stuck")

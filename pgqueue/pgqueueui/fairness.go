@@ -26,7 +26,7 @@ func newFairnessLists(b *background, client *pgqueue.Client) fairnessLists {
 type fairnessData struct {
 	Keys    []pgqueue.FairnessStat
 	Counted bool
-	Pauses  pauses
+	Notices pauses
 	Order   string
 }
 
@@ -35,7 +35,7 @@ func (s *Handler) fairness(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	data := fairnessData{Order: r.URL.Query().Get("sort"), Pauses: slices.DeleteFunc(paused, func(t target) bool { return t.Kind != "fairness" })}
+	data := fairnessData{Order: r.URL.Query().Get("sort"), Notices: slices.DeleteFunc(paused, func(t target) bool { return t.Kind != "fairness" })}
 	if s.tenants[data.Order] == nil {
 		data.Order = "backlog"
 	}

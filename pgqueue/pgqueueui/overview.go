@@ -86,6 +86,14 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	return view{template: "overview", title: title, data: d, counted: counted.and(charted)}, nil
 }
 
+// Notices returns the pauses that no finding reports.
+func (d overviewData) Notices() pauses {
+	return slices.DeleteFunc(slices.Clone(d.Pauses), func(t target) bool {
+		resume := link{Label: "Resume", URL: t.URL("resume")}
+		return slices.ContainsFunc(d.Findings, func(f finding) bool { return slices.Contains(f.Offers, resume) })
+	})
+}
+
 // arrange joins the counts, activity and workers by queue.
 func (d *overviewData) arrange() {
 	for _, stat := range d.Counted.Queues {

@@ -11,8 +11,8 @@ import (
 
 // obstacles are the reasons why a task makes no progress that only an operator can remove.
 type obstacles struct {
-	Stuck  *pgqueue.StuckHandler
-	Pauses pauses
+	Stuck   *pgqueue.StuckHandler
+	Notices pauses
 	// Unserved is set if the task is due, and no worker serves its queue.
 	Unserved bool
 }
@@ -27,11 +27,11 @@ func (s *Handler) obstacles(ctx context.Context, d *taskData) (o obstacles, err 
 	} else if d.Status != pgqueue.Ready {
 		return o, nil
 	}
-	if o.Pauses, err = s.pauses(ctx); err != nil {
+	if o.Notices, err = s.pauses(ctx); err != nil {
 		return o, err
 	}
 	own := pauses{{"queue", d.Queue}, {"type", d.Name}, {"fairness", d.FairnessKey}}
-	o.Pauses = slices.DeleteFunc(o.Pauses, func(t target) bool { return !slices.Contains(own, t) })
+	o.Notices = slices.DeleteFunc(o.Notices, func(t target) bool { return !slices.Contains(own, t) })
 	if d.WaitsFor != nil || time.Until(d.RunAfter) > 0 {
 		return o, nil
 	}

@@ -36,7 +36,7 @@ func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
 // story tells the life of a task from what is stored: attempts that did not succeed have rows, the last one is in the task.
 func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
-	events := []event{{At: t.CreatedAt, Title: "Created", Note: "in queue " + t.Queue}}
+	events := []event{{At: t.CreatedAt, Title: "Created"}}
 	for _, a := range attempts {
 		e := event{At: a.FinishedAt, Status: pgqueue.TaskStatus(a.Outcome), Worker: text(a.Worker), Error: text(a.Error), ErrorType: text(a.ErrorType), Trace: text(a.ErrorTrace)}
 		switch e.Status {
