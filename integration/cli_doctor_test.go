@@ -47,13 +47,16 @@ func cliDoctor(t *testing.T, bin string) {
 	exec(t, conn, "update pgqueue.task set run_after = pgqueue._later(run_after, '-10 minutes') where waits_for is not null")
 	out := s.fails(t, 1, "", "", "doctor")
 	for _, want := range []string{
-		"\nCRITICAL  waiting tasks, namespace ns1\n    No worker serves queue red: a task has been due for 3 hours.\n    -> Start a worker for queue red.\n",
+		"\nCRITICAL  waiting tasks, namespace ns1\n    No worker serves queue red: a task has been due for 3 hours.\n    -> Start a worker for queue red. If",
+		"\n       `pgqueue --namespace ns1 change --queue red --set-queue RIGHT_QUEUE`.\n",
 		"\n    -> `revoke all on schema pgqueue from public`\n",
 		"\n    -> `pgqueue resume mail`\n",
 		"\n    -> `pgqueue --namespace shop resume mail`\n",
 		"\n    -> `select pgqueue.resume_queue('o''clock', namespace => 'default')`\n",
 		"\n    -> `pgqueue tasks --status FAILED,LOST --name spent` lists the permanently",
-		"\n       `pgqueue retry --status FAILED,LOST --name spent`.\n",
+		"\n       `pgqueue retry --status FAILED,LOST --name spent`.",
+		" `pgqueue pause --name spent`.",
+		" corrected copies with `pgqueue copy`.\n",
 		"\n    -> `pgqueue tasks --status READY --name waiting` lists the waiting tasks",
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
@@ -66,8 +69,9 @@ func cliDoctor(t *testing.T, bin string) {
 	}
 
 	out = s.fails(t, 1, "", "", "doctor", "--namespace", "default")
-	if !strings.Contains(out, " discard its\n       tasks: `pgqueue discard --status READY --name sennd`.\n") {
-		t.Errorf("doctor does not say how to discard tasks without a handler:\n%s", out)
+	if !strings.Contains(out, " discard its\n       tasks: `pgqueue discard --status READY --name sennd`.") ||
+		!strings.Contains(out, " `pgqueue change --queue typed --name sennd --set-queue RIGHT_QUEUE`.\n") {
+		t.Errorf("doctor does not say how to discard or move tasks without a handler:\n%s", out)
 	}
 
 	counts := map[string]int{}

@@ -60,8 +60,7 @@ func cliWrongQueue(t *testing.T, bin string) {
 	ids := e.flow(t, `[{"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"},
 		{"task_name": "m", "queue": "other", "delay": "1 day", "backoff": "90 seconds"}]`)
 	move := strings.Replace(s.remedy(t, "change"), "RIGHT_QUEUE", "mail", 1)
-	e.claim(t, e.pool, e.lease(t, time.Hour), ids[0], "mails")
-	running, other := ids[0].String(), ids[3].String()
+	running, other := e.claimMany(t, e.pool, e.lease(t, time.Hour), 1, "mails")[0].ID.String(), ids[3].String()
 
 	s.prints(t, 2, "change --queue mails --yes", "", "expected --set-queue")
 	s.prints(t, 2, "change --all --set-max-attempts 0", "", "from 1 to 10000")
@@ -209,7 +208,7 @@ func cliSignalRepairs(t *testing.T, bin string) {
 	late, _ := waiting("late")
 	missing, _ := waiting("missing")
 	s.prints(t, 2, "signal paid --name= --all --yes", "", "--name is empty")
-	s.prints(t, 2, "signal paid --name send", "", "add --yes")
+	wantInOutput(t, s.fails(t, 2, "", "add --yes", "signal", "paid", "--name", "send"), "2 tasks to signal")
 	s.prints(t, 0, "time-out --awaited-signal shipped --yes", "", "no task matches")
 	s.prints(t, 0, "time-out --awaited-signal paid --active-key late --yes", "1 TIMED_OUT\n")
 	late.resume()

@@ -11,7 +11,7 @@ import (
 func newAdoptCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "adopt TASK",
-		Short: "Assign active keys to tasks that predate their type's declaration",
+		Short: "Assign active keys to tasks that predate their declaration",
 		Long: `Assigns active keys, oldest task first, to pending tasks that were enqueued
 before their type was declared. If several tasks have the same key, the oldest
 gets it and the others are listed. They still run unless you discard them.
