@@ -52,6 +52,16 @@
 {{ template "common/_take_chore.sql" . }}
 {{ template "common/_snapshot_before.sql" . }}
 {{ template "common/_cleanup_deferred.sql" . }}
+{{ template "common/_retention_error.sql" . }}
+{{ template "common/_same_interval.sql" . }}
+{{ template "common/_audit_setting.sql" . }}
+{{ template "common/_by_operator.sql" . }}
+{{ template "common/_audit_span.sql" . }}
+{{ template "common/_audit_key.sql" . }}
+{{ template "common/_open_audit_key.sql" . }}
+{{ template "common/_add_audit_part.sql" . }}
+{{ template "common/_audit_tasks.sql" . }}
+{{ template "common/_audit.sql" . }}
 
 -- role
 {{ template "role/_refuse_maintenance.sql" . }}
@@ -71,6 +81,18 @@
 {{ template "role/revoke_grants.sql" . }}
 {{ template "role/renew_grants.sql" . }}
 
+-- audit
+{{ template "audit/set_audit_context.sql" . }}
+{{ template "audit/_audit_parts.sql" . }}
+{{ template "audit/_find_audit_parts.sql" . }}
+{{ template "audit/list_audit.sql" . }}
+{{ template "audit/list_audit_tasks.sql" . }}
+{{ template "audit/list_task_actions.sql" . }}
+{{ template "audit/_audit_retention.sql" . }}
+{{ template "audit/get_audit_retention.sql" . }}
+{{ template "audit/set_audit_retention.sql" . }}
+{{ template "audit/_audit_namespaces.sql" . }}
+
 -- wait
 {{ template "wait/_first_waiters.sql" . }}
 {{ template "wait/_first_floors.sql" . }}
@@ -86,12 +108,15 @@
 {{ template "wait/_claimable.sql" . }}
 {{ template "wait/_waits.sql" . }}
 {{ template "wait/_is_wait.sql" . }}
+{{ template "wait/_checked_by_claims.sql" . }}
 {{ template "wait/_dependent_tasks.sql" . }}
 {{ template "wait/_discard_reason.sql" . }}
 {{ template "wait/_just_expired.sql" . }}
 {{ template "wait/_find_wait.sql" . }}
 {{ template "wait/_group_wait.sql" . }}
 {{ template "wait/_key_wait.sql" . }}
+{{ template "wait/_pause_wait.sql" . }}
+{{ template "wait/_pause_waits.sql" . }}
 {{ template "wait/_member_wait.sql" . }}
 {{ template "wait/_ordered_waits.sql" . }}
 {{ template "wait/_inherit_backoff.sql" . }}
@@ -119,6 +144,7 @@
 {{ template "scope/_admit.sql" . }}
 {{ template "scope/_scope_error.sql" . }}
 {{ template "scope/declare_scope.sql" . }}
+{{ template "scope/scope_warning.sql" . }}
 {{ template "scope/close_scope.sql" . }}
 {{ template "scope/_running.sql" . }}
 {{ template "scope/_scope_state.sql" . }}
@@ -385,6 +411,7 @@
 {{ template "task/run_now.sql" . }}
 {{ template "task/explain_task.sql" . }}
 {{ template "task/get_expiry.sql" . }}
+{{ template "task/list_past_expiry.sql" . }}
 
 -- schedule
 {{ template "schedule/_cron_zone.sql" . }}
@@ -466,10 +493,10 @@
 {{ template "maintenance/_sweep_groups.sql" . }}
 {{ template "maintenance/_sweep_sequences.sql" . }}
 {{ template "maintenance/_sweep_steps.sql" . }}
+{{ template "maintenance/_sweep_pauses.sql" . }}
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
-{{ template "maintenance/_retention_error.sql" . }}
 {{ template "maintenance/_expired_before.sql" . }}
 {{ template "maintenance/_expired.sql" . }}
 {{ template "maintenance/_override.sql" . }}
@@ -478,6 +505,7 @@
 {{ template "maintenance/_delete_archived.sql" . }}
 {{ template "maintenance/_prune_history.sql" . }}
 {{ template "maintenance/_prune.sql" . }}
+{{ template "maintenance/_prune_audit.sql" . }}
 {{ template "maintenance/_archive_step.sql" . }}
 {{ template "maintenance/_defer_cleanup.sql" . }}
 {{ template "maintenance/archive_step.sql" . }}
@@ -525,6 +553,7 @@
 {{ template "diagnose/_diagnose_privileges.sql" . }}
 {{ template "diagnose/_diagnose_nodes.sql" . }}
 {{ template "diagnose/_diagnose_queues.sql" . }}
+{{ template "diagnose/_diagnose_pauses.sql" . }}
 {{ template "diagnose/_diagnose_scopes.sql" . }}
 {{ template "diagnose/_diagnose_schedules.sql" . }}
 {{ template "diagnose/_diagnose_server.sql" . }}
@@ -561,12 +590,41 @@
 {{ template "step/sleep.sql" . }}
 {{ template "step/await_signal.sql" . }}
 {{ template "step/await_any_signal.sql" . }}
+{{ template "step/_awaited_signals.sql" . }}
 {{ template "step/send_signal.sql" . }}
+{{ template "step/explain_signal.sql" . }}
 
 -- child
 {{ template "child/spawn_children.sql" . }}
 {{ template "child/await_children.sql" . }}
 {{ template "child/list_children.sql" . }}
+
+-- pause
+{{ template "pause/_apply_pauses.sql" . }}
+{{ template "pause/_hold_paused.sql" . }}
+{{ template "pause/_held_tasks.sql" . }}
+{{ template "pause/_pause_kind.sql" . }}
+{{ template "pause/pause_tasks.sql" . }}
+{{ template "pause/resume_tasks.sql" . }}
+{{ template "pause/list_pauses.sql" . }}
+
+-- repair
+{{ template "repair/_repair_ids.sql" . }}
+{{ template "repair/_lock_for_repair.sql" . }}
+{{ template "repair/change_tasks.sql" . }}
+{{ template "repair/_policy_interval.sql" . }}
+{{ template "repair/_task_requests.sql" . }}
+{{ template "repair/export_tasks.sql" . }}
+{{ template "repair/_copy_request.sql" . }}
+{{ template "repair/_replace_original.sql" . }}
+{{ template "repair/copy_task.sql" . }}
+{{ template "repair/list_copies.sql" . }}
+{{ template "repair/time_out_signals.sql" . }}
+{{ template "repair/_lock_steps.sql" . }}
+{{ template "repair/_delete_signal.sql" . }}
+{{ template "repair/delete_signal.sql" . }}
+{{ template "repair/replace_signal.sql" . }}
+{{ template "repair/delete_step.sql" . }}
 
 -- citus
 {{ template "citus/_spread.sql" . }}

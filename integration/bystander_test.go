@@ -69,7 +69,7 @@ var bystanderCalls = map[string][]string{
 
 	"expand_id": {`'{ready}'`}, "explain_task": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
 	"count_startable": {`include_running => true`}, "list_queues": {``}, "list_counters": {``, `namespace => null`},
-	"get_expiry": {`'{ready}'`}, "count_expired": {``},
+	"get_expiry": {`'{ready}'`}, "count_expired": {``}, "list_past_expiry": {`array['{ready}']::uuid[]`},
 	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
 	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 
@@ -90,6 +90,15 @@ var bystanderCalls = map[string][]string{
 	"await_any_signal": {`'{run 1}', 1, 'f', array['g'], '1 hour'`},
 	"save_step":        {`'{run 1}', 1, 'a'`}, "get_checkpoint": {`'{run 1}', 1`}, "list_steps": {`'{run 1}'`}, "sleep": {`'{run 1}', 1, 'b', '1 hour'`},
 	"await_signal": {`'{run 1}', 1, 'c', '0'`}, "send_signal": {`'d', task_id => '{run 1}'`, `'d', task_name => '{type}', active_key => '{held}'`},
+
+	"change_tasks": {`array['{ready}', '{failed}']::uuid[], '{type} moved'`}, "copy_task": {`'{ready}', '1', discard_original => true`},
+	"pause_tasks": {`'{type} held'`}, "resume_tasks": {`'{type} held'`}, "time_out_signals": {`array['{ready}']::uuid[]`},
+	"replace_signal": {`'{failed}', 'a'`}, "delete_signal": {`'{failed}', 'a'`}, "delete_step": {`'{failed}', 'a'`},
+	"list_pauses": {``}, "list_copies": {`'{ready}'`}, "export_tasks": {`array['{ready}']::uuid[]`}, "scope_warning": {`'{type}'`},
+	"explain_signal": {`'{ready}', 'a'`},
+
+	"set_audit_context": {`'{type}', bulk_id => '00000000-0000-0000-0000-000000000001'`}, "set_audit_retention": {`'1 day', namespace => '{type}'`},
+	"list_audit": {``}, "list_audit_tasks": {`'{ready}'`}, "list_task_actions": {`'{ready}'`}, "get_audit_retention": {``},
 
 	"grant_producer": {`'{role}'`, `'{role}', namespace => null`}, "grant_worker": {`'{role}'`}, "grant_reader": {`'{role}'`}, "grant_admin": {`'{role}'`},
 	"revoke_grants": {`'{role}'`}, "renew_grants": {``}, "distribute": {``},

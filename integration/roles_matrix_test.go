@@ -33,7 +33,12 @@ var rolesMatrix = map[string]string{
 
 	"count_startable": "--RA", "list_queues": "--RA", "list_counters": "--RA",
 
-	"get_expiry": "--RA", "count_expired": "--RA",
+	"get_expiry": "--RA", "count_expired": "--RA", "list_past_expiry": "--RA",
+
+	"change_tasks": "---A", "copy_task": "---A", "pause_tasks": "---A", "resume_tasks": "---A", "time_out_signals": "---A",
+	"delete_signal": "---A", "replace_signal": "---A", "delete_step": "---A",
+	"list_pauses": "--RA", "list_copies": "--RA", "export_tasks": "--RA", "scope_warning": "--RA", "explain_signal": "P-RA",
+
 	"get_task": "--RA", "explain_task": "--RA", "expand_id": "--RA", "list_attempts": "--RA", "explain_key": "--RA", "queue_stats": "--RA", "check_invariants": "--RA",
 	"count_waiting": "--RA", "list_causes": "--RA", "get_scope": "--RA", "group_graph": "--RA", "run_now": "---A",
 	"find_tasks": "--RA", "list_errors": "--RA", "list_tasks": "--RA", "list_windows": "--RA", "list_workers": "--RA", "queue_activity": "--RA",
@@ -49,6 +54,9 @@ var rolesMatrix = map[string]string{
 
 	"save_step_error": "-W-A", "delete_step_errors": "-W-A", "await_any_signal": "-W-A",
 	"save_step": "-W-A", "get_checkpoint": "-W-A", "sleep": "-W-A", "await_signal": "-W-A", "list_steps": "-WRA", "send_signal": "P--A",
+
+	"set_audit_context": "PWRA", "set_audit_retention": "----",
+	"list_audit": "--RA", "list_audit_tasks": "--RA", "list_task_actions": "--RA", "get_audit_retention": "--RA",
 
 	"grant_producer": "----", "grant_worker": "----", "grant_reader": "----", "grant_admin": "----", "revoke_grants": "----", "renew_grants": "----", "distribute": "----",
 }

@@ -24,7 +24,8 @@ begin
 			format(case when v_expired
 				then 'It has expired. Continue without it: `select pgqueue.discard(%1$L, %2$L)`, or run it anyway: '
 					'`select pgqueue.retry(%1$L, %2$L, ignore_expiry => true)`.'
-				else 'Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`.' end,
+				else 'Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`. '
+					'If its payload is wrong, copy_task with discard_original runs a corrected copy in its place.' end,
 				h.task_id, p_namespace))::pgqueue.finding;
 	end loop;
 	select count(*) into v_halted

@@ -26,20 +26,34 @@ declare
 				then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
 		end,
 		pgqueue._length_error('per', declare_scope.per));
+	v_changed boolean;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	elsif num_nonnulls(declare_scope.capacity, declare_scope.rate) > 0 then
+		insert into pgqueue.scope as s (namespace, key, capacity, rate, per)
+		values (v_namespace, declare_scope.key, declare_scope.capacity, declare_scope.rate, declare_scope.per)
+		on conflict on constraint scope_pkey do update
+		set capacity = excluded.capacity, rate = excluded.rate, per = excluded.per
+		where (s.capacity, s.rate) is distinct from (excluded.capacity, excluded.rate) or not pgqueue._same_interval(s.per, excluded.per);
+		v_changed := found;
+	else
+		update pgqueue.scope s
+		set capacity = null, rate = null, per = null
+		where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate) > 0;
+		v_changed := found;
+		delete from pgqueue.scope s
+		where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+		v_changed := v_changed or found;
 	end if;
-	insert into pgqueue.scope as s (namespace, key, capacity, rate, per)
-	values (v_namespace, declare_scope.key, declare_scope.capacity, declare_scope.rate, declare_scope.per)
-	on conflict on constraint scope_pkey do update
-	set capacity = excluded.capacity, rate = excluded.rate, per = excluded.per;
-	delete from pgqueue.scope s
-	where s.namespace = v_namespace and s.key = declare_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+	if v_changed then
+		perform pgqueue._audit(v_namespace, 'declare_scope', jsonb_build_object('key', declare_scope.key, 'capacity', declare_scope.capacity,
+			'rate', declare_scope.rate, 'per', declare_scope.per));
+	end if;
 end
 $$;
 comment on function pgqueue.declare_scope is
-'Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task.
+'Sets the concurrency limit and rate limit of a resource key, replacing its previous limits. They apply immediately to all workers; running tasks continue. A key without limits runs one task at a time. Tasks get resource keys from enqueue and declare_task. A fairness key is not a resource key; see scope_warning and pause_tasks.
 key: a resource key such as tenant:42, or a class such as tenant:*, which limits each key with that prefix separately. A key inherits from its class the limits that it does not set.
 capacity: the maximum number of concurrent tasks, 0 to 1000; default 1, or 1000 if there is a rate. rate, per: the maximum number of starts, including retries, in any period of this length, as in rate => 100, per => ''1 minute''. namespace: default ''default''.
 Passing neither capacity nor rate removes the declaration. For the key *, that ends the exemption from limits set by an upgrade from schema 3.

@@ -1,0 +1,155 @@
+package pgqueueui
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// finding is a finding of doctor, with a button for each action that its remedy suggests.
+type finding struct {
+	pgqueue.Finding
+
+	Offers []link
+	// Task and Resource are what the remedy is about, if it names a task or a resource key.
+	Task, Resource string
+}
+
+// callOrLiteral matches the start of a call in a remedy, or an argument that format() has quoted with %L.
+var callOrLiteral = regexp.MustCompile(`pgqueue\.(\w+)\(|(?:(\w+) => )?(?:(E?)'((?:[^']|'')*)'|true\b)`)
+
+// remedyCall is a SQL function call with its literal arguments.
+type remedyCall struct {
+	function   string
+	positional []string
+	named      map[string]string
+}
+
+// argument returns the argument that was passed by this name or at this position.
+func (c remedyCall) argument(name string, position int) string {
+	if value, found := c.named[name]; found || position >= len(c.positional) {
+		return value
+	}
+	return c.positional[position]
+}
+
+func parseCalls(statement string) (calls []remedyCall) {
+	for _, m := range callOrLiteral.FindAllStringSubmatch(statement, -1) {
+		if m[1] != "" {
+			calls = append(calls, remedyCall{function: m[1], named: map[string]string{}})
+		} else if len(calls) > 0 {
+			value := strings.ReplaceAll(m[4], "''", "'")
+			if m[3] == "E" {
+				value = strings.ReplaceAll(value, `\\`, `\`)
+			}
+			if last := &calls[len(calls)-1]; m[2] != "" {
+				last.named[m[2]] = value
+			} else {
+				last.positional = append(last.positional, value)
+			}
+		}
+	}
+	return calls
+}
+
+// actionsOfFunction maps the SQL functions in remedies to actions. In the web UI, Cancel is only for tasks that are running.
+var actionsOfFunction = map[string][]string{
+	"retry": {"retry"}, "discard": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
+}
+
+// withOffers adds the buttons to cached findings. Each leads to a preview, which reads the current state. Findings about a pause that
+// has ended meanwhile are dropped.
+func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
+	for _, one := range cached {
+		f := finding{Finding: one}
+		if f.addOffers(paused) {
+			current = append(current, f)
+		}
+	}
+	return current
+}
+
+// addOffers reports whether the finding still applies.
+func (f *finding) addOffers(paused pauses) bool {
+	var taskName string
+	for _, statement := range parse.CodeSpan.FindAllString(text(f.Remedy), -1) {
+		calls := parseCalls(statement)
+		search := searchIn(calls)
+		taskName = cmp.Or(search.Get("name"), taskName)
+		for _, call := range calls {
+			names := actionsOfFunction[call.function]
+			if _, forced := call.named["force"]; forced {
+				names = []string{"force"}
+			}
+			for _, name := range names {
+				f.offerAction(name, call.argument("task_id", 0), search)
+			}
+			switch t := targetOf(call); call.function {
+			case "pause_tasks":
+				if !slices.Contains(paused, t) {
+					f.offer("Pause", t.URL("pause"))
+				}
+			case "resume_queue", "resume_tasks":
+				if !slices.Contains(paused, t) {
+					return false
+				}
+				f.offer("Resume", t.URL("resume"))
+			case "close_scope", "declare_scope":
+				f.Resource = call.argument("key", 0)
+			}
+		}
+	}
+	// A remedy only names copy_task, because it cannot know the right payload.
+	if strings.Contains(text(f.Remedy), "copy_task") && taskName != "" {
+		f.offerAction("copy", "", url.Values{"name": {taskName}})
+	} else if strings.Contains(text(f.Remedy), "copy_task") {
+		f.offerAction("copy", f.Task, nil)
+	}
+	return true
+}
+
+// searchIn returns the filter of a statement's call to find_tasks, or nil.
+func searchIn(calls []remedyCall) url.Values {
+	for _, call := range calls {
+		if call.function == "find_tasks" {
+			return searchOf(url.Values{
+				"status": strings.Split(strings.Trim(call.argument("statuses", 0), "{}"), ","),
+				"name":   {call.argument("task_name", 1)}, "queue": {call.argument("queue", 2)},
+			})
+		}
+	}
+	return nil
+}
+
+func targetOf(call remedyCall) target {
+	if call.function == "resume_queue" {
+		return target{"queue", call.argument("queue", 0)}
+	} else if key, found := call.named["fairness_key"]; found {
+		return target{"fairness", key}
+	}
+	return target{"type", call.argument("task_name", 0)}
+}
+
+// offerAction offers an action on the results of a search or, without one, on a task.
+func (f *finding) offerAction(name, task string, search url.Values) {
+	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
+	if search != nil {
+		search.Set("do", name)
+		f.offer(label, "sweeps?"+search.Encode())
+	} else if id, err := parse.ID(task); err == nil && cmp.Or(f.Task, id.String()) == id.String() {
+		// Buttons do not name their task, so they are all for the same one.
+		f.Task = id.String()
+		f.offer(label, "operate?"+url.Values{"do": {name}, "id": {f.Task}}.Encode())
+	}
+}
+
+func (f *finding) offer(label, address string) {
+	if offered := (link{Label: label, URL: address}); !slices.Contains(f.Offers, offered) {
+		f.Offers = append(f.Offers, offered)
+	}
+}
