@@ -3,6 +3,7 @@ package integration_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,7 +109,8 @@ func TestCompleteTx(t *testing.T) {
 	h.exec(t, "create table public.ledger (n int)")
 	pool := h.db.Pool(t)
 	// Each open transaction keeps a connection, and a pooler may have two: the worker needs one besides.
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	log := new(watched)
+	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, logTo(t, log))
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		tx, err := pool.Begin(ctx)
 		if err != nil {
@@ -130,21 +132,29 @@ func TestCompleteTx(t *testing.T) {
 		if task.Args.N == 2 {
 			return nil // forgets to commit
 		}
-		return tx.Commit(ctx)
+		if err := tx.Commit(ctx); err != nil || task.Args.N == 1 {
+			return err
+		}
+		return errors.New("failed after the commit")
 	})
-	good, bad := h.enqueue(t, 1), h.enqueue(t, 2, pgqueue.WithMaxAttempts(1))
-	start(t, w)
+	good, bad, late := h.enqueue(t, 1), h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)), h.enqueue(t, 4)
+	stop := start(t, w)
 	if task := h.awaitStatus(t, good, pgqueue.Successful); string(task.Result) != `"written"` || string(task.Progress) != "0.5" {
 		t.Errorf("task %+v", task)
 	}
 	h.awaitStatus(t, bad, pgqueue.Failed)
+	h.awaitStatus(t, late, pgqueue.Successful)
+	stop()
+	if text := log.String(); strings.Count(text, "task stays successful") != 1 || !strings.Contains(text, "failed after the commit") {
+		t.Errorf("want one warning, for the error after the commit:\n%s", text)
+	}
 	attempts, err := h.Attempts(t.Context(), good)
 	if err != nil || len(attempts) != 0 {
 		t.Errorf("attempts of the good one: %+v, %v", attempts, err)
 	}
 	var sum int
 	err = pool.QueryRow(t.Context(), "select sum(n) from public.ledger").Scan(&sum)
-	if err != nil || sum != 1 {
+	if err != nil || sum != 1+4 {
 		t.Errorf("the ledger has %d, %v", sum, err)
 	}
 }

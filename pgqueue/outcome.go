@@ -134,6 +134,8 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 			o.report(failed[i], f)
 		case !failed[i].completed:
 			lost = append(lost, f.TaskID)
+		case errors.Is(failed[i].err, errNotCommitted): // the handler did commit
+			o.observe(failed[i], Successful)
 		default:
 			o.w.log.Warn("task stays successful despite an error, because its CompleteTx was committed",
 				"task", f.TaskID, "name", failed[i].Name, "error", failed[i].err)
