@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// O3, O4, O5: bulk actions, and what callers cannot do with them.
-func TestO3_BulkActions(t *testing.T) {
+// Q8, Q9, Q10: bulk actions, and what callers cannot do with them.
+func TestQ8_BulkActions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)

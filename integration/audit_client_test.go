@@ -14,8 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// O1, O3: the Go client passes the actor, the reason and bulk actions.
-func TestO1_Client(t *testing.T) {
+// Q6, Q8: the Go client passes the actor, the reason and bulk actions.
+func TestQ6_Client(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	newEnv(t).inScopes(t, map[string]func(*testing.T, *env){

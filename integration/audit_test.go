@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// O1, O2: what the log records.
-func TestO1_Recording(t *testing.T) {
+// Q6, Q7: what the log records.
+func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	newEnv(t).inScopes(t, map[string]func(*testing.T, *env){
@@ -207,8 +207,8 @@ func auditPaging(t *testing.T, e *env) {
 	}
 }
 
-// O6: entries expire, in bounded steps.
-func TestO6_Retention(t *testing.T) {
+// Q11: entries expire, in bounded steps.
+func TestQ11_Retention(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)

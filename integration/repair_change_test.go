@@ -15,7 +15,7 @@ import (
 
 var toMail = pgqueue.TaskChange{Queue: "mail"}
 
-func TestO7_O8_ChangeTasks(t *testing.T) {
+func TestQ12_Q13_ChangeTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	repairCases(t, map[string]func(*testing.T, repairing){

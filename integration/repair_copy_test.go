@@ -34,7 +34,7 @@ func (q repairing) wantNoCopy(t *testing.T, id uuid.UUID, o pgqueue.CopyOptions,
 	}
 }
 
-func TestO9_CopyTask(t *testing.T) {
+func TestQ14_CopyTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	fixed := json.RawMessage(`{"n": 7}`)

@@ -16,7 +16,7 @@ var (
 	typeSend = pgqueue.PauseTarget{TaskName: "send"}
 )
 
-func TestO10_O11_Pauses(t *testing.T) {
+func TestQ15_Q16_Pauses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	repairCases(t, map[string]func(*testing.T, repairing){

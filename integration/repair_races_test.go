@@ -24,8 +24,8 @@ func (q repairing) waiting(t *testing.T, statement string, id uuid.UUID) <-chan 
 	return done
 }
 
-// O7 and O9 to O13, beside transactions that have not committed.
-func TestO_RepairsBesideOpenTransactions(t *testing.T) {
+// Q12 and Q14 to Q18, beside transactions that have not committed.
+func TestRepairsBesideOpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const copyTask = `select pgqueue.copy_task($2::uuid, '7', discard_original => true, namespace => $1::text)`
@@ -139,7 +139,7 @@ func TestO_RepairsBesideOpenTransactions(t *testing.T) {
 }
 
 // Two operators move the same tasks back and forth while workers run them. bench has the same check with 1,000,000 tasks.
-func TestO7_MovesBesideWorkers(t *testing.T) {
+func TestQ12_MovesBesideWorkers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const tasks = 300

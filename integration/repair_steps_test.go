@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func TestO12_O13_SignalsAndSteps(t *testing.T) {
+func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	repairCases(t, map[string]func(*testing.T, repairing){

@@ -67,7 +67,7 @@ func pauseOf(a args) string {
 	return "fairness " + arg[string](a, "fairness_key")
 }
 
-// held implements O10.
+// held implements Q15.
 func (m *model) held(t *task) bool {
 	return m.pauses["type "+t.name] || m.pauses["fairness "+t.fairnessKey]
 }
@@ -79,7 +79,7 @@ func (m *model) dueButHeld() []*task {
 
 func (m *model) comparePause(t *task, r *row) {
 	if pause := r.reason("pause"); pause != "" && (t.status != ready || !m.pauses[pause] || !m.held(t)) {
-		differ("O10 only a held task waits for a pause", "%s is %s and waits for %s", t.id, t.status, pause)
+		differ("Q15 only a held task waits for a pause", "%s is %s and waits for %s", t.id, t.status, pause)
 	}
 }
 
@@ -114,7 +114,7 @@ func (m *model) repair(c *call, a answer) {
 		changed = m.deleteStep(t, name)
 	}
 	m.reached.when(changed, c.function)
-	same("O10 O13 result of "+c.function, name, decode[bool](a)[0], changed)
+	same("Q15 Q18 result of "+c.function, name, decode[bool](a)[0], changed)
 }
 
 // repairEach compares the results of a bulk repair. apply returns the outcome for a task, or the reason to skip it.
@@ -124,7 +124,7 @@ func (m *model) repairEach(c *call, a answer, apply func(*task, args) string) {
 		TaskID          string `json:"task_id"`
 		Outcome, Reason string
 	}](a)
-	same("O7 one result per task", c.function, len(results), len(ids))
+	same("Q12 one result per task", c.function, len(results), len(ids))
 	for i, r := range results {
 		want := "running"
 		if t := m.byID[ids[i]]; t.deleted {
@@ -132,12 +132,12 @@ func (m *model) repairEach(c *call, a answer, apply func(*task, args) string) {
 		} else if t.status != running {
 			want = apply(t, c.args)
 		}
-		same("O7 O12 result of "+c.function, ids[i], r.TaskID+" "+cmp.Or(r.Reason, r.Outcome), ids[i]+" "+want)
+		same("Q12 Q17 result of "+c.function, ids[i], r.TaskID+" "+cmp.Or(r.Reason, r.Outcome), ids[i]+" "+want)
 		m.reached.add(c.function + ": " + want)
 	}
 }
 
-// changeTask implements O7 and O8.
+// changeTask implements Q12 and Q13.
 func (m *model) changeTask(t *task, a args) string {
 	queue, priority, attempts := argOr(a, "queue", t.queue), argOr(a, "priority", t.priority), argOr(a, "max_attempts", t.maxAttempts)
 	postpones, due := a.has("delay"), m.now.Add(arg[time.Duration](a, "delay"))
@@ -160,7 +160,7 @@ func (m *model) changeTask(t *task, a args) string {
 	return "CHANGED"
 }
 
-// timeOutSignal implements O12.
+// timeOutSignal implements Q17.
 func (m *model) timeOutSignal(t *task, a args) string {
 	if t.status != ready {
 		return "finished"
@@ -181,7 +181,7 @@ func (m *model) timeOutSignal(t *task, a args) string {
 
 func (s *savedStep) awaitsSignal() bool { return len(s.Name) == 1 || strings.HasPrefix(s.Name, "any ") }
 
-// deleteSignal implements O13.
+// deleteSignal implements Q18.
 func (t *task) deleteSignal(name string) bool {
 	if t.signals[name] == 0 && !t.anyClosed([]string{name}) {
 		return false

@@ -5,11 +5,11 @@ var auditLog = []Mutation{
 	{
 		Name:  "audit entry shared between roles",
 		Edits: []Edit{{"_audit_key", "p_part.role_name, p_part.login_name, ", ""}},
-		Tests: "TestO3_",
+		Tests: "TestQ8_",
 	},
 	{
 		Name:  "audit part reused with an old snapshot",
 		Edits: []Edit{{"_audit_tasks", "not in ('repeatable read', 'serializable')", "is not null"}},
-		Tests: "TestO3_",
+		Tests: "TestQ8_",
 	},
 }

@@ -5,31 +5,31 @@ var repairs = []Mutation{
 	{
 		Name:  "moved task hidden from claim positions",
 		Edits: []Edit{{"change_tasks", "requeued_at = v_now", "requeued_at = t.requeued_at"}},
-		Tests: "TestO7_O8_",
+		Tests: "TestQ12_Q13_",
 	},
 	{
 		Name:  "moved outcome counted in the new queue",
 		Edits: []Edit{{"change_tasks", "(o.status = 'READY' or o.counted)", "true"}, {"change_tasks", "where v_due is null);", "where false);"}},
-		Tests: "TestO7_O8_",
+		Tests: "TestQ12_Q13_",
 	},
 	{
 		Name:  "copy at the end of its sequence",
 		Edits: []Edit{{"_replace_original", "v_entry.key = pgqueue._sequence_id(v_sequence_key)", "false"}},
-		Tests: "TestO9_",
+		Tests: "TestQ14_",
 	},
 	{
 		Name:  "claims ignore pauses",
 		Edits: []Edit{{"claim", "if v_found.paused then\n", "if false then\n"}},
-		Tests: "TestO10_",
+		Tests: "TestQ15_",
 	},
 	{
 		Name:  "task left waiting for an ended pause",
 		Edits: []Edit{{"_sweep_pauses", "if p_searching and not unfinished then", "if false then"}},
-		Tests: "TestO_Repairs",
+		Tests: "TestRepairsBesideOpenTransactions",
 	},
 	{
 		Name:  "deleted signal keeps its wait decided",
 		Edits: []Edit{{"_delete_signal", "and s.kind = 'SIGNAL'", "and false"}},
-		Tests: "TestO12_",
+		Tests: "TestQ17_",
 	},
 }
