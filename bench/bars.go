@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// bar is a target of the project and what this run measured for it.
+// bar is a performance target and this run's measurement for it.
 type bar struct {
 	Workload string   `json:"workload"`
 	What     string   `json:"what"`
 	Target   string   `json:"target"`
-	Measured *float64 `json:"measured"` // nil where the run has no figure for it
+	Measured *float64 `json:"measured"` // nil if the run did not measure it
 	Met      bool     `json:"met"`
 }
 
@@ -41,7 +41,7 @@ func bars(groups []group) []bar {
 
 // targets collects bars.
 type targets struct {
-	group group // that the next bars belong to
+	group group // the group that added bars belong to
 	bars  []bar
 }
 
@@ -82,7 +82,7 @@ func (t *targets) aheadOfPeers(target float64, river, graphile string) {
 func singleBars(g group, t *targets) {
 	t.rateAtLeast(0.75, limit)
 	target := 2.0
-	if strings.HasSuffix(g.Name, ", 1 connection") { // a caller who is alone waits for a commit of its own, here as there
+	if strings.HasSuffix(g.Name, ", 1 connection") { // a single caller cannot share a commit in either system
 		target = 1.3
 	}
 	t.rateAtLeast(target, peer)

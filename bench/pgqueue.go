@@ -25,7 +25,7 @@ func pgqueueSystem() system {
 }
 
 func pgqueueTables(ctx context.Context, conn *pgx.Conn) ([]string, error) {
-	// The query's error comes with the rows.
+	// CollectRows returns the query's error.
 	rows, _ := conn.Query(ctx, `select c.oid::regclass::text from pg_class c
 		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and c.relname not like 'schema\_%' and c.relname <> 'retention'`)
 	return pgx.CollectRows(rows, pgx.RowTo[string])
@@ -35,11 +35,11 @@ type pgqueueQueue struct {
 	pool   *pgxpool.Pool
 	client *pgqueue.Client
 	kind   requestKind
-	// resourceKey names one for each task that load enqueues; nil for none.
+	// resourceKey returns a key for each task that load enqueues. It is nil for none.
 	resourceKey func() string
 	// sequenceKey does the same for the task with a number.
 	sequenceKey func(n int) string
-	// grouped lets load enqueue a group: all tasks but one are its members.
+	// grouped makes load enqueue a group, with all tasks but one as its members.
 	grouped bool
 }
 
@@ -129,7 +129,7 @@ func (q *pgqueueQueue) busy(ctx context.Context) (busy bool, err error) {
 	return busy, err
 }
 
-// count also looks for what must not be, where the tables are small enough for it.
+// count also checks the invariants, if the tables are small enough.
 func (q *pgqueueQueue) count(ctx context.Context) (c counts, err error) {
 	err = q.pool.QueryRow(ctx, `select count(*) filter (where status in ('READY', 'RUNNING')), count(*) filter (where status = 'SUCCESSFUL')
 		from pgqueue.task_view`).Scan(&c.pending, &c.settled)
@@ -162,7 +162,7 @@ func (q *pgqueueQueue) work(ctx context.Context, config workConfig) error {
 	return w.Run(ctx)
 }
 
-// pgqueueSQLSystem is pgqueue without its Go client: what a program in any language sends.
+// pgqueueSQLSystem calls pgqueue's SQL functions without the Go client, as an application in any language would.
 func pgqueueSQLSystem() system {
 	s := pgqueueSystem()
 	s.name = "pgqueue, SQL"
@@ -188,7 +188,7 @@ func (q *pgqueueSQLQueue) enqueue(ctx context.Context, number int) (bool, error)
 	return disposition == "CREATED", err
 }
 
-// pgqueueKeysSystem gives each task that it loads a resource key that no other has.
+// pgqueueKeysSystem gives each loaded task its own resource key.
 func pgqueueKeysSystem() system {
 	s := pgqueueSystem()
 	s.name = "pgqueue, resource keys"
@@ -243,7 +243,7 @@ func (q *pgqueueForgetfulQueue) count(ctx context.Context) (counts, error) {
 	return c, err
 }
 
-// quietLogger drops what the libraries say while all is well.
+// quietLogger logs only errors.
 func quietLogger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 }

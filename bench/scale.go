@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// scale is how much work the cells do.
+// scale sets how much work the cells do.
 type scale struct {
 	rounds        int
-	slowRounds    int                // of the workloads that need much preparation
+	slowRounds    int                // rounds of the workloads that need long preparation
 	latencyRounds int                // W6
-	budget        time.Duration      // of the whole run, before it does with fewer rounds; 0 for no limit
+	budget        time.Duration      // time for the whole run, kept by dropping rounds; 0 for no limit
 	weights       map[string]float64 // shares of the budget, by workload
-	cell, warm    time.Duration      // of the workloads that run for a time
+	cell, warm    time.Duration      // measured time and warm-up of the timed workloads
 	tasks         int                // W5
-	slowTasks     int                // W5, of systems that are slow: their figures are per task all the same
+	slowTasks     int                // W5, for slow systems; the figures are per task, so they stay comparable
 	latencies     int                // W6
 	pending       int                // W7
 	snapshot      int                // W8, W27
@@ -66,10 +66,10 @@ func newScale(o options) scale {
 	return s
 }
 
-// quickWeights share the budget out: about the seconds that each workload takes in the end.
+// quickWeights divide the time budget. Each is roughly the seconds that its workload takes.
 var quickWeights = map[string]float64{"W1": 24, "W2": 22, "W3": 14, "W4": 40, "W5": 28, "W6": 15, "W7": 20, "W8": 26, "W9": 28, "W10": 12, "W12": 35}
 
-// budgetOf is what the first of the workloads that are still to run may take of the time that is left.
+// budgetOf returns the next workload's share of the remaining time.
 func (s scale) budgetOf(left []workload, elapsed time.Duration) time.Duration {
 	if s.budget == 0 {
 		return 0

@@ -13,28 +13,28 @@ import (
 // system is one way to queue tasks: a library with its tables, or bare SQL.
 type system struct {
 	name   string
-	module string // for its version
-	// install makes the tables in an empty database.
+	module string // the module whose version is reported
+	// install creates the tables in an empty database.
 	install func(ctx context.Context, conn *pgx.Conn) error
-	// tables returns those that are emptied between cells.
+	// tables lists the tables to empty between cells.
 	tables func(ctx context.Context, conn *pgx.Conn) ([]string, error)
 	open   func(ctx context.Context, pool *pgxpool.Pool) (queue, error)
 }
 
-// queue is a system on a pool.
+// queue is a system that is connected to a pool.
 type queue interface {
-	// enqueue enqueues a task that is unique by its number while it is pending, and tells whether it made one.
+	// enqueue enqueues a task that is unique by its number while it is pending, and reports whether it was created.
 	enqueue(ctx context.Context, number int) (created bool, err error)
 	// enqueueMany does the same for many in one call.
 	enqueueMany(ctx context.Context, numbers []int) (created int, err error)
-	// enqueuePlain enqueues a task without a key, and wakes the worker at once if the system can.
+	// enqueuePlain enqueues a task without a key, and wakes the worker immediately if the system can.
 	enqueuePlain(ctx context.Context, number int) error
-	// load enqueues many tasks without a key; every second one is not due for an hour when half is set.
+	// load enqueues many tasks without a key. With half, every second task is due only in an hour.
 	load(ctx context.Context, tasks int, half bool) error
-	// busy tells whether any task is pending.
+	// busy reports whether any task is pending.
 	busy(ctx context.Context) (bool, error)
 	count(ctx context.Context) (counts, error)
-	// work works until ctx ends, and returns when what it had begun is settled in the database.
+	// work runs tasks until ctx ends, and returns once the outcomes of all started tasks are stored.
 	work(ctx context.Context, config workConfig) error
 }
 
@@ -47,7 +47,7 @@ type workConfig struct {
 	retention   time.Duration // of finished tasks; 0 for the default
 }
 
-// start is the handler of a task.
+// start is the handler for the task with this number.
 func (c workConfig) start(number int) {
 	if c.sample != nil && number%c.sampleEvery == 0 {
 		c.sample(number)
@@ -55,7 +55,7 @@ func (c workConfig) start(number int) {
 	c.handle()
 }
 
-// counts are the tasks in the database. Settled is noHistory where they are deleted.
+// counts are the numbers of tasks in the database. settled is noHistory if the system deletes finished tasks.
 type counts struct{ pending, settled int }
 
 const noHistory = -1
@@ -65,7 +65,7 @@ const (
 	taskName  = "order"
 )
 
-// batches calls f for parts of n.
+// batches calls f for consecutive ranges of loadBatch numbers, up to n.
 func batches(n int, f func(from, to int) error) error {
 	for from := 0; from < n; from += loadBatch {
 		if err := f(from, min(from+loadBatch, n)); err != nil {

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// workload is one kind of work; its groups are measured one after the other.
+// workload is one benchmark. Its groups are measured sequentially.
 type workload struct {
 	id, title string
 	groups    func(e *env) []group
 }
 
-// group are cells that do the same work, and so can be compared.
+// group is a set of cells that do the same work, and so can be compared.
 type group struct {
 	Workload string    `json:"workload"`
 	Name     string    `json:"name"`
@@ -33,8 +33,8 @@ func workloads() []workload {
 	return []workload{workload1(), workload2(), workload3(), workload4(), workload5(), workload6(), workload7(), workload8(), workload9(), workload10(), workload11(), workload12(), workload13(), workload14(), workload15(), workload16(), workload17(), workload18(), workload19(), workload20(), workload21(), workload22(), workload23(), workload24(), workload25(), workload26(), workload27(), workload28(), workload29()}
 }
 
-// run measures in rounds, A B C, B C A, C A B: what drifts on the machine meets all alike. No round but the first of a group
-// begins that would not end in its share of the budget, if there is one.
+// run measures in rounds with a rotating order (A B C, B C A, C A B), so that drift on the machine affects all variants equally. With a
+// budget, a group starts further rounds only if they should finish within its share.
 func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]group, error) {
 	groups := e.filter(w.groups(e))
 	end := time.Now().Add(budget)

@@ -20,7 +20,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// The kinds of items: fit for the fast paths; competing under LATEST; competing for windows; fit for the set-based path; almost so, or of declared types; everything, mistakes included.
+// The kinds of items: fit for the fast paths; competing under LATEST; competing for windows; fit for the set-based path; almost so, or of
+// declared types; everything, mistakes included.
 const (
 	plainItems    = "plain"
 	latestItems   = "latest"
@@ -31,7 +32,7 @@ const (
 )
 
 func drawItem(t *rapid.T, ns *string, kind string) batchItem {
-	// text and length give one of the values once in so many times.
+	// text and length return one of the values with a probability of 1/often, and otherwise nil.
 	text := func(what string, often int, texts ...string) *string {
 		if i := rapid.IntRange(0, often*len(texts)-1).Draw(t, what); i < len(texts) {
 			return &texts[i]
@@ -93,7 +94,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 		item.TaskName = rapid.SampledFrom([]string{"active", "whole", "window", "required", "defaults", "latest"}).Draw(t, "type")
 	}
 	if kind == declaredItems {
-		// One thing that the set-based path leaves to the other.
+		// Add one feature that the set-based path leaves to the sequential one.
 		switch rapid.IntRange(0, 20).Draw(t, "special") {
 		case 0:
 			item.ResourceKeys = []string{"r"}
@@ -143,7 +144,7 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	return item
 }
 
-// twin is one of two databases, which get the same requests in two ways.
+// twin is one of two databases that get the same requests through different paths.
 type twin struct {
 	*env
 	labels map[string]string // of ids
@@ -170,7 +171,7 @@ func (w *twin) answers(receipts []gen.Receipt) string {
 	return strings.Join(all, "\n")
 }
 
-// single is an item by itself.
+// single enqueues an item in its own call.
 func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt, error) {
 	if i.Unique {
 		return gen.TryEnqueueUnique(ctx, db, gen.TryEnqueueUniqueParams(i.request))
@@ -178,7 +179,7 @@ func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt,
 	return gen.TryEnqueue(ctx, db, gen.TryEnqueueParams(i.request))
 }
 
-// stored is everything in the namespace. Keys are hashes, the same for both twins, and written such that they get no label.
+// stored returns all rows of the namespace. Key hashes are equal in both twins, so they are formatted in a way that label does not replace.
 func (w *twin) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
@@ -196,7 +197,7 @@ func (w *twin) stored(ctx context.Context) ([]string, error) {
 	return all, err
 }
 
-// labelled is what is stored, comparable with the other twin once the answers have given the ids their names.
+// labelled replaces the IDs in stored rows with the labels that the receipts gave them, so that the twins can be compared.
 func (w *twin) labelled(stored []string) string {
 	all := make([]string, len(stored))
 	for i, row := range stored {

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// batchItem is a request as an item of enqueue_many. Unique stands for what makes enqueue_unique another function than enqueue.
+// batchItem is a request as an item of enqueue_many. Unique corresponds to calling enqueue_unique instead of enqueue.
 type batchItem struct {
 	request
 
@@ -75,7 +75,7 @@ func (e *env) batch(all any, options ...batchOption) gen.EnqueueManyParams {
 	return p
 }
 
-// enqueueMany wants an outcome for each item, in their order.
+// enqueueMany enqueues a batch, and requires one outcome per item, in order.
 func (e *env) enqueueMany(t testing.TB, db gen.DB, all []batchItem, options ...batchOption) []gen.Receipt {
 	t.Helper()
 	receipts, err := gen.EnqueueMany(t.Context(), db, e.batch(all, options...))
@@ -102,7 +102,7 @@ func (e *env) actives(keys ...string) []batchItem {
 	return all
 }
 
-// keysInOrder are so many keys of task "send" in the order of their hashes, in which batches take them.
+// keysInOrder returns n keys of task "send", sorted by hash, which is the order in which batches lock them.
 func keysInOrder(t testing.TB, db gen.DB, n int) []string {
 	t.Helper()
 	return value[[]string](t, db, `select array_agg(k order by pgqueue._lock_key('send', k)) from generate_series(1, $1::integer) g,

@@ -9,15 +9,15 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// illness is a database that is sick in one way.
+// illness is one kind of problem that diagnose must find.
 type illness struct {
 	check    string
 	severity gen.Severity
-	words    string // of the description
+	words    string // expected in the description
 	cause    func(t *testing.T, e *env, clock clock)
-	// also are findings of other checks that cannot be kept out.
+	// also lists other checks that unavoidably report a finding too.
 	also []string
-	// byHand: no command of the remedy heals it.
+	// byHand means that no command in the remedy fixes the problem.
 	byHand bool
 }
 
@@ -241,8 +241,8 @@ var illnesses = map[string]illness{
 		},
 		also: []string{"settings"},
 	},
-	// The bloated ones are large enough to be found also when the server counts their rows twice, which it does where the counts of the
-	// insert reach its statistics after those of the vacuum.
+	// The bloated relations are large enough to be detected even if the server counts their rows twice. That happens when the insert's
+	// statistics arrive after the vacuum's.
 	"bloated table": {
 		check: "bloat", severity: gen.SeverityWarning, words: "Table pgqueue.attempt takes 1",
 		cause: func(t *testing.T, e *env, _ clock) {

@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Each illness is found, alone, and goes away by the command that the finding names.
+// diagnose finds each problem and no other, and the command in its remedy fixes it.
 func TestDiagnose_Illnesses(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
@@ -55,7 +55,7 @@ func TestDiagnose_Illnesses(t *testing.T) {
 	}
 }
 
-// problems is what diagnose finds that is not OK. Each check that finds nothing must say so, once.
+// problems returns the findings of diagnose that are not OK. Each check that finds nothing must report that exactly once.
 func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	t.Helper()
 	findings, err := gen.Diagnose(t.Context(), db, p)
@@ -90,7 +90,7 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	return bad
 }
 
-// awaited waits for a finding: the server's statistics come a moment after what they tell of.
+// awaited polls for a finding, because the server's statistics lag slightly.
 func awaited(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -107,7 +107,7 @@ func awaited(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 
 var command = regexp.MustCompile("`((?:select|call|alter|grant|revoke|vacuum|rollback|reindex) [^`]*)`")
 
-// heal runs the commands of a remedy, without those that stand there for another case.
+// heal runs the commands of a remedy, except the alternatives for other cases.
 func heal(t *testing.T, conn *pgx.Conn, remedy string) {
 	t.Helper()
 	remedy, _, _ = strings.Cut(remedy, "`, or ")
@@ -121,7 +121,7 @@ func heal(t *testing.T, conn *pgx.Conn, remedy string) {
 	}
 }
 
-// serve opens the session of a worker that says what it takes.
+// serve opens a lease for a worker with these queues and task types.
 func (e *env) serve(t *testing.T, queues, taskNames []string) {
 	t.Helper()
 	p := gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Queues: queues, TaskNames: taskNames, Namespace: &e.ns}
@@ -130,7 +130,7 @@ func (e *env) serve(t *testing.T, queues, taskNames []string) {
 	}
 }
 
-// keepBack lets so many tasks wait for a resource key: a worker has claimed them, and one more where the key lets that start.
+// keepBack blocks n tasks on a resource key by claiming them. One more task starts if the key allows it.
 func (e *env) keepBack(t *testing.T, n int, key string) {
 	t.Helper()
 	lease := e.lease(t, time.Hour)
@@ -142,7 +142,7 @@ func (e *env) keepBack(t *testing.T, n int, key string) {
 	}
 }
 
-// What looks similar and is fine.
+// Situations that resemble problems must produce no finding.
 func TestDiagnose_Healthy(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -157,7 +157,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 		e.grant(t, k.kind, name)
 		e.grant(t, k.kind, e.role(t, "bound"), e.ns)
 	}
-	// A backlog is no illness while somebody works on it.
+	// A backlog is not a problem while a worker is processing it.
 	lease := e.lease(t, time.Hour)
 	first := e.claim(t, e.pool, lease, e.create(t, e.active("first")))
 	second := e.create(t, e.active("second"))
@@ -178,7 +178,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 		t.Errorf("the client finds %s, %v", show(found), err)
 	}
 
-	// Old tasks are an illness only when they should be gone.
+	// Old tasks are a problem only if they are past their retention.
 	e.complete(t, e.pool, first)
 	e.complete(t, e.pool, e.claim(t, e.pool, lease, second))
 	clock.forward(t, 20*24*time.Hour)
@@ -193,7 +193,7 @@ func TestDiagnose_Healthy(t *testing.T) {
 	}
 }
 
-// An owner who may not look at other sessions says so, and how to change it.
+// If the owner may not inspect other sessions, diagnose reports that and how to grant it.
 func TestDiagnose_OrdinaryOwner(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -208,7 +208,7 @@ func TestDiagnose_OrdinaryOwner(t *testing.T) {
 	}
 }
 
-// R1: who may look at one namespace learns nothing of the others, nor of the server.
+// R1: a role with access to one namespace learns nothing about the others or the server.
 func TestR1_DiagnoseOneNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// explain asks for one key, which must be answered with one row.
+// explain calls explain_key for one key, and requires exactly one row.
 func (e *env) explain(t *testing.T, p gen.ExplainKeyParams) gen.KeyExplanation {
 	t.Helper()
 	p.Namespace = &e.ns
@@ -26,7 +26,7 @@ func (e *env) explain(t *testing.T, p gen.ExplainKeyParams) gen.KeyExplanation {
 	return found[0]
 }
 
-// A2, A3, A4: explain_key says who holds an active key in every state of its holder, as the gate sees it.
+// A2, A3, A4: in every state of the holder, explain_key agrees with enqueue about whether an active key is held.
 func TestA3_ExplainActiveKey(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -56,7 +56,7 @@ func TestA3_ExplainActiveKey(t *testing.T) {
 				t.Errorf("%s: %q does not say %q", state, got.Explanation, word)
 			}
 		}
-		// The gate has the last word, and a dry look at it leaves nothing.
+		// Compare with a real enqueue, which is rolled back.
 		conn := e.session(t, readCommitted)
 		exec(t, conn, "begin")
 		if answer := enqueue(t, conn, r); (answer.Disposition == gen.DispositionReused) != held {
@@ -162,8 +162,8 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 	}
 }
 
-// A10: check_invariants reports each broken rule, with the task, and nothing in what is whole. Rows are broken by hand here, and a
-// rule that is added to the function without a line in this test fails it.
+// A10: check_invariants reports each broken rule with its task, and nothing for intact data. The test corrupts rows directly, and fails if
+// the function has a rule that it does not cover.
 func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

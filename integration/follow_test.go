@@ -59,8 +59,8 @@ var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again ge
 	},
 }
 
-// F1, F2, F3, O30, O32: a task that waits takes the newest payload. While one runs, one more is made. It starts when that one has stopped, which is not tried
-// again then.
+// F1, F2, F3, O30, O32: a waiting task takes the newest payload. While a task runs, one follower is created. The follower starts once the
+// running task has stopped, which is then not retried.
 func TestF2_OneRunsOneWaits(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -96,7 +96,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 	}
 }
 
-// F2: when the task that waits is discarded, the one that runs has the key again.
+// F2: if the follower is discarded, the running task holds the key again.
 func TestF2_DiscardedFollower(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -116,7 +116,7 @@ func TestF2_DiscardedFollower(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// F4, O33: a replacement leaves the start as it is. With a delay it puts it off, up to delay_at_most after the first request.
+// F4, O33: a replacement keeps the start time. With a delay it postpones the start, up to delay_at_most after the first request.
 func TestF4_Debounce(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
@@ -145,7 +145,7 @@ func TestF4_Debounce(t *testing.T) {
 	}
 }
 
-// F5: a transaction with such an enqueue that stays open holds off no outcome, renewal or reap.
+// F5: an open transaction with a LATEST enqueue blocks no outcome, renewal or reap.
 func TestF5_OpenTransaction(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -174,7 +174,8 @@ func TestF5_OpenTransaction(t *testing.T) {
 	}
 }
 
-// F6: the same request within its window replaces nothing. A declared type can ask for the latest on behalf of all. In a batch it is as if one after another.
+// F6: repeating a request within its window replaces nothing. A declared type can set LATEST for all enqueues. A batch behaves like
+// sequential enqueues.
 func TestF6_EveryWay(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -217,8 +218,8 @@ func TestF6_EveryWay(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// F1, F3: callers change the same things all the time, while workers fail, die and are slow. No two tasks of a key run at once, no older payload of a caller
-// runs after a newer one, and the last one of all runs last. Any -long above 1 is the full size, and 16 take a minute.
+// F1, F3: callers keep updating the same keys while workers fail, die and stall. No two tasks of a key run concurrently, a caller's older
+// payload never runs after a newer one, and the last payload runs last. Any -long above 1 is the full size, and 16 takes a minute.
 func TestF1_LastPayloadRunsLast(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -370,7 +371,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// A task type asks for the latest in Go.
+// A Go task type can set Latest.
 func TestF6_FromGo(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)

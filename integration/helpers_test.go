@@ -32,12 +32,12 @@ func atLevel(level string) pgtest.ConnOption {
 	return pgtest.RuntimeParam("default_transaction_isolation", level)
 }
 
-// bounded ends a statement that does not end by itself, before the test binary is ended.
+// bounded sets a statement timeout, so that a hanging statement fails before the test binary times out.
 func bounded() pgtest.ConnOption {
 	return pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout)
 }
 
-// patience is how long the tests wait for what must happen.
+// patience is how long the tests wait for an expected event.
 const patience = pgtest.Patience
 
 // env is a namespace in a test's database. Subtests that share the database take a namespace each, see scope.
@@ -55,14 +55,14 @@ func newEnv(t testing.TB, options ...pgtest.Option) *env {
 	return e.scope()
 }
 
-// scope is a namespace of its own in the same database.
+// scope returns an env for a new namespace in the same database.
 func (e *env) scope() *env {
 	other := *e
 	other.ns = fmt.Sprintf("ns%d", e.made.Add(1))
 	return &other
 }
 
-// session opens a connection beside the pool.
+// session opens a connection outside the pool.
 func (e *env) session(t testing.TB, level string, options ...pgtest.ConnOption) *pgx.Conn {
 	t.Helper()
 	return e.db.Conn(t, append([]pgtest.ConnOption{atLevel(level), bounded()}, options...)...)
@@ -72,7 +72,7 @@ func ptr[T any](v T) *T { return &v }
 
 type request = gen.EnqueueUniqueParams
 
-// active is a request with an active key, of task "send" where a test names no other.
+// active returns a request of task "send" with an active key.
 func (e *env) active(key string) request {
 	return request{TaskName: "send", ActiveKey: &key, Namespace: &e.ns}
 }
@@ -105,7 +105,7 @@ func (e *env) enqueue(t testing.TB, r request) gen.Receipt {
 	return enqueue(t, e.pool, r)
 }
 
-// create enqueues what must be new.
+// create enqueues a request and requires that it creates a task.
 func (e *env) create(t testing.TB, r request) uuid.UUID {
 	t.Helper()
 	return wantCreated(t, e.enqueue(t, r))
@@ -144,7 +144,7 @@ func wantError(t testing.TB, err error, state string) *pgconn.PgError {
 	return failed
 }
 
-// wantNoUnicode wants the refusal of a text with NUL or broken UTF-8. In the simple protocol a NUL ends the message early.
+// wantNoUnicode requires the error for a text with NUL or invalid UTF-8. In the simple protocol, a NUL ends the message early.
 func wantNoUnicode(t testing.TB, err error) {
 	t.Helper()
 	var failed *pgconn.PgError
@@ -166,7 +166,7 @@ func wantRace(t testing.TB, err error, cause string) *pgconn.PgError {
 	return failed
 }
 
-// wantRefusal checks a refusal that came as a value.
+// wantRefusal checks a rejection that was returned in the receipt.
 func wantRefusal(t testing.TB, r gen.Receipt, code string) {
 	t.Helper()
 	if r.ErrorCode == nil || *r.ErrorCode != code || r.ErrorMessage == nil || r.TaskID != nil || r.Disposition != "" {
@@ -239,13 +239,13 @@ func (e *env) keyHolder(t testing.TB) uuid.UUID {
 	return uuid.MustParse(text)
 }
 
-// answer is what came of an enqueue that ran beside the test.
+// answer is the result of an enqueue that ran concurrently with the test.
 type answer struct {
 	receipt gen.Receipt
 	err     error
 }
 
-// blocked starts an enqueue and returns when it waits for a lock. Its answer comes on the channel.
+// blocked starts an enqueue and returns once it waits for a lock. The channel receives its result.
 func (e *env) blocked(t testing.TB, conn *pgx.Conn, r request) <-chan answer {
 	t.Helper()
 	done := make(chan answer, 1)
@@ -258,7 +258,7 @@ func (e *env) blocked(t testing.TB, conn *pgx.Conn, r request) <-chan answer {
 	return done
 }
 
-// wait takes an answer that must come now.
+// wait receives a result that must arrive without further action by the test.
 func wait[T any](t testing.TB, done <-chan T) T {
 	t.Helper()
 	select {
@@ -270,8 +270,7 @@ func wait[T any](t testing.TB, done <-chan T) T {
 	}
 }
 
-// checkInvariants looks for rows that must never exist, whatever ran before: by its own queries, and by those that the product
-// has for its users.
+// checkInvariants checks for rows that must never exist, with its own queries and with pgqueue.check_invariants.
 func checkInvariants(t testing.TB, db gen.DB) {
 	t.Helper()
 	checkInvariantsIn(t, db, nil)

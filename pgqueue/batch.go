@@ -104,7 +104,7 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 
 // checkAll returns the result of Check for each request. The server is idle until a batch is checked, so a large one uses several cores.
 func checkAll(requests []Request) []error {
-	const minPart = 250 // takes about a millisecond
+	const minPart = 250 // checking this many requests takes about a millisecond
 	errs := make([]error, len(requests))
 	size := max(minPart, len(requests)/runtime.GOMAXPROCS(0)+1)
 	check := func(from int) {

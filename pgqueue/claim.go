@@ -14,8 +14,8 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 // claimResult describes the tasks that a claim started.
 type claimResult struct {
 	tasks  int
-	bytes  int  // of their payloads and metadata
-	urgent bool // some are of a kind that cannot be prefetched
+	bytes  int  // total size of their payloads and metadata
+	urgent bool // at least one of them could not have been prefetched
 }
 
 // claim starts runs of due tasks, for which the caller has taken slots. Their contexts do not end with ctx, because the worker drains.

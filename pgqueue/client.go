@@ -45,7 +45,7 @@ type Client struct {
 	log        *slog.Logger
 	middleware []Middleware
 	hooks      Hooks
-	// coalescer is nil where it is not wanted.
+	// coalescer is nil if Config.NoCoalescing is set.
 	coalescer *coalescer
 	awaiter   *awaiter
 }

@@ -13,7 +13,7 @@ import (
 // maxValueBytes limits results, progress, steps and signals. A payload's limit belongs to its type, so the database checks it.
 const maxValueBytes = 1 << 20
 
-// marshal is the encoder of every value that a task stores.
+// marshal encodes a value that a task stores. what names the value in the error.
 func marshal(what string, v any) (json.RawMessage, error) {
 	text, err := json.Marshal(v)
 	if err != nil {

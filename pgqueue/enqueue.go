@@ -22,7 +22,7 @@ func (c *Client) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
 	return c.coalescer.enqueue(ctx, r)
 }
 
-// send enqueues a checked request by itself.
+// send enqueues a validated request in a call of its own.
 func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
 	return call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.try(ctx, db, r) })
 }
@@ -59,7 +59,8 @@ func finish(g gen.Receipt, err error) (Receipt, error) {
 	return receiptFrom(g), nil
 }
 
-// try always calls the form that reports refusals as values, so that they do not abort the caller's transaction.
+// try calls the try_ form of the SQL function, which returns a rejection in the receipt, so that it does not abort the caller's
+// transaction.
 func (c *Client) try(ctx context.Context, db gen.DB, r Request) (gen.Receipt, error) {
 	p := c.single(r)
 	if r.Unique {

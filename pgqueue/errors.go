@@ -76,7 +76,7 @@ type Error struct {
 	Cause string
 
 	err    error
-	server error // as the driver returned it
+	server error // the original error from the driver
 }
 
 // Error returns the message and code, followed by the differing fields or the invalid schedule if Detail names them.
@@ -107,14 +107,15 @@ type errorDetail struct {
 	TaskID   *uuid.UUID `json:"task_id"`
 	HolderID *uuid.UUID `json:"holder_id"`
 	Cause    string     `json:"cause"`
-	// FreshReadKey is the active key with which a fresh look may find the holder still pending.
+	// FreshReadKey is set if the snapshot may be stale: reading this active key with a new snapshot may show that its holder is still
+	// pending.
 	FreshReadKey *string `json:"fresh_read_key"`
 
 	DifferingFields []string `json:"differing_fields"`
 	Schedule        string   `json:"schedule"`
 }
 
-// detailOf reads the DETAIL of an error, which is JSON in the queue's own errors and prose in the server's.
+// detailOf parses the DETAIL of an error. It is JSON in pgqueue's errors; for PostgreSQL's own errors, the result is the zero value.
 func detailOf(text string) (d errorDetail) {
 	if json.Unmarshal([]byte(text), &d) != nil {
 		return errorDetail{}
@@ -122,7 +123,7 @@ func detailOf(text string) (d errorDetail) {
 	return d
 }
 
-// wrap turns a server's error that has a meaning here into *Error, and leaves others as they are.
+// wrap converts a server error that has a sentinel to *Error, and returns other errors unchanged.
 func wrap(err error) error {
 	server := serverError(err)
 	if server == nil {
@@ -157,7 +158,7 @@ func serverError(err error) *pgconn.PgError {
 		bun    interface{ Field(byte) string }
 		pq     interface{ Get(byte) string }
 		other  interface{ SQLState() string }
-		field  func(byte) string // by its code in the wire protocol
+		field  func(byte) string // returns an error field by its code in the wire protocol
 	)
 	switch {
 	case errors.As(err, &native):
@@ -180,7 +181,8 @@ func lockedOut(err error) bool {
 	return server != nil && server.Code == "55P03"
 }
 
-// advise adds to the error of a program's first call what to run against it. grant is the function that gives the right to the call.
+// advise adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL function
+// that grants the privilege for that call.
 func advise(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {
@@ -196,7 +198,7 @@ func advise(err error, role, grant string) error {
 	return err
 }
 
-// refusal is the error in a receipt, or nil.
+// refusal returns the rejection that a receipt reports, or nil.
 func refusal(r gen.Receipt) error {
 	if r.ErrorCode == nil {
 		return nil

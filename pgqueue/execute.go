@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// run is one run of a task: made by the claim, filled by the handler, forgotten when its outcome is written. The same task may have
-// two: it can be claimed again while the handler of a lost lease still ends.
+// run is one execution of a task, from its claim until its outcome is written. A task can have two runs at a time, because it can be
+// claimed again while a handler under a lost lease is still running.
 type run struct {
 	gen.ClaimedTask
 
@@ -26,11 +26,11 @@ type run struct {
 	worker     *Worker
 	steps      atomic.Pointer[runSteps]
 
-	// What the handler leaves.
+	// The handler's outcome.
 	result, progress json.RawMessage
 	err              error
 	trace            string
-	// completed tells that the handler called CompleteTx: the task is SUCCESSFUL already if the handler has committed.
+	// completed means that the handler called CompleteTx. If it also committed, the task is already SUCCESSFUL.
 	completed bool
 	// handedBack means that the task was prefetched, and returns to the queue without having started.
 	handedBack bool
@@ -43,14 +43,15 @@ type run struct {
 	round           *batchRound
 }
 
-// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the slot.
+// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the
+// slot.
 const (
 	phaseRunning = iota + 1
 	phaseReturned
 	phaseDetached
 )
 
-// keyed tells whether the task has resource keys, for which others may wait.
+// keyed reports whether the task has resource keys, in which case other tasks may be waiting for its outcome.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
 // mayBeSuspect reports whether the task may have been in a crash. That costs the tasks of a batch no attempt, so only their lease number
@@ -65,7 +66,7 @@ var (
 	errExited       = errors.New("the handler ended its goroutine")
 )
 
-// execute runs the handler of a task and passes on what came of it.
+// execute runs a task's handler and queues its outcome.
 func (w *Worker) execute(r *run) {
 	if r.members != nil {
 		w.executeBatch(r.members)
@@ -123,7 +124,7 @@ func (w *Worker) finish(r *run) {
 	}
 	cause := context.Cause(r.handlerCtx)
 	if r.err != nil && interrupted(cause) {
-		// Not the task's fault. It is handed back when the lease is closed, or belongs to somebody else already.
+		// The task is not at fault, so no failure is recorded. Closing the lease returns it to the queue, unless it was already reclaimed.
 		w.log.Debug("task interrupted", "task", r.ID, "name", r.Name, "cause", cause, "error", r.err)
 		w.leases.forget(r)
 		return
@@ -135,11 +136,11 @@ func interrupted(cause error) bool {
 	return errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost)
 }
 
-// conclude hands a run over to be written.
+// conclude queues a run's outcome for the writer.
 func (w *Worker) conclude(r *run, cause error) {
 	switch {
 	case r.err == nil && r.completed:
-		// Fails the task if the handler did not commit. If it did, the task is SUCCESSFUL, and the database refuses this.
+		// This fails the task if the handler did not commit. If it did, the task is SUCCESSFUL and the database ignores the failure.
 		r.err = errNotCommitted
 	case r.err != nil && !errors.As(r.err, new(snooze)):
 		if errors.Is(cause, ErrTimeout) || errors.Is(cause, ErrCancelled) {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// fetch claims tasks while there are free slots, until ctx ends. It claims what it can start at once, and short tasks ahead.
-// With ExitWhenEmpty it also returns when no work is left, or with an error if it cannot find that out.
+// fetch claims tasks while there are free slots, until ctx ends. It claims one task per free slot, and prefetches more if tasks are short.
+// With ExitWhenEmpty it also returns when no work is left, or with an error if it cannot determine that.
 func (w *Worker) fetch(ctx context.Context) error {
 	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
@@ -43,7 +43,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errNoLease):
-			// leases.keep opens one, and says why when it cannot.
+			// leases.keep opens a new lease, and logs the error if it cannot.
 			w.look.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
 		case err != nil:
 			failures++
@@ -67,11 +67,11 @@ func (w *Worker) fetch(ctx context.Context) error {
 	}
 }
 
-// gatherTime is how long a claim may be put off so that it can be larger.
+// gatherTime is how long a claim may be delayed so that more slots become free.
 const gatherTime = 2 * time.Millisecond
 
-// awaitSlots waits for a free slot; false when ctx ends. A claim for one task costs nearly what one for many does; so while there is more to claim it
-// waits a moment for the others.
+// awaitSlots waits for a free slot, and returns false if ctx ends. A claim for one task costs nearly as much as one for many, so if more
+// tasks are due, it then waits up to gatherTime for the other slots.
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, stuckTime)
 	defer cancel()

@@ -48,7 +48,7 @@ func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, e
 	return TaskExplanation{WaitsFor: found.WaitsFor, SupersededBy: found.SupersededBy, FairnessKey: value(found.FairnessKey)}, nil
 }
 
-// known returns the one row that a task has, or ErrUnknownTask.
+// known returns the single row that a query found for a task, or ErrUnknownTask.
 func known[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
 	if err != nil {
 		return nil, err

@@ -27,7 +27,7 @@ type lease struct {
 	id uuid.UUID
 	// asked is when open_lease was called. The first expiry counts from then.
 	asked time.Time
-	// expiry ends the contexts of its tasks before the database gives them to others, whether or not it can be reached.
+	// expiry cancels the lease's tasks before the database can give them to other workers, even if the database is unreachable.
 	expiry *time.Timer
 	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
 	renewed time.Time
@@ -42,7 +42,7 @@ type lease struct {
 // known goes on, and the rest is handed back. A lease also retires after tasksPerLease tasks.
 type leases struct {
 	w        *Worker
-	instance string          // in the details of each, so that they are listed as one worker
+	instance string          // stored in each lease's details, so that they are listed as one worker
 	missing  signal          // a lease has retired, and there may be no current one
 	moved    context.Context // ends at the next failover
 
@@ -52,10 +52,10 @@ type leases struct {
 	heartbeats sync.WaitGroup
 
 	mu      sync.Mutex
-	current *lease // claims go under it; nil while there is none
+	current *lease // used for new claims; nil while there is none
 	inUse   *lease // a claim is in flight under it, so closing it would hand back tasks that are about to start
 	all     []*lease
-	runs    map[*run]struct{} // their handler runs, or their outcome is not written yet
+	runs    map[*run]struct{} // runs whose handler is running or whose outcome is not written yet
 }
 
 func newLeases(w *Worker) *leases {
@@ -85,13 +85,13 @@ func (l *leases) open(ctx context.Context) error {
 
 var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
-// left is how long tasks may run under a lease that was last asked for then. The server counts its length from a later moment, and the last
-// tenth is for handlers to stop.
+// left returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at asked. The server starts
+// counting later, and the last 10% of the lease is reserved for handlers to stop.
 func (l *leases) left(asked time.Time) time.Duration {
 	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(asked)
 }
 
-// closeAll hands back whatever is unfinished, and returns how much that was.
+// closeAll closes all leases, which returns their unfinished tasks to the queue, and counts those tasks.
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
 	for _, one := range l.list() {
 		one.expiry.Stop()
@@ -114,8 +114,8 @@ func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (hande
 	return handedBack, err
 }
 
-// keep renews until ctx ends: one statement for a lease, however many tasks run. A lease that is missing is opened at once. What got no answer
-// has waited long enough, so pauses count from the beginning of a try.
+// keep renews the leases until ctx ends, with one statement per lease regardless of its tasks. It replaces a retired lease immediately.
+// Pauses count from the start of a try, so a try that timed out is repeated without further delay.
 func (l *leases) keep(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
@@ -147,7 +147,7 @@ func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	return time.Now()
 }
 
-// reopen is bounded as a renewal is: the leases under which tasks run must be renewed meanwhile.
+// reopen opens a new lease. It has the same timeout as a renewal, because it delays the renewal of leases that still have running tasks.
 func (l *leases) reopen(ctx context.Context) bool {
 	opening, cancel := context.WithTimeout(ctx, l.w.callLimit())
 	defer cancel()
@@ -184,7 +184,7 @@ func (l *leases) heartbeat(ctx context.Context, one *lease) (healthy bool) {
 	})
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
-		return true // the worker ends
+		return true // the worker is shutting down
 	case err != nil:
 		if ctx.Err() == nil { // otherwise renew has reported it
 			l.w.warn("renew lease", err)
@@ -217,8 +217,8 @@ func (l *leases) extend(one *lease, asked time.Time) {
 	}
 }
 
-// releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It comes
-// after the heartbeats and has one time limit for all leases, because it can wait for a lock.
+// releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It
+// comes after the heartbeats and has one time limit for all leases, because it can wait for a lock.
 func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	limited, cancel := context.WithTimeout(ctx, l.w.callLimit())
 	defer cancel()
@@ -243,8 +243,8 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	return true
 }
 
-// retire ends claims under a lease about which the database may know more than the worker does. Even if it has retired before,
-// keep then hands back the tasks that the worker does not run.
+// retire stops claims under a lease that may hold tasks the worker does not know about. It always wakes keep, which returns those tasks to
+// the queue, even if the lease was already retired.
 func (l *leases) retire(one *lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -255,7 +255,7 @@ func (l *leases) retire(one *lease) {
 	l.missing.ring()
 }
 
-// lose ends the contexts of the tasks under a lease, because others may have them soon, or have them already.
+// lose cancels the tasks under a lease, because other workers may soon claim them, or already have.
 func (l *leases) lose(one *lease, reason error) {
 	l.retire(one)
 	l.mu.Lock()
@@ -268,7 +268,7 @@ func (l *leases) lose(one *lease, reason error) {
 	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == one })
 }
 
-// remove forgets a lease that is closed or lost. What still runs under it is no longer the worker's.
+// remove forgets a closed or lost lease and cancels its remaining runs, whose tasks the worker no longer holds.
 func (l *leases) remove(one *lease) {
 	one.expiry.Stop()
 	l.retire(one)
@@ -279,7 +279,7 @@ func (l *leases) remove(one *lease) {
 	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == one })
 }
 
-// forClaims is the lease to claim under, or nil.
+// forClaims returns the lease for new claims, or nil.
 func (l *leases) forClaims() *lease {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -364,7 +364,7 @@ func (l *leases) add(runs ...*run) {
 	for _, r := range runs {
 		l.runs[r] = struct{}{}
 		r.lease.claimed++
-		if r.lease.lost { // the answer to the claim came late
+		if r.lease.lost { // the lease was lost while the claim was in flight
 			r.cancel(ErrLeaseLost)
 		}
 	}
@@ -382,7 +382,7 @@ func (l *leases) replace(old, next *run) {
 	l.runs[next] = struct{}{}
 }
 
-// forget is for runs whose outcome is written, or never will be.
+// forget stops tracking runs whose outcome has been written or never will be.
 func (l *leases) forget(runs ...*run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -401,7 +401,7 @@ func (l *leases) busy() bool {
 	return len(l.runs) > 0 || len(l.all) > 1
 }
 
-// cancel ends the contexts of some runs.
+// cancel cancels the contexts of the runs that which selects.
 func (l *leases) cancel(cause error, which func(r *run) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 // writeFunc writes one kind of outcome, without waiting long for a lock. It returns the tasks that the worker no longer holds.
 type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err error)
 
-// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key are kept apart, because its row may be locked.
+// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key are kept apart, because its row
+// may be locked.
 func (o *outcomes) byKind(runs []*run) []outcomeBatch {
 	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
 	batches := []outcomeBatch{
@@ -68,8 +69,8 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 	return p
 }
 
-// closeKeys closes the resource keys that handlers asked to close. It comes before the outcomes, which give the tasks' places to others. A key
-// that the database refuses must not hold up what the other tasks came to.
+// closeKeys closes the resource keys that handlers asked to close. It must run before the outcomes are written, because those free the
+// keys' slots for other tasks. A key that the database rejects is only logged, so that it does not block the outcomes.
 func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
@@ -145,7 +146,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 	return lost, err
 }
 
-// report logs a failure: as an error what somebody should look into, which a task that will be tried again or was to end is not.
+// report logs a failure. Permanent failures and panics need an operator's attention and are logged as errors; retries and discards are not.
 func (o *outcomes) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"
@@ -185,7 +186,7 @@ func (o *outcomes) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID
 	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.SnoozeMany(ctx, db, p) })
 }
 
-// named lists what the database knows runs by.
+// named returns the runs' task IDs and lease numbers, which identify them in the database.
 func named(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 	for _, r := range runs {
 		ids, leaseNumbers = append(ids, r.ID), append(leaseNumbers, r.LeaseNumber)

@@ -16,7 +16,8 @@ type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
-	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a WindowKey.
+	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a
+	// WindowKey.
 	Unique bool
 	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
 	// characters.
@@ -70,13 +71,13 @@ type Request struct {
 	// NoWait returns ErrRace immediately if an uncommitted transaction holds the key.
 	NoWait bool
 
-	err error // see TaskType.Request
+	err error // deferred until the request is sent; see TaskType.Request
 	// byPayload makes Unique apply together with a window key; see TaskOptions.UniquePayload.
 	byPayload bool
 }
 
-// bind lists how each field reaches SQL: its name in a JSON item, its argument in a single call and its array in a batch. Unique, GroupID and
-// NoWait select the function or apply to the whole call, so the callers handle them too.
+// bind lists how each field reaches SQL: its name in a JSON item, its argument in a single call and its array in a batch. Unique, GroupID
+// and NoWait select the function or apply to the whole call, so the callers handle them too.
 func (a *arguments) bind() {
 	one, many := &a.single, &a.arrays
 	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
@@ -152,7 +153,7 @@ func (r Request) Check() error {
 	return checkJSON("metadata", r.Metadata)
 }
 
-// checkNumbers finds what would be cut off or wrapped around on its way to the database.
+// checkNumbers rejects values that would be truncated or overflow when they are encoded for the database.
 func (r Request) checkNumbers() error {
 	if r.Window%time.Microsecond != 0 {
 		return &Error{Code: "PQ007", Message: fmt.Sprintf("invalid_window: window_length is %s, it must be in whole milliseconds", r.Window), err: ErrInvalidWindow}
@@ -221,8 +222,8 @@ type TaskOptions[T any] struct {
 	// Latest is for work that must see the newest state. An enqueue replaces the payload of a waiting task, or adds
 	// one follower behind a running task. It requires an active key.
 	Latest bool
-	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no enqueue has come for
-	// Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
+	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no
+	// enqueue has come for Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
 	Delay, DelayAtMost time.Duration
 
 	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
@@ -231,8 +232,8 @@ type TaskOptions[T any] struct {
 	// FairnessKey returns whose work the task is, such as "tenant:42", or "" for no key. See Request.FairnessKey.
 	FairnessKey func(args T) string
 
-	// OnFailure is a type with the same arguments, or with json.RawMessage. The transaction that ends a task as FAILED or LOST enqueues a task of
-	// that type, with the same payload and metadata and without keys. Its handler calls [Task.Failure]. It needs [Client.Register].
+	// OnFailure is a type with the same arguments, or with json.RawMessage. The transaction that ends a task as FAILED or LOST enqueues a
+	// task of that type, with the same payload and metadata and without keys. Its handler calls [Task.Failure]. It needs [Client.Register].
 	OnFailure Definition
 	// OnFailureDiscarded also enqueues OnFailure for a task that is cancelled or discarded, unless it is superseded.
 	OnFailureDiscarded bool
@@ -266,7 +267,7 @@ func (o *TaskOptions[T]) conflict() string {
 	return o.failureConflict()
 }
 
-// fill makes a request where it is to stay: one is large, and a batch has many.
+// fill builds the request in place, because a Request is large and a batch has many to copy.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	payload, err := t.encode(args)
 	if err != nil {

@@ -103,11 +103,11 @@ func (c *Client) scheduleParams(s Schedule) (gen.DeclareScheduleParams, error) {
 	}, err
 }
 
-// logCronWarnings asks for the warnings about stored schedules, because the caller's pool may drop server notices.
-// A failure is only logged: the schedules are already in effect.
+// logCronWarnings queries the warnings about stored schedules, because the caller's pool may drop server notices. A failure is only logged:
+// the schedules are already in effect.
 func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
 	type times struct{ cron, zone string }
-	warnings := map[times]*string{{}: nil} // a plain interval has none
+	warnings := map[times]*string{{}: nil} // an interval without a cron expression or zone has no warnings
 	for _, s := range all {
 		key := times{s.options.Cron, s.options.Zone}
 		if _, asked := warnings[key]; !asked {

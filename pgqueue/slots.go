@@ -5,25 +5,26 @@ import (
 	"sync"
 )
 
-// slots run claimed tasks, a bounded number at once. They are taken before the claim. Short tasks may be claimed ahead: then more are taken than there are.
+// slots limits how many handlers run concurrently. Slots are reserved before a claim. Prefetching reserves more slots than exist, and the
+// extra runs wait in a list.
 type slots struct {
 	execute func(r *run)
 
 	mu     sync.Mutex
 	most   int
-	free   int    // below 0 while tasks wait for a slot
-	wanted int    // how many free slots somebody waits for
-	enough signal // there are so many
-	runs   []*run // no goroutine has them yet
-	coming bool   // a goroutine is about to look at them
-	at     int    // how many goroutines are at work
+	free   int    // negative while prefetched tasks wait for a slot
+	wanted int    // how many free slots await is waiting for
+	enough signal // rung when that many are free
+	runs   []*run // claimed, but not started yet
+	coming bool   // a goroutine has been started and will take the next run
+	at     int    // number of goroutines that execute runs
 }
 
 func newSlots(most int, execute func(r *run)) *slots {
 	return &slots{execute: execute, most: most, free: most, enough: newSignal()}
 }
 
-// await waits until so many slots are free, or ctx ends, and tells whether they are.
+// await waits until n slots are free or ctx ends, and reports whether they are free.
 func (s *slots) await(ctx context.Context, n int) bool {
 	for {
 		s.mu.Lock()
@@ -41,7 +42,7 @@ func (s *slots) await(ctx context.Context, n int) bool {
 	}
 }
 
-// take takes all slots that are free, and so many ahead.
+// take reserves all free slots, plus ahead more for prefetching, and returns the total.
 func (s *slots) take(ahead int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,7 +58,7 @@ func (s *slots) takeOne() {
 	s.free--
 }
 
-// withdraw takes back the runs that have not begun.
+// withdraw removes and returns the runs that have not started, and releases their slots.
 func (s *slots) withdraw() []*run {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -81,14 +82,14 @@ func (s *slots) releaseLocked(n int) {
 	}
 }
 
-// taken is how many slots are not free.
+// taken returns the number of reserved slots.
 func (s *slots) taken() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.most - s.free
 }
 
-// start executes runs for which slots were taken. The list is its own from then on.
+// start executes runs whose slots have been reserved. It takes ownership of the slice.
 func (s *slots) start(runs []*run) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,8 +100,8 @@ func (s *slots) start(runs []*run) {
 	s.call()
 }
 
-// call starts a goroutine when there are runs without one. A goroutine calls the next one before it executes a run. So short runs share a
-// few goroutines, and long ones get one each.
+// call starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short runs
+// share a few goroutines and long ones get one each. It requires s.mu.
 func (s *slots) call() {
 	if len(s.runs) > 0 && !s.coming && s.at < s.most {
 		s.coming = true

@@ -20,15 +20,17 @@ import (
 // ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if the deadline came before a signal.
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
-// Step returns the stored result of the named step, or runs f and stores its result as JSON. A result that cannot be stored and decoded discards the task.
+// Step returns the stored result of the named step, or runs f and stores its result as JSON. A result that cannot be stored and decoded
+// discards the task.
 //
-// f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every attempt,
-// to the external system. For writes to the queue's database, use [StepTx].
+// f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every
+// attempt, to the external system. For writes to the queue's database, use [StepTx].
 //
-// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, the error is stored, and later runs
-// get a copy that works with errors.Is and errors.As. An error that comes from no step, sleep or wait retries all failed steps.
+// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, the error is stored, and
+// later runs get a copy that works with errors.Is and errors.As. An error that comes from no step, sleep or wait retries all failed steps.
 //
-// Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. They may run concurrently; see [Sleep].
+// Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. They may run concurrently; see
+// [Sleep].
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {
@@ -44,9 +46,9 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 	})
 }
 
-// StepTx is like [Step], but commits the step together with f's writes to tx, which therefore happen exactly once. The transaction comes from the
-// client's pool, at its default isolation level, and is repeated after a serialization failure. f must not commit it or have other effects.
-// If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
+// StepTx is like [Step], but commits the step together with f's writes to tx, which therefore happen exactly once. The transaction comes
+// from the client's pool, at its default isolation level, and is repeated after a serialization failure. f must not commit it or have other
+// effects. If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
 func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, tx pgx.Tx) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (text json.RawMessage, failure, err error) {
@@ -65,8 +67,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 	})
 }
 
-// step decodes even a new result, so that every attempt sees the same value. execute returns the step's own error as failure, and as err the reason
-// why its outcome was not stored.
+// step decodes even a new result, so that every attempt sees the same value. execute returns the step's own error as failure, and as err
+// the reason why its outcome was not stored.
 func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {
@@ -79,7 +81,7 @@ func step[R any](
 	case gen.StepStateFailed:
 		return result, steps.replay(name, saved.Result)
 	case gen.StepStateDone:
-		if err := json.Unmarshal(saved.Result, &result); err != nil { // retried, because a worker with other code may be able to
+		if err := json.Unmarshal(saved.Result, &result); err != nil { // retryable, because a worker with other code may decode it
 			return result, fmt.Errorf("pgqueue: decode the result of step %q: %w", name, err)
 		}
 		return result, nil
@@ -101,24 +103,25 @@ func step[R any](
 	return result, nil
 }
 
-// unstorable reports whether a value was rejected by the client, or by the server as bad data (class 22) or as beyond its limits (class 54).
+// unstorable reports whether a value was rejected by the client, or by the server as bad data (class 22) or as beyond its limits (class
+// 54).
 func unstorable(err error) bool {
 	server := serverError(err)
 	return errors.Is(err, ErrInvalidArgument) || server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54"))
 }
 
-// Sleep returns nil once d has passed since the task first reached this sleep. Until then it returns a [Snooze], which the handler must return.
-// The task then holds no worker slot and uses no attempt, and its handler runs again from the start when the sleep ends.
+// Sleep returns nil once d has passed since the task first reached this sleep. Until then it returns a [Snooze], which the handler must
+// return. The task then holds no worker slot and uses no attempt, and its handler runs again from the start when the sleep ends.
 //
-// To wait for several things at once, start a goroutine for each and return errors.Join of their errors. Each continues until it has to wait, and the
-// task resumes when the first can continue. A failure wins over a suspension.
+// To wait for several things at once, start a goroutine for each and return errors.Join of their errors. Each continues until it has to
+// wait, and the task resumes when the first can continue. A failure wins over a suspension.
 func Sleep[T any](ctx context.Context, task *Task[T], name string, d time.Duration) error {
 	_, err := task.steps().wait(ctx, checkpoint.Wait{Kind: gen.StepKindSleep, Name: name, Length: d})
 	return err
 }
 
-// AwaitSignal returns the value of the named signal, or ErrSignalTimeout if none was sent within timeout of when the task first reached this wait.
-// Later attempts get the same outcome. Until then it suspends the task as [Sleep] does. See [Client.Signal].
+// AwaitSignal returns the value of the named signal, or ErrSignalTimeout if none was sent within timeout of when the task first reached
+// this wait. Later attempts get the same outcome. Until then it suspends the task as [Sleep] does. See [Client.Signal].
 //
 // After the timeout, senders get SignalTooLate. To wait for a signal more than once, use [AwaitAnySignal].
 func AwaitSignal[R, T any](ctx context.Context, task *Task[T], name string, timeout time.Duration) (signal R, err error) {
@@ -126,8 +129,9 @@ func AwaitSignal[R, T any](ctx context.Context, task *Task[T], name string, time
 	return signal, err
 }
 
-// AwaitAnySignal returns the name and value of the earliest of 1 to 100 signals. It is like [AwaitSignal], but the wait has a name of its own, and
-// its timeout does not close the signals: they can still be sent, and a later wait receives them. Receiving a signal does not remove it.
+// AwaitAnySignal returns the name and value of the earliest of 1 to 100 signals. It is like [AwaitSignal], but the wait has a name of its
+// own, and its timeout does not close the signals: they can still be sent, and a later wait receives them. Receiving a signal does not
+// remove it.
 func AwaitAnySignal[R, T any](
 	ctx context.Context, task *Task[T], name string, timeout time.Duration, signals ...string,
 ) (signal string, value R, err error) {
@@ -173,7 +177,8 @@ func (c *Client) Steps(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	})
 }
 
-// StepsWithErrors is like Steps, and also lists the steps whose error the handler has handled. Their State is FAILED, and their Result has a "message".
+// StepsWithErrors is like Steps, and also lists the steps whose error the handler has handled. Their State is FAILED, and their Result has
+// a "message".
 func (c *Client) StepsWithErrors(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {
 		return gen.ListSteps(ctx, db, gen.ListStepsParams{TaskID: id, Errors: new(true), Namespace: &c.namespace})

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// stepError is the error of a step's function. It is stored before the handler's next step, sleep or wait, which may depend on it, and deleted
-// if the handler ends with it.
+// stepError is the error of a step's function. It is stored before the handler's next step, sleep or wait, which may depend on it, and
+// deleted if the handler ends with it.
 type stepError struct {
 	errcopy.Recorder
 
@@ -142,13 +142,13 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 	return err
 }
 
-// reports tells whether err wraps cause, or includes its text as after %v.
+// reports reports whether err wraps cause, or includes its text as after formatting with %v.
 func reports(err, cause error) bool {
 	return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
 }
 
-// onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then repeated
-// without using an attempt. Each such run deletes an error and stores none, so they cannot go on forever. It requires s.mu.
+// onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then
+// repeated without using an attempt. Each such run deletes an error and stores none, so they cannot go on forever. It requires s.mu.
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&

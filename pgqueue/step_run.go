@@ -39,7 +39,7 @@ type runSteps struct {
 	suspensions []suspension
 	warned      bool
 	failures    []*stepError
-	returned    []error // by steps, sleeps and waits
+	returned    []error // errors that steps, sleeps and waits have returned to the handler
 	stopped     error   // why no further step may run: the outcome of one is not known or not stored
 	unread      error   // why Progress could not load the stored value
 
@@ -119,7 +119,8 @@ func (s *runSteps) note(err error) {
 	}
 }
 
-// stop makes every later step, and the run, end with err. A handler would otherwise mistake it for the step's own error, and run a fallback.
+// stop makes every later step, and the run, end with err. A handler would otherwise mistake it for the step's own error, and run a
+// fallback.
 func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,8 +24,8 @@ type StuckHandler struct {
 	Since time.Time
 }
 
-// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. Its cost is bounded, so it can miss those of non-Go workers
-// that do not call pgqueue.report_stuck.
+// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. Its cost is bounded, so it can miss those of non-Go
+// workers that do not call pgqueue.report_stuck.
 func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.StuckHandler, error) {
 		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Namespace: &c.namespace})
@@ -37,9 +37,9 @@ func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	return stuck, err
 }
 
-// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys are freed although the
-// handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState if the task has
-// finished or a guarded transaction stays open.
+// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys are freed
+// although the handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState
+// if the task has finished or a guarded transaction stays open.
 func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
 	_, err := operate(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})
@@ -58,7 +58,7 @@ type overdue struct {
 type watchdog struct {
 	w        *Worker
 	overdue  map[*run]*overdue
-	poolFull int // consecutive checks
+	poolFull int // consecutive checks that found the client's pool exhausted
 }
 
 // watch runs the watchdog until ctx ends.
@@ -76,7 +76,7 @@ func (w *Worker) watch(ctx context.Context) {
 			}
 		}
 	}
-	d.scan(context.WithoutCancel(ctx), 0) // handlers that the shutdown leaves behind
+	d.scan(context.WithoutCancel(ctx), 0) // also report the handlers that are still running after the shutdown
 }
 
 // checkPool warns once if the client's pool is smaller than Concurrency and stays exhausted.
@@ -154,7 +154,8 @@ func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) erro
 	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.client.namespace}
-	// If a task is stuck twice, the answer is about its older run: the newer one was claimed after that had ended.
+	// If two runs of one task are stuck, a task ID in the result refers to the older run: the newer one was claimed after that had been
+	// ended.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	stuck = stuck[:min(len(stuck), maxConcurrency)] // the database's limit, which batches can exceed
 	p.TaskIDs, p.LeaseNumbers = named(stuck)
@@ -168,7 +169,7 @@ func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) erro
 			forced = slices.Delete(forced, i, i+1)
 			w.detach(r)
 		case w.config.ForceAfter == 0 || time.Since(d.overdue[r].since) < w.config.ForceAfter || r.phase.Load() != phaseRunning:
-		case interrupted(context.Cause(r.ctx)): // not the task's fault
+		case interrupted(context.Cause(r.ctx)): // shutdown or lease loss, so the attempt must not fail
 			w.detach(r)
 		default:
 			if err := d.force(ctx, r); err != nil {

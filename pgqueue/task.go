@@ -44,7 +44,7 @@ type Task[T any] struct {
 	failure *gen.TaskFailure // set by pgqueuetest
 }
 
-// left is what the handler leaves. A task that was made by hand, in a test, has no run of a worker.
+// left returns the run that collects the handler's outcome. It creates one for a Task that a test built without a worker.
 func (t *Task[T]) left() *run {
 	if t.run == nil {
 		t.run = &run{}
@@ -135,7 +135,7 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 		t.left().completed = true
 		return nil
 	}
-	if len(t.run.ResourceKeys) > 0 { // a LOST task may still complete, but its places may have been given to others
+	if len(t.run.ResourceKeys) > 0 { // a LOST task may still complete, but other tasks may have its resource keys' slots
 		if err := t.Guard(ctx, tx); err != nil {
 			return err
 		}
@@ -178,8 +178,8 @@ func Snooze(delay time.Duration, closed ...string) error {
 	return closing(snooze{delay: max(delay, 0)}, delay, closed)
 }
 
-// IsSnooze reports whether err is or wraps the result of Snooze, or the suspension of a sleep or wait. A suspension that is joined with a failure,
-// as by errors.Join, is a failure.
+// IsSnooze reports whether err is or wraps the result of Snooze, or the suspension of a sleep or wait. A suspension that is joined with a
+// failure, as by errors.Join, is a failure.
 func IsSnooze(err error) bool {
 	_, ok := snoozeIn(err)
 	return ok
@@ -257,10 +257,10 @@ func closing(err error, delay time.Duration, keys []string) error {
 // handler runs a claimed task.
 type handler func(ctx context.Context, r *run) error
 
-// registration is what a worker knows of a task type.
+// registration is a worker's entry for a task type.
 type registration struct {
 	run   handler
-	queue string // where its tasks go unless an enqueue says otherwise
+	queue string // the type's default queue
 
 	definition Definition
 	batch      *batchType // nil for a plain handler

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// idleAfter is how long a worker must be idle before it asks when the next task is due. A busier worker finds it by claiming.
+	// idleAfter is how long a worker must be idle before it queries when the next task is due. A busier worker finds that task by claiming.
 	idleAfter = 25 * time.Millisecond
-	// latencyMargin covers the difference in latency between a claim and the question that follows it.
+	// latencyMargin covers the difference in latency between a claim and the next_due query that follows it.
 	latencyMargin = 5 * time.Millisecond
 )
 
-// dueTimer ends an idle worker's pause when its next scheduled task is due. It asks the database only after something has happened, so polling an
-// idle queue costs no extra query.
+// dueTimer ends an idle worker's pause when its next scheduled task is due. It asks the database only after something has happened, so
+// polling an idle queue costs no extra query.
 type dueTimer struct {
 	// ask returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
 	ask func(ctx context.Context, since time.Duration) time.Duration
@@ -47,8 +47,8 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, mos
 	return woken
 }
 
-// dueAt asks when the next task is due. The server counts back from its own clock, so a query that is slower than the margin can miss a task that
-// became due just after the claim. It is then repeated with a wider margin.
+// dueAt asks when the next task is due. The server counts back from its own clock, so a query that is slower than the margin can miss a
+// task that became due just after the claim. It is then repeated with a wider margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		asked := time.Now()
@@ -94,8 +94,8 @@ func (w *Worker) askDue(ctx context.Context, p gen.NextDueParams) time.Duration 
 	return left
 }
 
-// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to the queue,
-// or may be the retry after a crash that others wait for.
+// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to
+// the queue, or may be the retry after a crash that others wait for.
 func (r *run) affectsClaims() bool {
 	return r.keyed() || r.err != nil || r.handedBack || r.mayBeSuspect()
 }

@@ -45,9 +45,9 @@ type WorkerConfig struct {
 	// DrainTimeout is how long a graceful shutdown waits for running tasks. Their contexts are then cancelled with
 	// ErrShutdown, and tasks still running 5 s later return to the queue. Defaults to 30 s.
 	DrainTimeout time.Duration
-	// ForceAfter is the grace period for a handler whose context has ended. After it the worker fails the attempt and reuses the slot. Go cannot stop the
-	// goroutine, so it may then overlap with a retry or with other tasks of its resource keys, except in transactions that call Guard. The default, 0,
-	// waits forever and only reports the handler.
+	// ForceAfter is the grace period for a handler whose context has ended. After it the worker fails the attempt and reuses the slot. Go
+	// cannot stop the goroutine, so it may then overlap with a retry or with other tasks of its resource keys, except in transactions that
+	// call Guard. The default, 0, waits forever and only reports the handler.
 	ForceAfter time.Duration
 	// ListenConfig is a direct connection for LISTEN, needed if the pool uses a transaction pooler. Defaults to the
 	// pool's configuration.
@@ -57,9 +57,9 @@ type WorkerConfig struct {
 	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but a crash then costs
 	// an attempt only of the tasks that were running.
 	NoPrefetch bool
-	// ExitWhenEmpty makes Run return when the worker runs no task and none that it can run is due. Before that it reclaims tasks from expired
-	// leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts as due if the key will have
-	// free capacity within a second.
+	// ExitWhenEmpty makes Run return when the worker runs no task and none that it can run is due. Before that it reclaims tasks from
+	// expired leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts as due if the
+	// key will have free capacity within a second.
 	ExitWhenEmpty bool
 	// Logger defaults to the client's.
 	Logger *slog.Logger
@@ -69,11 +69,11 @@ const (
 	defaultQueue   = "default"
 	everyQueue     = "*"
 	maxConcurrency = 10000
-	// After DrainTimeout, a shutdown gives this long to cancelled handlers, to the last outcomes and to closing the leases. With a second each
-	// for closing the listener and the pools, that stays within the documented 15 s.
+	// After DrainTimeout, a shutdown gives this long to cancelled handlers, to the last outcomes and to closing the leases. With a second
+	// each for closing the listener and the pools, that stays within the documented 15 s.
 	abandonTimeout = 5 * time.Second
 	flushTimeout   = 3 * time.Second
-	closeTimeout   = 4 * time.Second // and what the other two have left
+	closeTimeout   = 4 * time.Second // plus the time that the other two did not use
 )
 
 // Worker runs tasks. Create it with [NewWorker], register handlers with [Handle] or [HandleBatch] and start it with [Worker.Run].
@@ -87,9 +87,9 @@ type Worker struct {
 	running atomic.Bool
 	settled sync.Once
 
-	taskNames  []string // that it can run; nil for all
+	taskNames  []string // the types it has handlers for; nil for all
 	batchNames []string // those of them that have a batch handler
-	mixed      bool     // no queue goes before another
+	mixed      bool     // no queue has priority, so each claim shuffles them
 
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
@@ -99,19 +99,20 @@ type Worker struct {
 	leases   *leases
 	slots    *slots
 	outcomes *outcomes
-	look     signal // for tasks, at once
+	look     signal // makes the fetch loop claim immediately
 
 	prefetchSize  func(a *ahead, more bool) int // replaced in tests, because the default depends on timing
 	tasksPerLease int                           // lowered in tests
 
-	ran, failed atomic.Int64 // tasks, for the log
+	ran, failed atomic.Int64 // task counts, for the log
 	foreignKeys sync.Map     // task types that have closed a resource key of other tasks
 	vitals      vitals
 	observer    observe.Observer // nil outside pgqueuetest
 
 	// borrowing makes handlers take turns on one of the worker's own connections.
 	borrowing sync.Mutex
-	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about to commit.
+	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about
+	// to commit.
 	maintaining sync.RWMutex
 }
 
@@ -157,7 +158,7 @@ func (w *Worker) check() error {
 	return w.checkBatches()
 }
 
-// version is that of this module in the running program.
+// version returns this module's version in the running binary.
 func version() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, module := range append(info.Deps, &info.Main) {
@@ -169,12 +170,12 @@ func version() string {
 	return "unknown"
 }
 
-// details are what people are told of the worker besides its name.
+// details returns the JSON that describes the worker to operators in worker listings.
 func (w *Worker) details(instance string) json.RawMessage {
-	host, _ := os.Hostname() // a worker works without one
+	host, _ := os.Hostname() // informational, so it may be empty
 	text, err := json.Marshal(map[string]any{"host": host, "pid": os.Getpid(), "concurrency": w.config.Concurrency, "version": version(), "pgqueue_instance": instance})
 	if err != nil {
-		panic(err) // texts and numbers always marshal
+		panic(err) // strings and numbers always marshal
 	}
 	return text
 }
@@ -227,7 +228,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	w.log.Info("worker started", "namespace", w.client.namespace, "queues", w.config.Queues, "task_types", types, "concurrency", w.config.Concurrency,
 		"version", version())
 
-	// What must go on while the worker drains lives under its own context.
+	// These goroutines must keep running during a graceful shutdown, so their context does not end with ctx.
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	var helpers sync.WaitGroup
@@ -274,7 +275,7 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 // RunUntilEmpty is Run with ExitWhenEmpty set for this call, for tests and batch jobs.
 func (w *Worker) RunUntilEmpty(ctx context.Context) error { return w.work(ctx, true) }
 
-// settle finds out what the worker serves.
+// settle derives the worker's task types and queues from its handlers.
 func (w *Worker) settle() {
 	var queues []string
 	for name, h := range w.handlers {
@@ -297,7 +298,7 @@ func (w *Worker) settle() {
 	}
 }
 
-// queues returns those for the next claim; nil for all that the lease has, in their order.
+// queues returns the queues for the next claim. Nil means all of the lease's queues, in their order.
 func (w *Worker) queues() []string {
 	if !w.mixed {
 		return nil
@@ -307,7 +308,7 @@ func (w *Worker) queues() []string {
 	return queues
 }
 
-// drain waits for what runs, cancels it when the time is up, and leaves behind what does not end even then.
+// drain waits for running handlers until draining ends, then cancels them, and abandons those that are still running after abandonTimeout.
 func (w *Worker) drain(draining context.Context) {
 	w.log.Debug("draining", "running", w.slots.taken())
 	if w.slots.await(draining, w.config.Concurrency) {
@@ -321,8 +322,8 @@ func (w *Worker) drain(draining context.Context) {
 	}
 }
 
-// callLimit is how long the worker waits for an answer before it tries again: a connection may be dead and not say so, and however long
-// the lease is, the worker must not stand still for as long.
+// callLimit is the timeout for one of the worker's own calls. A dead connection may never return an error, and the cap keeps a long lease
+// from stalling the worker for as long.
 func (w *Worker) callLimit() time.Duration { return min(w.config.Lease/3, 10*time.Second) }
 
 // claimLimit is how long a claim may take, and how long claims may fail before the worker is unhealthy.

@@ -45,7 +45,7 @@ takes. For compatibility, that is the default with --json.`,
 				return usagef("--max-tasks must be from 1 to 1000000")
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
-				// It knows how to count an age from the server's clock.
+				// Go through taskFilter, which resolves an age by the server's clock.
 				filter, err := a.taskFilter(cmd.Context(), &filterFlags{since: since})
 				if err != nil {
 					return err
@@ -74,7 +74,7 @@ takes. For compatibility, that is the default with --json.`,
 	return cmd
 }
 
-// given is nil for what was left out.
+// given returns a pointer to v, or nil for the zero value.
 func given[T comparable](v T) *T {
 	if v == *new(T) {
 		return nil
@@ -82,7 +82,7 @@ func given[T comparable](v T) *T {
 	return &v
 }
 
-// causeOut is a pgqueue.Cause as JSON.
+// causeOut is the JSON form of a pgqueue.Cause.
 type causeOut struct {
 	ID         string         `json:"cause"`
 	Pattern    string         `json:"pattern"`
@@ -133,7 +133,7 @@ func (a *app) listCauses(ctx context.Context, c *pgqueue.Client, options pgqueue
 	return nil
 }
 
-// errorOut is an error and its tasks as JSON.
+// errorOut is the JSON form of a pgqueue.ErrorGroup.
 type errorOut struct {
 	Error      string         `json:"error"`
 	Tasks      int64          `json:"tasks"`

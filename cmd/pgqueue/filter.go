@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// filterFlags say which tasks a command is about.
+// filterFlags select the tasks that a command applies to.
 type filterFlags struct {
 	statuses               statuses
 	name, queue, activeKey filled
@@ -64,7 +64,7 @@ func (a *app) addFilter(cmd *cobra.Command, f *filterFlags) {
 	complete(cmd, "queue", a.queueNames)
 }
 
-// flagsOnly is for commands that take a filter, so that a name or an id beside it is no riddle.
+// flagsOnly rejects positional arguments with a clear message, for commands that take only a filter.
 func flagsOnly(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return usagef("%s takes flags only, got argument %q", cmd.CommandPath(), args[0])
@@ -72,7 +72,7 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// given tells whether the flags leave out any task for what it is.
+// given reports whether any filter criterion is set. --limit does not count.
 func (f *filterFlags) given() bool {
 	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
 		f.errorContains+f.cause+f.resourceKey+f.fairnessKey+f.discardReason+f.awaitedSignal+f.sequenceKey != "" ||
@@ -104,7 +104,7 @@ var errNegativeLimit = usagef("--limit must not be negative")
 
 const serverClock = "select pg_catalog.clock_timestamp()" //sql:connection
 
-// taskFilter is what the flags say. An age counts from the server's clock, which may differ from this machine's.
+// taskFilter converts the flags to a filter. An age counts from the server's clock, which may differ from this machine's.
 func (a *app) taskFilter(ctx context.Context, f *filterFlags) (pgqueue.TaskFilter, error) {
 	now := time.Time{}
 	if f.since.Age > 0 || f.before.Age > 0 {
@@ -138,7 +138,7 @@ func texts[T ~string](values []T) []string {
 	return made
 }
 
-// statuses is a flag that may be given again, and takes a list.
+// statuses is a repeatable flag that takes a comma-separated list of states.
 type statuses []pgqueue.TaskStatus
 
 func (s *statuses) String() string { return strings.Join(texts(*s), ",") }
@@ -181,7 +181,7 @@ func (f *filled) Set(text string) error {
 	return nil
 }
 
-// moment is a flag for a time, or for how long ago it was.
+// moment is a flag for a time or an age.
 type moment struct{ parse.Moment }
 
 func (m *moment) Type() string { return "time" }

@@ -15,15 +15,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// request is an enqueue on its way: the members of a line of NDJSON, or flags as such members, by name.
+// request holds the unparsed fields of an enqueue by name, from a JSON line or from flags.
 type request map[string]json.RawMessage
 
-// member is one property of a request: a member of a JSON line, and with dashes a flag.
+// member describes one field of a request. Its name is the key in a JSON line and, with dashes, the flag.
 type member struct {
 	name, kind string
 	field      func(r *pgqueue.Request) any
-	zero       string // what is wrong with a zero value, where the client would take it for "not given"
-	usage      string // of the flag; empty for a member without one
+	zero       string // error text for an explicit zero, which the client would treat as "not set"
+	usage      string // the flag's help text; empty if the field has no flag
 }
 
 const (
@@ -89,8 +89,8 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 	return name, value, nil
 }
 
-// parseLine reads a JSON object strictly: every member must be known, and there only once. null leaves a member open, unless it
-// may be any JSON value.
+// parseLine parses a JSON object strictly: unknown and duplicate fields are errors. null means "not set", except in fields that take any
+// JSON value.
 func parseLine(line []byte) (request, error) {
 	if !utf8.Valid(line) {
 		return nil, errors.New("it is not valid UTF-8")
@@ -108,7 +108,7 @@ func parseLine(line []byte) (request, error) {
 		if err != nil {
 			return nil, err
 		}
-		name, _ := token.(string) // what valid JSON has here
+		name, _ := token.(string) // an object key in valid JSON is always a string
 		var value json.RawMessage
 		if err := d.Decode(&value); err != nil {
 			return nil, err
@@ -147,7 +147,7 @@ func syntaxError(text []byte) error {
 	return fmt.Errorf("it is not valid JSON: %s, at byte %d", cause, offset+1)
 }
 
-// over lays the members of a line over the defaults.
+// over returns the defaults, overridden by the fields of r.
 func (r request) over(defaults request) request {
 	merged := maps.Clone(defaults)
 	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
@@ -160,7 +160,7 @@ func (r request) over(defaults request) request {
 	return merged
 }
 
-// build makes the client's request. A value that cannot be read is reported before one that is zero.
+// build converts the fields to a pgqueue.Request. It reports a value that does not parse before one that is an invalid zero.
 func (r request) build() (built pgqueue.Request, zero error) {
 	for _, m := range members {
 		value, given := r[m.name]

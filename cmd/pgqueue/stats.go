@@ -78,7 +78,7 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 	}
 	for first := true; ; first = false {
 		if err != nil {
-			a.tell(err) // somebody watches on while the server starts anew
+			a.tell(err) // keep watching while the server restarts
 		} else if err := a.printFrame(stats, c.Namespace(), watch, first); err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 	}
 }
 
-// printFrame writes the stats in place of those before, or below them where there is no terminal.
+// printFrame redraws the stats on a terminal, and otherwise appends them.
 func (a *app) printFrame(stats []queueCounts, namespace string, watch time.Duration, first bool) error {
 	if !a.json {
 		if isTerminal(a.out) {

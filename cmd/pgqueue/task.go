@@ -49,7 +49,7 @@ func oneID(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// endOfID is as short as one would type it.
+// endOfID matches an ID suffix.
 var endOfID = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
 
 func checkIDs(args []string) error {
@@ -61,7 +61,7 @@ func checkIDs(args []string) error {
 	return nil
 }
 
-// wholeIDs looks up all ids before anything is done.
+// wholeIDs expands all ID suffixes up front, so that an unknown one fails the command before it changes anything.
 func wholeIDs(ctx context.Context, c *pgqueue.Client, args []string) ([]pgqueue.TaskID, error) {
 	ids := make([]pgqueue.TaskID, len(args))
 	for i, arg := range args {

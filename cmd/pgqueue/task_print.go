@@ -13,12 +13,12 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fact writes a line about something, for people.
+// fact prints a line with a label and a value.
 func (a *app) fact(name, format string, args ...any) {
 	a.printf("%-13s %s\n", name, indent(printable(fmt.Sprintf(format, args...)), factColumn))
 }
 
-// sentences is fact for a longer text, which a terminal gets in several lines.
+// sentences is like fact, but wraps long text on a terminal.
 func (a *app) sentences(name, text string) {
 	if isTerminal(a.out) {
 		text = wrap(printable(text), a.readingWidth()-factColumn, 0)
@@ -38,10 +38,10 @@ func (a *app) fit(text string, column int) string {
 	return strings.Join(lines, "\n")
 }
 
-// factColumn is where what is said of something begins.
+// factColumn is the column at which fact's values start.
 const factColumn = 14
 
-// printTask writes a task for people. reasons describe what it waits for.
+// printTask prints a task as text. reasons describe what it waits for.
 func (a *app) printTask(t taskOut, reasons []string) {
 	line := a.fact
 	moment := func(name string, at *time.Time) {
@@ -61,7 +61,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 		line("namespace", "%s", t.Namespace)
 	}
 	status := string(t.Status)
-	// The status line has room for a cause of discarding, or for a group that is the only reason.
+	// The status line itself shows why the task was discarded, or its group if that is all it waits for.
 	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
 		status, reasons = taskState(t.Status, t.WaitsFor), nil
 	}
@@ -157,7 +157,7 @@ func (a *app) printSequence(s *sequenceOut) {
 	a.sentences("sequence", place)
 }
 
-// holder tells who has the active key of a task now.
+// holder describes which task currently holds this task's active key.
 func holder(t taskOut) string {
 	switch {
 	case t.KeyHolderID == nil:

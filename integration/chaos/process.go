@@ -14,18 +14,18 @@ import (
 	"time"
 )
 
-// slot is the place of a worker process: when one is killed, the next of the slot takes over with a new name and the same proxy.
+// slot holds one worker process at a time. When that is killed, its successor gets a new name and the same proxy.
 type slot struct {
 	name string
 	url  string
 	dir  string
 	// orders is as in workerSpec.
 	orders bool
-	// unasked is called when a process ends that nobody ended.
+	// unasked is called if a process exits unexpectedly.
 	unasked func(error)
 
 	mu         sync.Mutex
-	busy       bool // a fault is under way
+	busy       bool // a fault is in progress
 	generation int
 	process    *process
 }
@@ -33,7 +33,7 @@ type slot struct {
 type process struct {
 	name  string
 	cmd   *exec.Cmd
-	input io.WriteCloser // its end is the end of the process, should we go without a word
+	input io.WriteCloser // the worker exits when this closes, so it cannot outlive the suite
 	ended chan struct{}
 	err   error // set before ended is closed
 
@@ -65,7 +65,7 @@ func (s *slot) start() error {
 	}
 	started := make(chan error, 1)
 	go func() {
-		// The signal that a child gets at its parent's death comes when the thread ends that started it.
+		// The parent-death signal fires when the thread that started the child exits, so keep that thread.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer close(p.ended)
@@ -107,7 +107,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// drain asks the process to end and waits for it; one that does not is a finding, and is killed.
+// drain sends SIGTERM and waits for the process to exit. If it does not exit in time, drain kills it and returns an error.
 func (p *process) drain(patience time.Duration) error {
 	p.expect()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -124,7 +124,7 @@ func (p *process) drain(patience time.Duration) error {
 	}
 }
 
-// take reserves the slot for a fault that lasts.
+// take reserves the slot for a fault, and reports whether it was free.
 func (s *slot) take() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// workerEnv holds the workerSpec of a worker process, which is this program again.
+	// workerEnv holds the workerSpec as JSON. If it is set, this binary runs as a worker process.
 	workerEnv     = "PGQUEUE_CHAOS_WORKER"
 	journalSuffix = ".journal"
 
@@ -35,20 +35,20 @@ type workerSpec struct {
 	Orders bool
 }
 
-// work is the payload of a task: what its handler does.
+// work is a task's payload, which scripts its handler.
 type work struct {
-	// Window and Active are the keys, Request and Try tell which call of a producer wrote the row.
+	// Window and Active are the keys. Request and Try identify the call that created the task.
 	Window  string `json:"w,omitempty"`
 	Active  string `json:"a,omitempty"`
 	Request int    `json:"r,omitempty"`
 	Try     int    `json:"t,omitempty"`
-	// Changed marks a second request under a window key that is not the first one.
+	// Changed makes the payload differ from the first request with this window key, to provoke a conflict.
 	Changed bool `json:"x,omitempty"`
 
 	Milliseconds int  `json:"ms,omitempty"`
 	Failures     int  `json:"fail,omitempty"`
 	Snooze       bool `json:"snooze,omitempty"`
-	// Deaf handlers do not heed their context, so they report under leases that are lost.
+	// Deaf handlers ignore their context, so they report outcomes under lost leases.
 	Deaf bool `json:"deaf,omitempty"`
 }
 
@@ -59,13 +59,13 @@ type outcomeNote struct {
 
 var errPlanned = errors.New("the payload says that this attempt fails")
 
-// workerMain is a worker process. It ends when told by SIGTERM, and when its standard input ends, because then the suite is gone.
+// workerMain runs a worker process. It stops on SIGTERM, or when its stdin closes, which means that the suite has exited.
 func workerMain(spec string, input io.Reader) error {
 	var s workerSpec
 	if err := json.Unmarshal([]byte(spec), &s); err != nil {
 		return err
 	}
-	signal.Ignore(os.Interrupt) // Ctrl-C reaches the whole group; the suite tells its workers
+	signal.Ignore(os.Interrupt) // Ctrl-C reaches the whole process group, but the suite stops its workers itself
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	go func() {
@@ -88,7 +88,7 @@ func workerMain(spec string, input io.Reader) error {
 		if err == nil {
 			return nil
 		}
-		// The server may be away at any time, so also just when a worker begins.
+		// The server can be down at any time, including while a worker starts, so retry.
 		log.Warn("worker did not begin, or did not end well", "error", err)
 		sleep(ctx, 100*time.Millisecond)
 	}
@@ -144,7 +144,7 @@ func do(ctx context.Context, t *pgqueue.Task[work]) (string, error) {
 	return endedOK, nil
 }
 
-// watchStalls notes when the machine did not let this process run, which can cost it its lease as well as an injected fault.
+// watchStalls records periods in which this process was not scheduled. Like an injected fault, they can cost it its lease.
 func watchStalls(ctx context.Context, j *journal) {
 	for last := time.Now(); sleep(ctx, tick); {
 		now := time.Now()
@@ -157,7 +157,7 @@ func watchStalls(ctx context.Context, j *journal) {
 	}
 }
 
-// connect makes a pool that names itself to the server, for those who end backends. It does not connect yet.
+// connect creates a pool without connecting. Its application_name lets terminate attribute a backend to its process.
 func connect(url, name string, connections int32) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
@@ -169,7 +169,7 @@ func connect(url, name string, connections int32) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(context.Background(), config)
 }
 
-// sleep tells whether ctx still lives after d.
+// sleep waits for d or until ctx ends, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -73,7 +73,7 @@ func (m *Memory) SaveError(_ context.Context, name string, failure json.RawMessa
 	return m.add(name, Step{Kind: gen.StepKindStep, State: gen.StepStateFailed, Result: failure})
 }
 
-// add does what _add_step does. It requires m.mu.
+// add stores a step with the same rules as pgqueue._add_step. It requires m.mu.
 func (m *Memory) add(name string, step Step) error {
 	if old, exists := m.steps[name]; exists && old.State != gen.StepStateFailed {
 		return nil

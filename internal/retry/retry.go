@@ -107,7 +107,8 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 	return found, err
 }
 
-// order puts members before the tasks that they revive. With IgnoreMembers it puts them after, because a revived task waits for its members.
+// order puts members before the tasks that they revive. With IgnoreMembers it puts them after, because a revived task waits for its
+// members.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {
