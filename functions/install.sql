@@ -462,6 +462,7 @@
 
 -- scaling
 {{ template "scaling/_unpaused.sql" . }}
+{{ template "scaling/_paused_names.sql" . }}
 {{ template "scaling/_sample_due.sql" . }}
 {{ template "scaling/_sample_waiting.sql" . }}
 {{ template "scaling/_count_within_limits.sql" . }}

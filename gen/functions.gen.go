@@ -2354,8 +2354,8 @@ type CountStartableParams struct {
 // CountStartable calls pgqueue.count_startable.
 //
 // Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free
-// capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and
-// tasks that wait for other tasks, signals or their turn in a sequence.
+// capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, types and fairness
+// keys, expired tasks and tasks that wait for other tasks, signals or their turn in a sequence.
 //
 // Its cost does not depend on the backlog, because it reads a sample: about twice max_tasks plus 2000 due tasks. If there are
 // more and none of the sample can start, it returns 1. It locks no task. Like a claim, it saves its position in the index if

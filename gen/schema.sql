@@ -1271,8 +1271,8 @@ create function pgqueue.copy_task(
 create function pgqueue.count_expired(since timestamptz default null, namespace text default null) returns setof pgqueue.expired_count;
 
 -- Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free capacity,
--- one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and tasks that wait for other
--- tasks, signals or their turn in a sequence.
+-- one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, types and fairness keys, expired tasks and
+-- tasks that wait for other tasks, signals or their turn in a sequence.
 create function pgqueue.count_startable(
 	queues text[] default null,
 	include_running boolean default null,

@@ -95,7 +95,9 @@ func cliPasteValues(t *testing.T, bin string) {
 	exec(t, e.pool, `select pgqueue.declare_schedule('s', '{"task_name": "t"}', every => '26:00:01.5'), pgqueue.declare_schedule('w', '{"task_name": "t"}', '*/90 * * * *')`)
 	find(`warning +The step`, s.run(t, "", "schedules", "w"))
 	every := find(`every (.*)`, s.run(t, "", "schedules", "s"))[1]
-	find(`"timeout\w*": ?93601500`, s.run(t, "", "task", s.created(t, "t", "--timeout", every)))
+	timed := s.created(t, "t", "--timeout", every)
+	find(`policy +timeout 26h0m1\.5s`, s.run(t, "", "task", timed))
+	find(`"timeout\w*": ?93601500`, s.run(t, "", "task", timed, "--json"))
 	if !value[bool](t, e.pool, "select extract(epoch from pgqueue.next_tick($1, after => 'epoch')) = 93601.5", "@every "+every) {
 		t.Errorf("@every %s is another interval", every)
 	}

@@ -132,6 +132,21 @@ func TestQ4_Startable(t *testing.T) {
 			q.clock.forward(t, time.Minute)
 			q.wantStartable(t, 1)
 		},
+		"pauses": func(t *testing.T, q tenants) {
+			q.load(t, "ab", 1)
+			q.take(t, 2)
+			q.perform(t, "pause_tasks(fairness_key => 'a'")
+			q.perform(t, "pause_tasks(task_name => 'report'")
+			// No claim or maintenance has seen these tasks yet, so they are still in the claim index.
+			q.load(t, "ab-", 2)
+			q.perform(t, "enqueue('report'")
+			q.perform(t, `declare_schedule('nightly', '{"task_name": "report"}', every => '1 hour'`)
+			q.wantStartable(t, 4)
+			q.clock.forward(t, 25*time.Hour) // the lease expires, and the schedule is due
+			q.wantStartable(t, 5)
+			q.perform(t, "resume_tasks(fairness_key => 'a'")
+			q.wantStartable(t, 8)
+		},
 		"schedules": func(t *testing.T, q tenants) {
 			q.perform(t, "declare_task('report', queue => 'reports'")
 			q.perform(t, `declare_schedule('a', '{"task_name": "report"}', every => '1 hour'`)

@@ -94,7 +94,7 @@ func TestD1_ChildrenPassTheGate(t *testing.T) {
 	}
 }
 
-// D1: these are the only functions that insert tasks. Add any new one to the tests above.
+// D1: these are the only functions that insert tasks. Add any new one to the tests above; TestQ14_CopyTask covers copy_task.
 func TestD1_NoWayAround(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
@@ -109,7 +109,7 @@ func TestD1_NoWayAround(t *testing.T) {
 		select array_agg(distinct p.proname::text order by p.proname::text)
 		from pg_catalog.pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and left(p.proname, 1) <> '_' and p.prosrc ~ '\m(_enqueue|_create_tasks|_batch)\M'`)
-	want := strings.Fields(`enqueue enqueue_arrays enqueue_many enqueue_unique open_group run_schedule_now spawn_children
+	want := strings.Fields(`copy_task enqueue enqueue_arrays enqueue_many enqueue_unique open_group run_schedule_now spawn_children
 		try_enqueue try_enqueue_unique`)
 	if !slices.Equal(got, want) {
 		t.Errorf("tasks are enqueued by %v, want %v", got, want)

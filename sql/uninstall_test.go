@@ -23,7 +23,7 @@ func TestUninstall(t *testing.T) {
 	}
 	s.fill(t)
 	execute(t, conn, "select pgqueue.claim(pgqueue.open_lease('worker 2'), max_tasks => 1)")
-	want := Contents{Tasks: 19, Pending: 8, Running: 3}
+	want := Contents{Tasks: 21, Pending: 10, Running: 3}
 	if found, installed, err := LookInside(t.Context(), conn); err != nil || !installed || found != want {
 		t.Errorf("the database has %+v, installed %t, %v; want %+v", found, installed, err, want)
 	}

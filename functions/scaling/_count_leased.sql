@@ -1,5 +1,5 @@
 -- Counts the RUNNING tasks of these queues (null for all) under the expired leases, or else under the live ones. Tasks of an expired lease
--- count only if their queue is not paused.
+-- count only if their queue, type and fairness key are not paused.
 --
 -- task_lease_idx also lists a lease's finished tasks until they are archived. If there are more than p_limit, or an old snapshot lets them
 -- accumulate, each lease that serves these queues stands for at least one task.
@@ -20,6 +20,8 @@ declare
 	v_queues text[];
 	v_read bigint;
 	v_unpaused text[];
+	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
+	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	select array_agg(l.id order by l.id), count(*) filter (where p_queues is null or (l.queues && (p_queues || text '*')) is not false)
 	into v_ids, v_serving
@@ -28,12 +30,15 @@ begin
 	if v_ids is null or pgqueue._cleanup_deferred(p_namespace) then
 		return v_serving;
 	end if;
-	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false), count(*) into v_queues, v_read
+	select array_agg(s.queue) filter (where s.status = 'RUNNING' and (s.queue = any (p_queues)) is not false
+			and (p_expired and (s.name = any (v_paused_types) or s.fairness_key = any (v_paused_keys))) is not true), count(*)
+	into v_queues, v_read
 	from (
-		select t.queue, t.status
+		select t.*
 		from unnest(v_ids) l (id)
 		cross join lateral (
-			select o.queue, o.status from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id between l.id and l.id
+			select o.queue, o.status, o.name, o.fairness_key from pgqueue.task_live o
+			where o.namespace = p_namespace and o.lease_id between l.id and l.id
 			order by o.lease_id limit p_limit
 		) t
 		limit p_limit

@@ -1,15 +1,19 @@
--- For each of the first 10,000 due schedules, the queue that its task will go to.
+-- For each of the first 10,000 due schedules, the queue that its task will go to. It skips those whose type or fairness key is paused.
 create or replace function pgqueue._due_schedule_queues(p_namespace text, p_now timestamptz)
 returns text[]
 language plpgsql
 stable
 as $$
+declare
+	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
+	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	return array(
 		select coalesce(s.task ->> 'queue',
 			(select y.queue from pgqueue.task_type y where y.namespace = p_namespace and y.name = s.task ->> 'task_name' limit 1), 'default')
 		from pgqueue.schedule s
 		where s.namespace = p_namespace and s.due_at <= p_now
+			and (s.task ->> 'task_name' = any (v_paused_types) or s.task ->> 'fairness_key' = any (v_paused_keys)) is not true
 		order by s.due_at
 		limit 10000);
 end

@@ -1,4 +1,5 @@
--- Reads up to twice p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired tasks are left out.
+-- Reads up to twice p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired and paused tasks are
+-- left out.
 -- unlimited: how many have no resource key. limited: a JSON array with the resource keys of each of the others. cut_off: there may be more.
 --
 -- No LIMIT bounds a scan of dead index entries. So this function keeps a position, as a claim for all types on these queues would, and
@@ -15,6 +16,8 @@ declare
 	v_ranges pgqueue._claim_range[] := v_position.ranges;
 	v_queues text[] := p_queues;
 	v_share integer;
+	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
+	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if '*' = any (p_queues) then
 		v_queues := array(select r.queue from unnest(coalesce(v_ranges, pgqueue._find_ranges(p_namespace, '{*}', null, p_now, null, false))) r);
@@ -22,13 +25,14 @@ begin
 	v_queues := pgqueue._unpaused(p_namespace, v_queues);
 	v_ranges := coalesce(v_ranges, pgqueue._find_ranges(p_namespace, v_queues, null, p_now, p_limit, true));
 	v_share := greatest(p_limit / greatest(cardinality(v_ranges), 1), 1);
-	select count(*) filter (where s.unexpired and s.resource_keys is null),
-		coalesce(jsonb_agg(s.resource_keys order by s.priority desc, s.run_after, s.id) filter (where s.unexpired and s.resource_keys is not null), '[]'),
+	select count(*) filter (where s.startable and s.resource_keys is null),
+		coalesce(jsonb_agg(s.resource_keys order by s.priority desc, s.run_after, s.id) filter (where s.startable and s.resource_keys is not null), '[]'),
 		count(*) >= p_limit or v_position.ranges is null and cardinality(v_ranges) = p_limit
 	into unlimited, limited, cut_off
 	from (
 		select t.id, r.priority, t.run_after, nullif(t.resource_keys, '{}') as resource_keys,
-			not pgqueue._past_expiry(t.expires_at, p_now) as unexpired
+			not pgqueue._past_expiry(t.expires_at, p_now)
+				and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true as startable
 		from (
 			-- The first pass takes an equal share of each range, so that one fairness key's blocked tasks cannot fill the sample.
 			select o.*, p.skipped, p.taken
@@ -39,13 +43,13 @@ begin
 			offset 0
 		) r
 		cross join lateral (
-			(select o.id, o.run_after, o.resource_keys, o.expires_at
+			(select o.id, o.run_after, o.resource_keys, o.expires_at, o.name, o.fairness_key
 			from pgqueue.task_live o
 			where r.last_due is null and r.skipped = 0 and o.namespace = p_namespace and o.id = r.id
 				and (o.claimable and o.queue = r.queue and o.run_after <= p_now) is true
 			limit 1)
 			union all
-			(select o.id, o.run_after, o.resource_keys, o.expires_at
+			(select o.id, o.run_after, o.resource_keys, o.expires_at, o.name, o.fairness_key
 			from pgqueue.task_live o
 			where r.last_due is not null and o.namespace = p_namespace and o.queue = r.queue and o.claimable and o.priority = r.priority
 				and o.lane = r.lane and (o.run_after, o.id) >= (r.run_after, r.id) and o.run_after <= p_now

@@ -11,6 +11,8 @@ declare
 	v_queues text[] := p_queues;
 	v_queue text;
 	v_ids uuid[];
+	v_paused_types constant text[] := pgqueue._paused_names(p_namespace, 'type');
+	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
 		-- A search would read every dead entry of task_wait_idx. Use the last one of _wake_step, and add keys in case that is out of date.
@@ -65,9 +67,10 @@ begin
 		select coalesce(jsonb_agg(t.resource_keys order by t.priority desc, t.run_after, i.id), '[]')
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			select o.resource_keys, o.priority, o.run_after, o.expires_at from pgqueue.task_live o
+			select o.resource_keys, o.priority, o.run_after, o.expires_at, o.name, o.fairness_key from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id limit 1
 		) t
-		where not pgqueue._past_expiry(t.expires_at, p_now));
+		where not pgqueue._past_expiry(t.expires_at, p_now)
+			and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true);
 end
 $$;

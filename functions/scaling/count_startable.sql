@@ -54,6 +54,6 @@ begin
 end
 $$;
 comment on function pgqueue.count_startable is
-'Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, expired tasks and tasks that wait for other tasks, signals or their turn in a sequence.
+'Counts the tasks that workers could start now, for an autoscaler. It counts due tasks as far as their resource keys have free capacity, one task for each due schedule, and the tasks of expired leases. It leaves out paused queues, types and fairness keys, expired tasks and tasks that wait for other tasks, signals or their turn in a sequence.
 Its cost does not depend on the backlog, because it reads a sample: about twice max_tasks plus 2000 due tasks. If there are more and none of the sample can start, it returns 1. It locks no task. Like a claim, it saves its position in the index if that has many dead entries, unless the transaction is read-only or above READ COMMITTED.
 queues: default all, as does *. include_running: also count the tasks that live workers are running, so that busy workers are not scaled down; default false. max_tasks: the largest result, 1 to 100000; default 1000. namespace: default ''default''. Errors: 22023 bad argument.';

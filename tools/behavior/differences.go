@@ -10,6 +10,12 @@ var differences = []difference{
 		New:    "update pgqueue.lease set closed_at = now(), expires_at = null",
 	},
 	{
+		Release: "025e4659453e", Kind: internal, File: "integration/model/database_test.go",
+		Reason: "The test makes IDs repeat between histories, so it must also empty the audit log, which outlives a deleted namespace.",
+		Old:    `d.query("delete from pgqueue.lease")`,
+		New:    `d.query("delete from pgqueue.lease; delete from pgqueue.audit_task; delete from pgqueue.audit_part")`,
+	},
+	{
 		Release: "025e4659453e", Kind: corrected, File: "integration/model/model_test.go",
 		Reason: "A LATEST request after a failure of its key started without the backoff. It may now start up to the longest backoff later.",
 		Old:    "r.RunAfter.After(t.due.Add(t.slack))) {",

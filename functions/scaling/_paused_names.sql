@@ -1,0 +1,10 @@
+-- The task types or the fairness keys that are paused. p_kind: type or fairness.
+create or replace function pgqueue._paused_names(p_namespace text, p_kind text)
+returns text[]
+language plpgsql
+stable
+as $$
+begin
+	return array(select p.key from pgqueue.pause p where p.namespace = p_namespace and p.kind = p_kind order by p.key);
+end
+$$;
