@@ -1,0 +1,40 @@
+//go:build unix
+
+package documents_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestRecipesShowTheCodeThatRuns: each Go block of docs/recipes.md is a whole file of examples/recipes, from the end of its imports.
+// TestPages runs that program.
+func TestRecipesShowTheCodeThatRuns(t *testing.T) {
+	t.Parallel()
+	paths, err := filepath.Glob(filepath.Join(root, "examples/recipes/*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var shown []string
+	for _, b := range readDocument(t, "docs/recipes.md").blocks {
+		if b.language == "go" {
+			shown = append(shown, b.text)
+		}
+	}
+	recipes := 0
+	for _, path := range paths {
+		name := filepath.Base(path)
+		if name == "main.go" || name == "providers.go" {
+			continue
+		}
+		recipes++
+		if _, code, _ := strings.Cut(read(t, "examples/recipes/"+name), "\n)\n\n"); !slices.Contains(shown, code) {
+			t.Errorf("docs/recipes.md has no Go block with the code of examples/recipes/%s", name)
+		}
+	}
+	if len(shown) != recipes {
+		t.Errorf("docs/recipes.md has %d Go blocks, but examples/recipes has %d recipes", len(shown), recipes)
+	}
+}
