@@ -158,18 +158,18 @@ type bareStatements struct {
 
 // bareLoop repeatedly claims a batch, runs its handlers concurrently and completes it. When the queue is empty, it waits for a
 // notification.
-func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig, most int, sql bareStatements, scan pgx.RowToFunc[bareTask[K]]) error {
-	unbroken := context.WithoutCancel(ctx)
-	conn, err := pool.Acquire(unbroken)
+func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig, limit int, sql bareStatements, scan pgx.RowToFunc[bareTask[K]]) error {
+	uncancelled := context.WithoutCancel(ctx)
+	conn, err := pool.Acquire(uncancelled)
 	if err != nil {
 		return err
 	}
 	defer conn.Release()
-	if _, err := conn.Exec(unbroken, "listen "+bareChannel); err != nil {
+	if _, err := conn.Exec(uncancelled, "listen "+bareChannel); err != nil {
 		return err
 	}
 	for ctx.Err() == nil {
-		rows, _ := conn.Query(unbroken, sql.claim, most) // CollectRows returns the error
+		rows, _ := conn.Query(uncancelled, sql.claim, limit) // CollectRows returns the error
 		tasks, err := pgx.CollectRows(rows, scan)
 		if err != nil {
 			return err
@@ -194,7 +194,7 @@ func bareLoop[K any](ctx context.Context, pool *pgxpool.Pool, config workConfig,
 			})
 		}
 		err = handlers.Wait()
-		tag, completeErr := conn.Exec(unbroken, sql.complete, keys)
+		tag, completeErr := conn.Exec(uncancelled, sql.complete, keys)
 		if err := errors.Join(err, completeErr); err != nil {
 			return err
 		}

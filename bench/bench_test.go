@@ -50,9 +50,9 @@ func TestSelection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	variants := []variant{{Name: mine}, {Name: peer}, {Name: peerTuned}}
+	variants := []variant{{Name: pgqueueName}, {Name: riverName}, {Name: riverTunedName}}
 	kept := o.filter([]group{{Name: "1 connection", Variants: variants}, {Name: "8 connections", Variants: variants}, {Name: "8 connections", Variants: variants[:1]}})
-	if len(kept) != 1 || kept[0].Name != "8 connections" || len(kept[0].Variants) != 1 || kept[0].Variants[0].Name != peer {
+	if len(kept) != 1 || kept[0].Name != "8 connections" || len(kept[0].Variants) != 1 || kept[0].Variants[0].Name != riverName {
 		t.Errorf("kept %+v", kept)
 	}
 }
@@ -161,12 +161,12 @@ func TestWorkloadsAreDistinct(t *testing.T) {
 
 func TestHeadlineBars(t *testing.T) {
 	at := func(name string, rate float64) variant { return variant{Name: name, Samples: []sample{{Rate: rate}}} }
-	live := group{Workload: "W23", Variants: []variant{at(mine, 140), at(peerTuned, 50), at(graphileTunedSystem().name, 100)}}
-	if got := bars([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured == nil || *got[0].Measured != 1.4 {
+	live := group{Workload: "W23", Variants: []variant{at(pgqueueName, 140), at(riverTunedName, 50), at(graphileTunedSystem().name, 100)}}
+	if got := evaluateTargets([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured == nil || *got[0].Measured != 1.4 {
 		t.Errorf("1.4 times the faster peer: %+v", got)
 	}
 	live.Variants = live.Variants[:2]
-	if got := bars([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured != nil {
+	if got := evaluateTargets([]group{live}); len(got) != 1 || got[0].Met || got[0].Measured != nil {
 		t.Errorf("with one peer missing: %+v", got)
 	}
 }

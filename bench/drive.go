@@ -19,8 +19,8 @@ type call func(ctx context.Context, random *rand.Rand) (tally, error)
 // drive calls f in a loop from several goroutines for the given time. It returns when the last call has finished.
 func drive(ctx context.Context, callers int, length time.Duration, seed uint64, f call) (tally, time.Duration, error) {
 	var sent, created atomic.Int64
-	began := time.Now()
-	end := began.Add(length)
+	start := time.Now()
+	end := start.Add(length)
 	group, ctx := errgroup.WithContext(ctx)
 	for c := range callers {
 		group.Go(func() error {
@@ -37,7 +37,7 @@ func drive(ctx context.Context, callers int, length time.Duration, seed uint64, 
 		})
 	}
 	err := group.Wait()
-	return tally{int(sent.Load()), int(created.Load())}, time.Since(began), err
+	return tally{int(sent.Load()), int(created.Load())}, time.Since(start), err
 }
 
 // enqueueCell measures enqueues for a fixed time, and checks that the database holds the created tasks.
@@ -104,5 +104,5 @@ func (e *env) enqueue(ctx context.Context, c enqueueCell, round int) (s sample, 
 		return s, fmt.Errorf("%s: the database has %d pending and %d settled tasks, it should have %d pending",
 			c.system.name, found.pending, found.settled, want)
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }

@@ -21,15 +21,15 @@ func (o *options) selectEnqueues() error {
 // enqueueScale fits --enqueues into 8 minutes. With quick, it only checks that every cell works.
 func enqueueScale(s scale, quick bool) scale {
 	s.rounds, s.cell, s.warm = 3, time.Second, 300*time.Millisecond
-	s.lasting, s.retention = 600_000, 20*time.Second
+	s.sustained, s.retention = 600_000, 20*time.Second
 	s.budget, s.weights = 450*time.Second, map[string]float64{"W1": 50, "W2": 20, "W4": 80, "W11": 80, "W21": 140, "W22": 25, "W23": 55}
 	if quick {
-		s.rounds, s.cell, s.warm, s.lasting = 1, 200*time.Millisecond, 100*time.Millisecond, 1000
+		s.rounds, s.cell, s.warm, s.sustained = 1, 200*time.Millisecond, 100*time.Millisecond, 1000
 	}
 	return s
 }
 
 // measuredOnly drops the targets of systems that a run left out.
-func measuredOnly(list []bar) []bar {
-	return slices.DeleteFunc(list, func(b bar) bool { return b.Measured == nil })
+func measuredOnly(list []targetResult) []targetResult {
+	return slices.DeleteFunc(list, func(b targetResult) bool { return b.Measured == nil })
 }

@@ -163,8 +163,8 @@ func (i *instance) admin(ctx context.Context, f func(context.Context, *pgx.Conn)
 	return errors.Join(f(ctx, conn), conn.Close(ctx))
 }
 
-// leave cleans up after a cell, so that its dead rows cause no autovacuum during the next one.
-func (i *instance) leave(ctx context.Context, keep bool) error {
+// cleanUp cleans up after a cell, so that its dead rows cause no autovacuum during the next one.
+func (i *instance) cleanUp(ctx context.Context, keep bool) error {
 	if keep {
 		return i.vacuum(ctx)
 	}

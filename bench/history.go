@@ -150,11 +150,11 @@ func (e *env) enqueueOnHistory(ctx context.Context, h history, round int, cold b
 	if warm.created+done.created != sent || after.pending-before.pending != sent {
 		return s, fmt.Errorf("%s: of %d tasks sent %d were made, and the database has %d more", h.system.name, sent, warm.created+done.created, after.pending-before.pending)
 	}
-	return s, i.settle(ctx)
+	return s, i.drain(ctx)
 }
 
-// settle runs all pending tasks, so that they do not affect later cells.
-func (i *instance) settle(ctx context.Context) error {
+// drain runs all pending tasks, so that they do not affect later cells.
+func (i *instance) drain(ctx context.Context) error {
 	pool, q, err := i.connect(ctx, workerConnections)
 	if err != nil {
 		return err

@@ -120,7 +120,7 @@ func runWorkloads(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
+	start := time.Now()
 	e, err := newEnv(ctx, o)
 	if err != nil {
 		return err
@@ -130,12 +130,12 @@ func runWorkloads(ctx context.Context, o options) (err error) {
 	if o.enqueues && !e.node() {
 		return errors.New("--enqueues needs " + graphileModule)
 	}
-	r := report{Started: began, Quick: o.quick, Systems: versions()}
+	r := report{Started: start, Quick: o.quick, Systems: versions()}
 	if r.Server, err = e.describe(ctx); err != nil {
 		return err
 	}
 	for n, w := range chosen {
-		groups, err := e.run(ctx, w, e.budgetOf(chosen[n:], time.Since(began)))
+		groups, err := e.run(ctx, w, e.budgetOf(chosen[n:], time.Since(start)))
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.id, err)
 		}
@@ -144,8 +144,8 @@ func runWorkloads(ctx context.Context, o options) (err error) {
 	if len(r.Groups) == 0 {
 		return errors.New("nothing to run: no cell matches --only, --cells and --systems")
 	}
-	r.Seconds = time.Since(began).Seconds()
-	r.Bars = bars(r.Groups)
+	r.Seconds = time.Since(start).Seconds()
+	r.Bars = evaluateTargets(r.Groups)
 	if o.enqueues {
 		r.Bars = measuredOnly(r.Bars)
 	}

@@ -29,7 +29,7 @@ func mergeReports(names []string) (merged report, err error) {
 			}
 		}
 	}
-	merged.Bars = bars(merged.Groups)
+	merged.Bars = evaluateTargets(merged.Groups)
 	return merged, nil
 }
 

@@ -218,23 +218,23 @@ func pgqueueGroupSystem() system {
 	return s
 }
 
-// pgqueueForgetfulSystem deletes each task as it completes, as gue and graphile-worker do.
-func pgqueueForgetfulSystem() system {
+// pgqueueZeroRetentionSystem deletes each task as it completes, as gue and graphile-worker do.
+func pgqueueZeroRetentionSystem() system {
 	s := pgqueueSystem()
-	s.name = forgetful
+	s.name = zeroRetention
 	s.open = func(ctx context.Context, pool *pgxpool.Pool) (queue, error) {
 		q, err := openPgqueue(ctx, pool)
 		if err != nil {
 			return nil, err
 		}
-		return &pgqueueForgetfulQueue{q}, q.client.SetRetention(ctx, pgqueue.RetentionOptions{Retention: new(time.Duration)})
+		return &pgqueueZeroRetentionQueue{q}, q.client.SetRetention(ctx, pgqueue.RetentionOptions{Retention: new(time.Duration)})
 	}
 	return s
 }
 
-type pgqueueForgetfulQueue struct{ *pgqueueQueue }
+type pgqueueZeroRetentionQueue struct{ *pgqueueQueue }
 
-func (q *pgqueueForgetfulQueue) count(ctx context.Context) (counts, error) {
+func (q *pgqueueZeroRetentionQueue) count(ctx context.Context) (counts, error) {
 	c, err := q.pgqueueQueue.count(ctx)
 	if c.settled > 0 {
 		return c, fmt.Errorf("%d tasks are settled and not deleted", c.settled)

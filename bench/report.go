@@ -21,7 +21,7 @@ type report struct {
 	Server  serverInfo        `json:"server"`
 	Systems map[string]string `json:"versions"`
 	Groups  []group           `json:"groups"`
-	Bars    []bar             `json:"bars"`
+	Bars    []targetResult    `json:"bars"`
 }
 
 func (r report) writeJSON(name string) error {
@@ -77,7 +77,7 @@ func (r report) head(b *strings.Builder) {
 }
 
 func (g group) table(b *strings.Builder) {
-	reference := limit
+	reference := bareName
 	if g.Workload == "W3" {
 		reference = bareHeldSystem().name
 	}
@@ -95,7 +95,7 @@ func (g group) table(b *strings.Builder) {
 			m, digits = extra("p50_ms"), 2
 		}
 		bare := g.samples(g.counterpart(v.Name, reference))
-		river, graphile := g.samples(g.counterpart(v.Name, peer, peerTuned)), g.samples(g.counterpart(v.Name, graphileModule, graphileTunedSystem().name))
+		river, graphile := g.samples(g.counterpart(v.Name, riverName, riverTunedName)), g.samples(g.counterpart(v.Name, graphileModule, graphileTunedSystem().name))
 		values := pick(v.Samples, m)
 		fmt.Fprintf(b, "| %s | %s | %s - %s | %s | %s | %s | %s | %s | %s | %s | %s |\n", v.Name,
 			number(median(values), digits), number(slices.Min(values), digits), number(slices.Max(values), digits),
@@ -136,7 +136,7 @@ func (g group) remarks(v variant) string {
 	case "W23":
 		say("the worker started %.0f %% of the tasks", 100*median(pick(v.Samples, extra("started_share"))))
 	case "W18":
-		say("%.2f of the rate without keys", ratio(v.Samples, g.samples(mine), rate))
+		say("%.2f of the rate without keys", ratio(v.Samples, g.samples(pgqueueName), rate))
 	case "W5":
 		say("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
 	case "W6":
@@ -180,12 +180,12 @@ func (g group) remarks(v variant) string {
 	case "W15":
 		say("p99 of a task of another queue %.1f ms", median(pick(v.Samples, extra("p99_ms"))))
 	case "W7":
-		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+alone), extra("handlers_per_second")))
+		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), extra("handlers_per_second")))
 	case "W24":
 		list = liveSnapshotRemarks(v.Samples[0])
 	case "W8", "W25":
 		say("last window %.0f/s", median(pick(v.Samples, lastWindow)))
-		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+alone), lastWindow))
+		say("keeps %.0f %%", 100*ratio(v.Samples, g.samples(v.Name+baselineSuffix), lastWindow))
 	case "W9":
 		system, _, _ := strings.Cut(v.Name, ", ")
 		low, _ := growth(g, system)

@@ -22,13 +22,17 @@ type riverOptions struct {
 	untraced bool          // unique jobs have no metadata
 }
 
-func riverSystem() system { return riverWith(peer, riverOptions{}) }
+func riverSystem() system { return riverWith(riverName, riverOptions{}) }
 
 // riverTunedSystem fetches as often as River allows. Its default cooldown of 100 ms limits a worker of concurrency 100 to 1,000 jobs/s, and
 // leaves jobs for the next poll.
-func riverTunedSystem() system { return riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown}) }
+func riverTunedSystem() system {
+	return riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown})
+}
 
-func riverWindowSystem() system { return riverWith(peer+windowKeys, riverOptions{window: orderWindow}) }
+func riverWindowSystem() system {
+	return riverWith(riverName+windowKeys, riverOptions{window: orderWindow})
+}
 
 func riverWith(name string, options riverOptions) system {
 	return system{

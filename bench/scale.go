@@ -20,7 +20,7 @@ type scale struct {
 	snapshot      int                // W8, W27
 	history       []int              // W9
 	pruned        int                // W10
-	lasting       int                // W11; 0 leaves it out
+	sustained     int                // W11; 0 leaves it out
 	retention     time.Duration      // W11
 	waiting       int                // W12
 	passes        int                // W12
@@ -45,7 +45,7 @@ func newScale(o options) scale {
 	s := scale{
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
 		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, snapshot: 100_000,
-		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, lasting: 3_000_000, retention: time.Minute,
+		history: []int{10_000, 1_000_000, 10_000_000}, pruned: 1_000_000, sustained: 3_000_000, retention: time.Minute,
 		waiting: 100_000, passes: 1000, rated: time.Minute, keyLength: 15 * time.Second, schedules: 10_000, awaited: 10_000, members: 10_000,
 	}
 	if o.quick {

@@ -77,7 +77,7 @@ func batches(n int, f func(from, to int) error) error {
 
 func systems() []system {
 	return []system{
-		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueForgetfulSystem(),
+		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueZeroRetentionSystem(),
 		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(), pgqueueTenantsSystem(),
 		pgqueueSequencesSystem(),
 		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(), gueSystem(),

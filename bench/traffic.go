@@ -57,7 +57,7 @@ func (i *instance) runTraffic(ctx context.Context, connections int, spec workerS
 	}
 	r.worker.observe = r.observe
 	if err := r.worker.begin(); err != nil {
-		return s, r.worker.abandon(err)
+		return s, r.worker.killWithError(err)
 	}
 	var last event
 	running, shared := errgroup.WithContext(ctx)
@@ -84,7 +84,7 @@ func (i *instance) runTraffic(ctx context.Context, connections int, spec workerS
 	}
 	s.ClientMicros += micros(last.CPU+last.NodeCPU) / float64(last.Tasks)
 	s.Extra["kept"] = float64(max(found.settled, 0))
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
 // send records that an enqueue call begins, and returns the number of its first task. It fails if the call would exceed the backlog limit.

@@ -26,7 +26,7 @@ func workload10() workload {
 	return workload{"W10", "enqueue beside two pruners", func(e *env) []group {
 		return []group{{
 			Name: fmt.Sprintf("unique enqueue on %d connections while %d settled tasks are pruned", trafficConnections, e.pruned), rounds: e.slowRounds,
-			Variants: []variant{{Name: mine, run: func(ctx context.Context, round int) (sample, error) { return e.prune(ctx, round) }}},
+			Variants: []variant{{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) { return e.prune(ctx, round) }}},
 		}}
 	}}
 }
@@ -80,7 +80,7 @@ func (e *env) prune(ctx context.Context, round int) (s sample, err error) {
 	if err != nil || settled != 0 {
 		return s, fmt.Errorf("%d settled tasks are left, %w", settled, err)
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
 // traffic enqueues new keys at a steady pace while f runs, and returns the sorted latencies in milliseconds. Any error, including a
@@ -95,13 +95,13 @@ func (e *env) traffic(ctx context.Context, q queue, next *atomic.Int64, f func(c
 		first := int(next.Load()) + 1 + c
 		running.Go(func() {
 			for n := first; ctx.Err() == nil; n += trafficConnections {
-				began := time.Now()
+				start := time.Now()
 				if _, err := q.enqueue(context.WithoutCancel(ctx), n); err != nil {
 					errs[c] = err
 					stop()
 					return
 				}
-				took[c] = append(took[c], time.Since(began).Seconds()*1000)
+				took[c] = append(took[c], time.Since(start).Seconds()*1000)
 				if pause(ctx, trafficPause) != nil {
 					return
 				}

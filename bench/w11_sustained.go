@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	lastingCallers = 64
-	lastingPending = 1000 // backlog limit, so that the tables grow only by retained tasks
+	sustainedCallers = 64
+	sustainedPending = 1000 // backlog limit, so that the tables grow only by retained tasks
 )
 
 // W11: a single-process service as in the README, run until its tables should have stopped growing. The retention is short, and only its
 // own worker prunes.
 func workload11() workload {
 	return workload{"W11", "a service that goes on and on", func(e *env) []group {
-		if e.lasting == 0 {
+		if e.sustained == 0 {
 			return nil
 		}
 		return []group{{
-			Name: fmt.Sprintf("%d tasks, kept for %s after their end", e.lasting, e.retention), rounds: 1,
-			Variants: []variant{{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.last(ctx) }}},
+			Name: fmt.Sprintf("%d tasks, kept for %s after their end", e.sustained, e.retention), rounds: 1,
+			Variants: []variant{{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.sustainService(ctx) }}},
 		}}
 	}}
 }
 
-func (e *env) last(ctx context.Context) (s sample, err error) {
+func (e *env) sustainService(ctx context.Context) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), " W11")
 	if err != nil {
 		return s, err
@@ -50,22 +50,22 @@ func (e *env) last(ctx context.Context) (s sample, err error) {
 
 	working, stop := context.WithCancel(ctx)
 	defer stop()
-	pending := make(chan struct{}, lastingPending)
+	pending := make(chan struct{}, sustainedPending)
 	tenths := make(chan time.Time, snapshotWindows)
 	var enqueued, handled atomic.Int64
-	errs := make([]error, lastingCallers+1)
+	errs := make([]error, sustainedCallers+1)
 	var running sync.WaitGroup
 	running.Go(func() {
-		errs[lastingCallers] = q.work(working, workConfig{concurrency: workerConcurrency, handle: func() {
+		errs[sustainedCallers] = q.work(working, workConfig{concurrency: workerConcurrency, handle: func() {
 			<-pending
-			if n := int(handled.Add(1)); n%(e.lasting/snapshotWindows) == 0 {
+			if n := int(handled.Add(1)); n%(e.sustained/snapshotWindows) == 0 {
 				tenths <- time.Now()
 			}
 		}})
 	})
-	for c := range lastingCallers {
+	for c := range sustainedCallers {
 		running.Go(func() {
-			for n := int(enqueued.Add(1)); n <= e.lasting && working.Err() == nil; n = int(enqueued.Add(1)) {
+			for n := int(enqueued.Add(1)); n <= e.sustained && working.Err() == nil; n = int(enqueued.Add(1)) {
 				pending <- struct{}{}
 				if _, errs[c] = q.enqueue(working, n); errs[c] != nil {
 					stop()
@@ -80,7 +80,7 @@ func (e *env) last(ctx context.Context) (s sample, err error) {
 			running.Wait()
 			return s, errors.Join(errs...)
 		case at := <-tenths:
-			s.Windows = append(s.Windows, float64(e.lasting/snapshotWindows)/at.Sub(before).Seconds())
+			s.Windows = append(s.Windows, float64(e.sustained/snapshotWindows)/at.Sub(before).Seconds())
 			before = at
 		}
 		var size float64
@@ -92,7 +92,7 @@ func (e *env) last(ctx context.Context) (s sample, err error) {
 	}
 	stop()
 	running.Wait()
-	measured, err := e.since(ctx, start, e.lasting, time.Since(start.at))
+	measured, err := e.since(ctx, start, e.sustained, time.Since(start.at))
 	measured.Windows, measured.Megabytes = s.Windows, s.Megabytes
 	return measured, errors.Join(append(errs, err)...)
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	keyedTasks    = mine + ", each with a new key"
-	besideWaiting = mine + ", beside tasks that wait for a held key"
+	keyedTasks  = pgqueueName + ", each with a new key"
+	withWaiting = pgqueueName + ", beside tasks that wait for a held key"
 
 	busyKey  = "one resource key of capacity 1 with a backlog: from a handler's end to the next one's start"
 	ratedKey = "one resource key with a rate of 20 a second and a backlog: starts"
@@ -33,9 +33,9 @@ func workload12() workload {
 			name string
 			history
 		}{
-			{mine, history{pgqueueSystem(), " W12", 0, fillWaiting}},
+			{pgqueueName, history{pgqueueSystem(), " W12", 0, fillWaiting}},
 			{keyedTasks, history{pgqueueKeysSystem(), " W12", 0, fillWaiting}},
-			{besideWaiting, history{pgqueueSystem(), " W12, waiting", e.waiting, fillWaiting}},
+			{withWaiting, history{pgqueueSystem(), " W12, waiting", e.waiting, fillWaiting}},
 		} {
 			cost.Variants = append(cost.Variants, variant{Name: v.name, run: func(ctx context.Context, _ int) (sample, error) {
 				if err := e.fill(ctx, v.history); err != nil {
@@ -44,8 +44,8 @@ func workload12() workload {
 				return e.work(ctx, workCell{system: v.system, label: v.label, tasks: e.tasks, mark: 1000, keep: true, vacuum: true})
 			}})
 		}
-		busy := variant{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.passOn(ctx) }}
-		rated := variant{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.startAtRate(ctx) }}
+		busy := variant{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.measureHandoff(ctx) }}
+		rated := variant{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.startAtRate(ctx) }}
 		return []group{
 			cost,
 			{Name: busyKey, rounds: e.latencyRounds, Variants: []variant{busy}},
@@ -92,17 +92,17 @@ func loadOneKey(ctx context.Context, q queue, tasks int) error {
 	return q.load(ctx, tasks, false)
 }
 
-// passOn measures the delay between the end of one task and the start of the next with the same key.
-func (e *env) passOn(ctx context.Context) (sample, error) {
+// measureHandoff measures the delay between the end of one task and the start of the next with the same key.
+func (e *env) measureHandoff(ctx context.Context) (sample, error) {
 	var handler sync.Mutex
 	var ended time.Time
 	var latencies []float64
 	return e.workOneKey(ctx, "capacity => 1", e.passes+1, func() {
-		began := time.Now()
+		start := time.Now()
 		handler.Lock()
 		defer handler.Unlock()
 		if !ended.IsZero() {
-			latencies = append(latencies, began.Sub(ended).Seconds()*1000)
+			latencies = append(latencies, start.Sub(ended).Seconds()*1000)
 		}
 		hold(keyHold)
 		ended = time.Now()
@@ -120,19 +120,19 @@ func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	limits := fmt.Sprintf("rate => %d, per => '1 second'", keyRate)
 	// With one extra task, the limit allows the last start exactly e.rated after the first.
 	return e.workOneKey(ctx, limits, int(keyRate*e.rated.Seconds())+1, func() {}, func(ctx context.Context, pool *pgxpool.Pool) (map[string]float64, error) {
-		var most, used float64
+		var limit, used float64
 		err := pool.QueryRow(ctx, `select max(w.starts), $1 / extract(epoch from max(w.started_at) - min(w.started_at))
 			from (
 				select t.started_at, count(*) over (order by t.started_at range between current row and interval '0.999999 seconds' following) as starts
 				from pgqueue.task t
-			) w`, e.rated.Seconds()).Scan(&most, &used)
-		return map[string]float64{"most_in_a_second": most, "used": used}, err
+			) w`, e.rated.Seconds()).Scan(&limit, &used)
+		return map[string]float64{"most_in_a_second": limit, "used": used}, err
 	})
 }
 
 // workOneKey runs workers on tasks that share one resource key. look collects extra figures before the tables are emptied.
 func (e *env) workOneKey(
-	ctx context.Context, limits string, tasks int, handle func(), look func(context.Context, *pgxpool.Pool) (map[string]float64, error),
+	ctx context.Context, limits string, tasks int, handle func(), collect func(context.Context, *pgxpool.Pool) (map[string]float64, error),
 ) (s sample, err error) {
 	i, pool, q, err := e.prepareOneKey(ctx, limits, tasks)
 	if err != nil {
@@ -149,10 +149,10 @@ func (e *env) workOneKey(
 	if s, err = e.since(ctx, start, tasks, time.Since(start.at)); err != nil {
 		return s, err
 	}
-	if s.Extra, err = look(ctx, pool); err != nil {
+	if s.Extra, err = collect(ctx, pool); err != nil {
 		return s, err
 	}
-	return s, i.leaveOneKey(ctx, q, counts{0, tasks})
+	return s, i.cleanUpOneKey(ctx, q, counts{0, tasks})
 }
 
 // prepareOneKey fills empty tables with tasks that all have one resource key with the given limits. The caller closes the pool.
@@ -176,8 +176,8 @@ func (e *env) prepareOneKey(ctx context.Context, limits string, tasks int) (*ins
 	return i, pool, q, nil
 }
 
-// leaveOneKey checks the task counts and empties the tables.
-func (i *instance) leaveOneKey(ctx context.Context, q queue, want counts) error {
+// cleanUpOneKey checks the task counts and empties the tables.
+func (i *instance) cleanUpOneKey(ctx context.Context, q queue, want counts) error {
 	found, err := q.count(ctx)
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (i *instance) leaveOneKey(ctx context.Context, q queue, want counts) error 
 	if found != want {
 		return fmt.Errorf("%d tasks are pending and %d settled, not %d and %d", found.pending, found.settled, want.pending, want.settled)
 	}
-	return i.leave(ctx, false)
+	return i.cleanUp(ctx, false)
 }
 
 // workUntil runs workers, each with its own pool, until they have finished the given number of tasks or the time limit has passed.

@@ -23,7 +23,7 @@ const (
 func workload13() workload {
 	return workload{"W13", "schedules", func(e *env) []group {
 		due := func(schedules, workers int, killing bool) variant {
-			return variant{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.runDue(ctx, schedules, workers, killing) }}
+			return variant{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.runDue(ctx, schedules, workers, killing) }}
 		}
 		var times []variant
 		for _, cron := range []string{"*/15 * * * *", "30 2 * * *", leapDay} {
@@ -111,19 +111,19 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 	if _, err := q.count(ctx); err != nil {
 		return s, err
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
 // lateness returns how many seconds after their scheduled time the tasks were created.
 func lateness(ctx context.Context, pool *pgxpool.Pool, schedules int) (map[string]float64, error) {
 	var tasks, different int
-	var p99, most float64
+	var p99, limit float64
 	err := pool.QueryRow(ctx, `select count(*), count(distinct payload), percentile_disc(0.99) within group (order by late), max(late)
-		from (select t.payload, extract(epoch from t.created_at - t.scheduled_at)::float8 as late from pgqueue.task t) t`).Scan(&tasks, &different, &p99, &most)
+		from (select t.payload, extract(epoch from t.created_at - t.scheduled_at)::float8 as late from pgqueue.task t) t`).Scan(&tasks, &different, &p99, &limit)
 	if err == nil && (tasks != schedules || different != schedules) {
 		err = fmt.Errorf("%d schedules gave %d tasks, %d of them different", schedules, tasks, different)
 	}
-	return map[string]float64{"p99_s": p99, "most_s": most}, err
+	return map[string]float64{"p99_s": p99, "most_s": limit}, err
 }
 
 // nextTicks measures the cost of computing a schedule's next run time, for start times that span ten years.
@@ -144,12 +144,12 @@ func (e *env) nextTicks(ctx context.Context, cron string) (s sample, err error) 
 	}
 	took := make([]float64, calls)
 	for n := range took {
-		began := time.Now()
+		start := time.Now()
 		var next time.Time
 		if err := pool.QueryRow(ctx, "select pgqueue.next_tick($1, 'Europe/Berlin', '2026-01-01'::timestamptz + $2 * interval '7.3 days')", cron, n).Scan(&next); err != nil {
 			return s, err
 		}
-		took[n] = time.Since(began).Seconds() * 1000
+		took[n] = time.Since(start).Seconds() * 1000
 	}
 	if s, err = e.since(ctx, before, calls, time.Since(before.at)); err != nil {
 		return s, err

@@ -18,7 +18,7 @@ func workload14() workload {
 	return workload{"W14", "awaited results", func(e *env) []group {
 		return []group{{
 			Name: "tasks that one client awaits, worked off by another process", rounds: e.latencyRounds,
-			Variants: []variant{{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.awaitAll(ctx) }}},
+			Variants: []variant{{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.awaitAll(ctx) }}},
 		}}
 	}}
 }
@@ -92,5 +92,5 @@ func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
 	}
 	slices.Sort(late)
 	s.Extra = map[string]float64{"p50_ms": percentile(late, 50), "p99_ms": percentile(late, 99), "queries_per_second": float64(queries) / took.Seconds()}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }

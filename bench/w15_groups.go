@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	grouped = mine + ", members of one group"
+	grouped = pgqueueName + ", members of one group"
 
 	oneWorker = "one worker process of concurrency 100"
 	oneByOne  = "ended one by one on 64 connections"
 
-	enders = 64
+	completers = 64
 )
 
 // W15: the extra cost of tasks that are members of a group.
@@ -29,14 +29,14 @@ func workload15() workload {
 			work.Variants = append(work.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) {
 				return e.work(ctx, workCell{system: s, tasks: e.members, mark: 1000})
 			}})
-			end.Variants = append(end.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.endSingly(ctx, s) }})
+			end.Variants = append(end.Variants, variant{Name: s.name, run: func(ctx context.Context, _ int) (sample, error) { return e.completeSingly(ctx, s) }})
 		}
 		return []group{work, end}
 	}}
 }
 
-// endSingly claims all tasks and then completes each in its own call, while another session works on a different queue.
-func (e *env) endSingly(ctx context.Context, system system) (s sample, err error) {
+// completeSingly claims all tasks and then completes each in its own call, while another session works on a different queue.
+func (e *env) completeSingly(ctx context.Context, system system) (s sample, err error) {
 	i, err := e.instance(ctx, system, "")
 	if err != nil {
 		return s, err
@@ -44,7 +44,7 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 	if err := i.empty(ctx); err != nil {
 		return s, err
 	}
-	pool, q, err := i.connect(ctx, enders+1)
+	pool, q, err := i.connect(ctx, completers+1)
 	if err != nil {
 		return s, err
 	}
@@ -68,10 +68,10 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 		return s, err
 	}
 	var next atomic.Int64
-	errs := make([]error, enders+1)
+	errs := make([]error, completers+1)
 	var besides []float64
 	var ending, beside sync.WaitGroup
-	for n := range enders {
+	for n := range completers {
 		ending.Go(func() {
 			for errs[n] == nil {
 				at := int(next.Add(1)) - 1
@@ -83,14 +83,14 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 		})
 	}
 	beside.Go(func() {
-		for errs[enders] == nil && int(next.Load()) < len(tasks) {
-			began := time.Now()
-			_, errs[enders] = pool.Exec(ctx, `do $$ declare v_task record; begin
+		for errs[completers] == nil && int(next.Load()) < len(tasks) {
+			startedAt := time.Now()
+			_, errs[completers] = pool.Exec(ctx, `do $$ declare v_task record; begin
 				perform pgqueue.enqueue('beside', queue => 'beside');
 				select * into strict v_task from pgqueue.claim((select id from pgqueue.lease limit 1), array['beside']);
 				perform pgqueue.complete(v_task.id, v_task.lease_number);
 			end $$`)
-			besides = append(besides, time.Since(began).Seconds()*1000)
+			besides = append(besides, time.Since(startedAt).Seconds()*1000)
 		}
 	})
 	ending.Wait()
@@ -121,7 +121,7 @@ func (e *env) endSingly(ctx context.Context, system system) (s sample, err error
 	if _, err := q.count(ctx); err != nil { // checks the invariants
 		return s, err
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
 type claimed struct {

@@ -35,6 +35,6 @@ func workload16() workload {
 			}
 			return s, err
 		}
-		return []group{{Name: "tasks with a delay of 200 ms", rounds: 1, Variants: []variant{{Name: mine, run: run}}}}
+		return []group{{Name: "tasks with a delay of 200 ms", rounds: 1, Variants: []variant{{Name: pgqueueName, run: run}}}}
 	}}
 }

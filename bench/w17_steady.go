@@ -44,17 +44,17 @@ func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, e
 		if err != nil {
 			return s, fmt.Errorf("trial run: %w", err)
 		}
-		began := time.Now()
+		start := time.Now()
 		oldest, err := e.preload(ctx, system, i, time.Duration(float64(e.long.history)/trial.Rate*float64(time.Second)))
 		if err != nil {
 			return s, fmt.Errorf("load the history: %w", err)
 		}
 		retention = time.Since(oldest).Truncate(time.Millisecond)
-		fmt.Fprintf(os.Stderr, "W17 %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(began).Seconds(), retention)
+		fmt.Fprintf(os.Stderr, "W17 %s: %.0f/s in the trial, history loaded in %.0f s, retention %s\n", system.name, trial.Rate, time.Since(start).Seconds(), retention)
 	} else if err := e.checkpoint(ctx); err != nil {
 		return s, err
 	}
-	if system.name != mine {
+	if system.name != pgqueueName {
 		return e.sustain(ctx, system, i, e.long.peerLength, retention)
 	}
 	return e.sustain(ctx, system, i, e.long.length, retention)

@@ -70,11 +70,11 @@ func (r *traffic) saturate(ctx context.Context, done <-chan struct{}) error {
 func (r *traffic) scrape(ctx context.Context, query string, done <-chan struct{}) (took []float64, err error) {
 	ticks := time.Tick(scrapeInterval)
 	for {
-		began := time.Now()
+		start := time.Now()
 		if _, err := r.pool.Exec(ctx, query); err != nil {
 			return nil, fmt.Errorf("scrape: %w", err)
 		}
-		took = append(took, time.Since(began).Seconds()*1000)
+		took = append(took, time.Since(start).Seconds()*1000)
 		select {
 		case <-done:
 			return took, nil

@@ -30,8 +30,8 @@ func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
 	graphile.open = graphileSQLSystem().open // its faster way to enqueue; the worker process finds the tuned system by name
 	own, river := pgqueueSystem(), riverTunedSystem()
-	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(peerTuned, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
-	deleting := pgqueueForgetfulSystem()
+	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
+	deleting := pgqueueZeroRetentionSystem()
 	deleting.open = own.open // the worker process sets the retention
 	const metrics = "select * from pgqueue.metrics; select * from pgqueue.counters"
 	return []steadySystem{{
@@ -66,7 +66,7 @@ func (e *env) preload(ctx context.Context, system steadySystem, i *instance, spa
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		var took time.Duration
 		load := func(part int, from, to time.Time) error {
-			defer func(began time.Time) { took = time.Since(began) }(time.Now())
+			defer func(start time.Time) { took = time.Since(start) }(time.Now())
 			first, last := part*e.long.history/parts+1, (part+1)*e.long.history/parts
 			if _, err := conn.Exec(ctx, system.preload+pastTasks, first, last, from, to, orderNote); err != nil {
 				return err

@@ -29,18 +29,18 @@ const (
 func workload18() workload {
 	return workload{"W18", "fair scheduling", func(e *env) []group {
 		cost := group{Name: fmt.Sprintf("throughput over %d tasks", tasksPerKey*e.waiting), rounds: e.slowRounds, Variants: []variant{
-			e.drainKeys(mine, 0, 0, ""),
-			e.drainKeys(mine+", 10 keys", 10, 0, ""),
-			e.drainKeys(mine+", 1000 keys", 1000, 0, ""),
-			e.drainKeys(mine+", 1000 keys, one of weight 10", 1000, 0, "tenant:0"),
-			e.drainKeys(mine+", 1000 keys of weight 10", 1000, 0, "tenant:*"),
-			e.drainKeys(fmt.Sprintf("%s, %d keys", mine, e.waiting), e.waiting, 0, ""),
-			e.drainKeys(fmt.Sprintf("%s, 10 keys beside %d with only future tasks", mine, e.waiting), 10, e.waiting, ""),
+			e.drainKeys(pgqueueName, 0, 0, ""),
+			e.drainKeys(pgqueueName+", 10 keys", 10, 0, ""),
+			e.drainKeys(pgqueueName+", 1000 keys", 1000, 0, ""),
+			e.drainKeys(pgqueueName+", 1000 keys, one of weight 10", 1000, 0, "tenant:0"),
+			e.drainKeys(pgqueueName+", 1000 keys of weight 10", 1000, 0, "tenant:*"),
+			e.drainKeys(fmt.Sprintf("%s, %d keys", pgqueueName, e.waiting), e.waiting, 0, ""),
+			e.drainKeys(fmt.Sprintf("%s, 10 keys beside %d with only future tasks", pgqueueName, e.waiting), 10, e.waiting, ""),
 		}}
 		return []group{
 			cost,
 			{Name: weighted, rounds: 1, Variants: []variant{e.shares(1), e.shares(25)}},
-			{Name: behindBacklog, rounds: 1, Variants: []variant{e.behind("no limit reached", 1000), e.behind("at its capacity", 5)}},
+			{Name: behindBacklog, rounds: 1, Variants: []variant{e.newKeyDelay("no limit reached", 1000), e.newKeyDelay("at its capacity", 5)}},
 		}
 	}}
 }
@@ -116,7 +116,7 @@ func (e *env) onBacklog(name, figure string, h history, measure func(ctx context
 
 // shares measures the largest relative error of a key's share.
 func (e *env) shares(claimSize int) variant {
-	name := fmt.Sprintf("%s, claims of %d", mine, claimSize)
+	name := fmt.Sprintf("%s, claims of %d", pgqueueName, claimSize)
 	h := history{pgqueueSystem(), " W18 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 3, "{}")
 	}}
@@ -124,12 +124,12 @@ func (e *env) shares(claimSize int) variant {
 		if _, err := pool.Exec(ctx, "select pgqueue.set_fairness_weight('tenant:1', 2), pgqueue.set_fairness_weight('tenant:2', 7)"); err != nil {
 			return 0, 0, err
 		}
-		var asked atomic.Int64
+		var sentAt atomic.Int64
 		var workers sync.WaitGroup
 		errs := make([]error, weightedWorkers)
 		for w := range errs {
 			workers.Go(func() {
-				for errs[w] == nil && asked.Add(int64(claimSize)) <= weightedStarts {
+				for errs[w] == nil && sentAt.Add(int64(claimSize)) <= weightedStarts {
 					_, errs[w] = pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => $2)", lease, claimSize)
 				}
 			})
@@ -141,12 +141,12 @@ func (e *env) shares(claimSize int) variant {
 	})
 }
 
-// behind measures the most single-task claims needed to start a new fairness key's task behind another key's backlog.
-func (e *env) behind(state string, capacity int) variant {
+// newKeyDelay measures the most single-task claims needed to start a new fairness key's task behind another key's backlog.
+func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)
 	}}
-	name := fmt.Sprintf("%s, %d tasks, %s", mine, e.pending, state)
+	name := fmt.Sprintf("%s, %d tasks, %s", pgqueueName, e.pending, state)
 	return e.onBacklog(name, "claims", h, func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error) {
 		if _, err := pool.Exec(ctx, "select pgqueue.declare_scope('tenant:*', $1)", capacity); err != nil {
 			return 0, 0, err
@@ -154,22 +154,22 @@ func (e *env) behind(state string, capacity int) variant {
 		if _, err := pool.Exec(ctx, "select from pgqueue.claim($1, max_tasks => 5)", lease); err != nil {
 			return 0, 0, err
 		}
-		newcomers, most := []string{"a", "a", "z", "z", "a", ""}, 0.0
+		newcomers, limit := []string{"a", "a", "z", "z", "a", ""}, 0.0
 		for _, key := range newcomers {
 			_, err := pool.Exec(ctx, "select pgqueue.enqueue('newcomer', fairness_key => nullif($1, ''))", key)
 			for claims, started := 1.0, false; err == nil && !started && claims <= 100; claims++ {
 				err = pool.QueryRow(ctx, "select exists (select from pgqueue.claim($1) where name = 'newcomer')", lease).Scan(&started)
-				most = math.Max(most, claims)
+				limit = math.Max(limit, claims)
 			}
 			if err != nil {
 				return 0, 0, err
 			}
 		}
-		return len(newcomers), most, nil
+		return len(newcomers), limit, nil
 	})
 }
 
-func fairnessBars(g group, t *targets) {
+func fairnessTargets(g group, t *targetList) {
 	for _, v := range g.Variants {
 		switch g.Name {
 		case behindBacklog:

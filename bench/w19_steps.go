@@ -40,9 +40,9 @@ func workload19() workload {
 		}
 		others := group{Name: fmt.Sprintf("%d tasks while as many wait for a signal", e.waiting), rounds: e.slowRounds}
 		for _, waiting := range []int{e.waiting, 0} {
-			s, name := pgqueueSystem(), mine
+			s, name := pgqueueSystem(), pgqueueName
 			if waiting == 0 {
-				name += alone
+				name += baselineSuffix
 			}
 			s.install = withSuspended(s.install, waiting)
 			cell := workCell{system: s, label: " W19 " + name, tasks: e.waiting, mark: 1000, keep: true, vacuum: true}

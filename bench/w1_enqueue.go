@@ -13,7 +13,7 @@ const newSingles = "new keys, "
 func workload1() workload {
 	return workload{"W1", "unique enqueue, new keys", func(e *env) []group {
 		var groups []group
-		for _, p := range []producers{{1, 1}, {crowd, 1}, {8, 8}, {crowd, 8}} {
+		for _, p := range []producers{{1, 1}, {manyCallers, 1}, {8, 8}, {manyCallers, 8}} {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
@@ -58,8 +58,8 @@ func none(int) int { return 0 }
 // producers is a number of concurrent callers and the size of the pool that they share.
 type producers struct{ callers, connections int }
 
-// crowd is a number of callers far above the number of connections, like the request handlers of a busy service.
-const crowd = 64
+// manyCallers is a number of callers far above the number of connections, like the request handlers of a busy service.
+const manyCallers = 64
 
 func (p producers) String() string {
 	switch {

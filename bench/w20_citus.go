@@ -51,7 +51,7 @@ func workload20() workload {
 	}}
 }
 
-func citusBars(g group, t *targets) {
+func citusTargets(g group, t *targetList) {
 	t.atMost(0.05, "coordinator's share of the CPU, "+twoNodes, median(pick(g.samples(twoNodes), extra("coordinator_share"))))
 	t.atMost(1.15, "server CPU, 4 nodes / 2", ratio(g.samples(fourNodes), g.samples(twoNodes), server))
 	if strings.HasPrefix(g.Name, lifeCells) {

@@ -133,12 +133,12 @@ func measureServers(ctx context.Context, servers []*devserver.Server, work func(
 			return sum, err
 		}
 	}
-	began := time.Now()
+	start := time.Now()
 	tasks, err := work()
 	if err != nil {
 		return sum, err
 	}
-	took := time.Since(began)
+	took := time.Since(start)
 	if sum, err = meters[0].since(ctx, before[0], tasks, took); err != nil {
 		return sum, err
 	}

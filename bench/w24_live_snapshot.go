@@ -47,9 +47,9 @@ func (e *env) liveWithSnapshot(ctx context.Context, system system, length time.D
 	spec := workerSpec{Mark: 1, SampleEvery: liveSampling, Length: e.long.baseline + length}
 	return i.runTraffic(ctx, liveProducers+1, spec, func(ctx context.Context, r *traffic) (s sample, err error) {
 		var calls atomic.Int64
-		began, done := time.Now(), make(chan struct{})
+		start, done := time.Now(), make(chan struct{})
 		nextCall := func() time.Time {
-			return began.Add(time.Duration(calls.Add(1)) * time.Second / time.Duration(e.long.rate))
+			return start.Add(time.Duration(calls.Add(1)) * time.Second / time.Duration(e.long.rate))
 		}
 		load, ctx := errgroup.WithContext(ctx)
 		for range liveProducers {
@@ -119,8 +119,8 @@ func extremes(s sample, of func(point) float64) (baseline, last, worst float64) 
 	return values[0], values[len(values)-1], slices.Max(values[1:])
 }
 
-func liveSnapshotBars(g group, t *targets) {
-	for _, name := range []string{mine, pgqueueTenantsSystem().name} {
+func liveSnapshotTargets(g group, t *targetList) {
+	for _, name := range []string{pgqueueName, pgqueueTenantsSystem().name} {
 		for _, s := range g.samples(name) {
 			for _, f := range liveFigures {
 				baseline, _, worst := extremes(s, f.of)

@@ -16,11 +16,11 @@ func liveReport(name string, pages ...*float64) report {
 }
 
 func TestLiveBarsUseTheWorstInterval(t *testing.T) {
-	got := bars(liveReport(mine, new(10.0), new(40.0), new(10.0)).Groups)
+	got := evaluateTargets(liveReport(pgqueueName, new(10.0), new(40.0), new(10.0)).Groups)
 	if len(got) != 4 || got[0].Met || *got[0].Measured != 4 || !got[1].Met || !got[2].Met || !got[3].Met {
 		t.Errorf("four times the pages in one interval: %+v", got)
 	}
-	if got := bars(liveReport(mine, new(10.0), nil, new(10.0)).Groups); got[0].Met {
+	if got := evaluateTargets(liveReport(pgqueueName, new(10.0), nil, new(10.0)).Groups); got[0].Met {
 		t.Errorf("an interval without a task: %+v", got[0])
 	}
 }
@@ -28,7 +28,7 @@ func TestLiveBarsUseTheWorstInterval(t *testing.T) {
 func TestMergedPlot(t *testing.T) {
 	dir := t.TempDir()
 	first, second, plot := filepath.Join(dir, "1.json"), filepath.Join(dir, "2.json"), filepath.Join(dir, "plot.svg")
-	for name, r := range map[string]report{first: liveReport(mine, new(10.0), new(10.0)), second: liveReport(peerTuned, new(10.0), new(100.0))} {
+	for name, r := range map[string]report{first: liveReport(pgqueueName, new(10.0), new(10.0)), second: liveReport(riverTunedName, new(10.0), new(100.0))} {
 		if err := r.writeJSON(name); err != nil {
 			t.Fatal(err)
 		}

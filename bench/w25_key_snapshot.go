@@ -15,9 +15,9 @@ const keyBacklog = 1500
 func workload25() workload {
 	return workload{"W25", "one resource key with an old snapshot", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("one resource key of capacity 1 with a backlog, for %s with an old snapshot", e.keyLength), rounds: 1}
-		for _, name := range []string{mine, mine + alone} {
+		for _, name := range []string{pgqueueName, pgqueueName + baselineSuffix} {
 			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
-				return e.drainKey(ctx, name == mine)
+				return e.drainKey(ctx, name == pgqueueName)
 			}})
 		}
 		return []group{g}
@@ -70,10 +70,10 @@ func (e *env) drainKey(ctx context.Context, snapshot bool) (s sample, err error)
 	for n := range quarters {
 		s.Windows = append(s.Windows, float64(quarters[n].Load())/(e.keyLength/4).Seconds())
 	}
-	return s, i.leaveOneKey(ctx, q, counts{tasks - settled, settled + 1})
+	return s, i.cleanUpOneKey(ctx, q, counts{tasks - settled, settled + 1})
 }
 
-func keySnapshotBars(g group, t *targets) {
-	t.atLeast(0.5, "rate, with / alone", t.ratioTo(mine+alone, rate))
-	t.atLeast(0.5, "rate of the last quarter, with / alone", t.ratioTo(mine+alone, lastWindow))
+func keySnapshotTargets(g group, t *targetList) {
+	t.atLeast(0.5, "rate, with / alone", t.ratioTo(pgqueueName+baselineSuffix, rate))
+	t.atLeast(0.5, "rate of the last quarter, with / alone", t.ratioTo(pgqueueName+baselineSuffix, lastWindow))
 }

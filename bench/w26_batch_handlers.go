@@ -20,7 +20,7 @@ const (
 func workload26() workload {
 	return workload{"W26", "batch handlers", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("calls of %s at concurrency %d, with one task or %d", callTime, callSlots, callSize), rounds: e.slowRounds}
-		for _, name := range []string{mine, batchedCalls} {
+		for _, name := range []string{pgqueueName, batchedCalls} {
 			g.Variants = append(g.Variants, variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 				return e.drainInCalls(ctx, name == batchedCalls)
 			}})
@@ -88,9 +88,9 @@ func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err err
 	if c, err := q.count(ctx); err != nil || c != (counts{0, tasks}) {
 		return s, errors.Join(err, fmt.Errorf("of %d tasks, %d are pending and %d successful", tasks, c.pending, c.settled))
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
-func batchHandlerBars(g group, t *targets) {
-	t.atLeast(100, "rate, HandleBatch / Handle", ratio(g.samples(batchedCalls), g.samples(mine), rate))
+func batchHandlerTargets(g group, t *targetList) {
+	t.atLeast(100, "rate, HandleBatch / Handle", ratio(g.samples(batchedCalls), g.samples(pgqueueName), rate))
 }

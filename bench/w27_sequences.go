@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	activeSequences = 1000
-	inSequences     = mine + ", 1,000 sequences"
-	besideSequence  = mine + ", beside a long sequence"
-	shortSequence   = mine + ", short sequence"
-	oneSequence     = "one sequence"
+	activeSequences  = 1000
+	inSequences      = pgqueueName + ", 1,000 sequences"
+	withLongSequence = pgqueueName + ", beside a long sequence"
+	shortSequence    = pgqueueName + ", short sequence"
+	oneSequence      = "one sequence"
 )
 
 // W27: what sequences cost their own tasks and the others.
@@ -30,7 +30,7 @@ func workload27() workload {
 		for _, v := range []struct {
 			name    string
 			waiting int
-		}{{mine, 0}, {besideSequence, e.pending}} {
+		}{{pgqueueName, 0}, {withLongSequence, e.pending}} {
 			h := history{pgqueueSystem(), " W27 " + v.name, v.waiting, fillHeldSequence}
 			others.Variants = append(others.Variants, variant{Name: v.name, run: func(ctx context.Context, _ int) (sample, error) {
 				if err := e.fill(ctx, h); err != nil {
@@ -41,21 +41,21 @@ func workload27() workload {
 		}
 		one := group{Name: fmt.Sprintf("%s: %d tasks with %d behind them, or none", oneSequence, e.passes, e.pending), rounds: e.rounds}
 		one.Variants = []variant{
-			{Name: mine, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, e.pending) }},
+			{Name: pgqueueName, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, e.pending) }},
 			{Name: shortSequence, run: func(ctx context.Context, _ int) (sample, error) { return e.workSequence(ctx, 0) }},
 		}
 		return []group{many, others, one}
 	}}
 }
 
-func sequenceBars(g group, t *targets) {
+func sequenceTargets(g group, t *targetList) {
 	switch {
 	case strings.HasPrefix(g.Name, oneSequence):
 		t.ratioAtMost(1.1, shortSequence, server, "server CPU")
 	case strings.HasPrefix(g.Name, "W5 beside"):
-		t.atLeast(0.9, "rate, beside it / alone", ratio(g.samples(besideSequence), g.samples(mine), rate))
+		t.atLeast(0.9, "rate, beside it / alone", ratio(g.samples(withLongSequence), g.samples(pgqueueName), rate))
 	default:
-		t.atLeast(0.5, "rate, in sequences / plain", ratio(g.samples(inSequences), g.samples(mine), rate))
+		t.atLeast(0.5, "rate, in sequences / plain", ratio(g.samples(inSequences), g.samples(pgqueueName), rate))
 	}
 }
 

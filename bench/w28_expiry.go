@@ -23,7 +23,7 @@ var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Ti
 func workload28() workload {
 	return workload{"W28", "expiry", func(e *env) []group {
 		name := fmt.Sprintf("%d tasks that expired together, in front of live ones", e.pending)
-		return []group{{Name: name, rounds: 1, Variants: []variant{{Name: mine, run: e.expireBacklog}}}}
+		return []group{{Name: name, rounds: 1, Variants: []variant{{Name: pgqueueName, run: e.expireBacklog}}}}
 	}}
 }
 
@@ -120,7 +120,7 @@ func (r *expiryRun) produce(ctx context.Context, client *pgqueue.Client, pool *p
 	return nil
 }
 
-func expiryBars(g group, t *targets) {
-	t.atMost(0, "expired tasks that started", median(pick(g.samples(mine), extra("expired_starts"))))
-	t.atMost(1000, "longest wait of a live task, ms", median(pick(g.samples(mine), extra("longest_wait_ms"))))
+func expiryTargets(g group, t *targetList) {
+	t.atMost(0, "expired tasks that started", median(pick(g.samples(pgqueueName), extra("expired_starts"))))
+	t.atMost(1000, "longest wait of a live task, ms", median(pick(g.samples(pgqueueName), extra("longest_wait_ms"))))
 }

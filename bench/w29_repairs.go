@@ -22,9 +22,9 @@ const (
 func workload29() workload {
 	return workload{"W29", "repairs", func(e *env) []group {
 		return []group{
-			{Name: fmt.Sprintf("moving %d tasks beside workers", e.pending), rounds: 1, Variants: []variant{{Name: mine, run: e.moveBacklog}}},
+			{Name: fmt.Sprintf("moving %d tasks beside workers", e.pending), rounds: 1, Variants: []variant{{Name: pgqueueName, run: e.moveBacklog}}},
 			{Name: fmt.Sprintf("W5 beside %d paused tasks", e.pending), rounds: 1, Variants: []variant{
-				e.drainBesidePause(notPaused, 0), e.drainBesidePause(mine, e.pending),
+				e.drainWithPausedTenant(notPaused, 0), e.drainWithPausedTenant(pgqueueName, e.pending),
 			}},
 		}
 	}}
@@ -115,8 +115,8 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 	return moved, nil
 }
 
-// drainBesidePause measures a worker on the tasks of 100 tenants, behind the older tasks of one more that is paused.
-func (e *env) drainBesidePause(name string, paused int) variant {
+// drainWithPausedTenant measures a worker on the tasks of 100 tenants, behind the older tasks of one more that is paused.
+func (e *env) drainWithPausedTenant(name string, paused int) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
 		i, err := e.instance(ctx, cell.system, cell.label)
@@ -140,11 +140,11 @@ func (e *env) drainBesidePause(name string, paused int) variant {
 	}}
 }
 
-func repairBars(g group, t *targets) {
+func repairTargets(g group, t *targetList) {
 	if len(g.Variants) > 1 {
 		t.rateAtLeast(0.9, notPaused)
 		return
 	}
-	t.atMost(0, "tasks that never ran", median(pick(g.samples(mine), extra("lost"))))
-	t.atMost(0, "tasks that ran again", median(pick(g.samples(mine), extra("repeated"))))
+	t.atMost(0, "tasks that never ran", median(pick(g.samples(pgqueueName), extra("lost"))))
+	t.atMost(0, "tasks that ran again", median(pick(g.samples(pgqueueName), extra("repeated"))))
 }

@@ -13,7 +13,7 @@ func workload2() workload {
 		for _, c := range []struct {
 			keys int
 			producers
-		}{{1, producers{8, 8}}, {1000, producers{8, 8}}, {1000, producers{crowd, 8}}} {
+		}{{1, producers{8, 8}}, {1000, producers{8, 8}}, {1000, producers{manyCallers, 8}}} {
 			name := "duplicates of 1 task, "
 			if c.keys > 1 {
 				name = fmt.Sprintf("duplicates of %d tasks, ", c.keys)

@@ -22,7 +22,7 @@ const (
 func workload3() workload {
 	return workload{"W3", "hot keys with a worker", func(e *env) []group {
 		var groups []group
-		for _, p := range []producers{{8, 8}, {crowd, 8}} {
+		for _, p := range []producers{{8, 8}, {manyCallers, 8}} {
 			g := group{Name: fmt.Sprintf("zipf(%.1f) over %d keys, %v, worker with %v handlers", zipf, hotKeys, p, hotHold), rounds: e.rounds}
 			for _, s := range []system{pgqueueSystem(), riverSystem(), bareHeldSystem()} {
 				g.Variants = append(g.Variants, variant{Name: s.name, run: func(ctx context.Context, round int) (sample, error) {
@@ -66,29 +66,29 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 		return s, err
 	}
 	if err := i.vacuum(ctx); err != nil { // analyze with the warm-up's tasks, because statistics of empty tables are unrealistic
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	f := calls(q)
 	if err := errors.Join(q.load(ctx, 1, false), w.begin()); err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	if _, err := w.await(eventMark, 1); err != nil { // a worker can take longer to start than the cell lasts
 		return s, err
 	}
 	warm, _, err := drive(ctx, p.callers, e.warm, uint64(2*round), f)
 	if err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	start, err := e.read(ctx)
 	if err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	done, took, err := drive(ctx, p.callers, e.cell, uint64(2*round+1), f)
 	if err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	if s, err = e.since(ctx, start, done.sent, took); err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	last, err := w.end()
 	if err != nil {
@@ -108,7 +108,7 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	if last.Tasks == 1 {
 		return s, errors.New("the worker did nothing")
 	}
-	return s, i.leave(ctx, false)
+	return s, i.cleanUp(ctx, false)
 }
 
 // hotCall picks keys from a Zipf distribution, using a table of cumulative weights.

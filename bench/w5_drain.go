@@ -10,7 +10,7 @@ func workload5() workload {
 	return workload{"W5", "work off a queue", func(e *env) []group {
 		g := group{Name: fmt.Sprintf("%d tasks, one worker of concurrency %d", e.tasks, workerConcurrency), rounds: e.rounds}
 		for _, s := range e.available([]system{
-			pgqueueSystem(), pgqueueForgetfulSystem(), riverSystem(), riverTunedSystem(), graphileSystem(), graphileTunedSystem(), gueSystem(), bareSystem(), bareLoopsSystem(),
+			pgqueueSystem(), pgqueueZeroRetentionSystem(), riverSystem(), riverTunedSystem(), graphileSystem(), graphileTunedSystem(), gueSystem(), bareSystem(), bareLoopsSystem(),
 		}) {
 			g.Variants = append(g.Variants, e.workVariant(s.name, workCell{system: s, tasks: e.tasksOf(s, e.tasks), mark: 1000}))
 		}

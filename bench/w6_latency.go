@@ -31,7 +31,7 @@ func workload6() workload {
 			}})
 		}
 		// Commit latency drifts by more between rounds than the systems differ, so this cell exposes both to the same seconds.
-		paired := variant{Name: mine, run: func(ctx context.Context, round int) (sample, error) {
+		paired := variant{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) {
 			random := rand.New(rand.NewPCG(6, uint64(round)))
 			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())
 		}}
@@ -137,7 +137,7 @@ func (w *idleWorker) finish(ctx context.Context) error {
 	if found.pending != 0 || found.settled != noHistory && found.settled != len(w.latencies) {
 		return fmt.Errorf("%s: %d tasks are pending and %d settled of %d", w.instance.name, found.pending, found.settled, len(w.latencies))
 	}
-	return w.instance.leave(ctx, false)
+	return w.instance.cleanUp(ctx, false)
 }
 
 func pickUp(ctx context.Context, q queue, number int, started <-chan time.Time, ended <-chan error) (time.Duration, error) {

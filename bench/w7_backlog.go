@@ -10,13 +10,13 @@ func workload7() workload {
 			tasks := e.tasksOf(s, e.tasks)
 			g.Variants = append(g.Variants,
 				e.workVariant(s.name, workCell{system: s, label: " W7", tasks: tasks, mark: 1000, backlog: e.pending}),
-				e.workVariant(s.name+alone, workCell{system: s, label: " W7 alone", tasks: tasks, mark: 1000}))
+				e.workVariant(s.name+baselineSuffix, workCell{system: s, label: " W7 alone", tasks: tasks, mark: 1000}))
 		}
 		return []group{g}
 	}}
 }
 
-const alone = ", alone"
+const baselineSuffix = ", alone"
 
 // longSystems omits gue when there is a time budget, because W5 already shows its rate.
 func (e *env) longSystems() []system {

@@ -13,7 +13,7 @@ func workload8() workload {
 			c := workCell{system: s, tasks: tasks, mark: tasks / snapshotWindows, snapshot: true}
 			g.Variants = append(g.Variants, e.workVariant(s.name, c))
 			c.snapshot = false
-			g.Variants = append(g.Variants, e.workVariant(s.name+alone, c))
+			g.Variants = append(g.Variants, e.workVariant(s.name+baselineSuffix, c))
 		}
 		return []group{g}
 	}}

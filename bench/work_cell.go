@@ -48,24 +48,24 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if c.snapshot {
 		release, holdErr := i.holdSnapshot(ctx)
 		if holdErr != nil {
-			return s, w.abandon(holdErr)
+			return s, w.killWithError(holdErr)
 		}
 		defer func() { err = errors.Join(err, release()) }()
 	}
 	start, err := e.read(ctx)
 	if err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	if err := w.begin(); err != nil {
-		return s, w.abandon(err)
+		return s, w.killWithError(err)
 	}
 	if _, err := w.await(eventMark, c.tasks); err != nil {
 		return s, err
 	}
 	byHandlers := c.backlog > 0 || c.keep // polling cannot detect quickly enough when exactly these tasks have finished
 	if !byHandlers {
-		if err := untilSettled(ctx, q); err != nil {
-			return s, w.abandon(err)
+		if err := untilFinished(ctx, q); err != nil {
+			return s, w.killWithError(err)
 		}
 	}
 	settled := time.Now().UnixNano()
@@ -92,7 +92,7 @@ func (e *env) work(ctx context.Context, c workCell) (s sample, err error) {
 	if err := checkWork(ctx, q, c, before, last.Tasks); err != nil {
 		return s, err
 	}
-	return s, i.leave(ctx, byHandlers)
+	return s, i.cleanUp(ctx, byHandlers)
 }
 
 // readyWorker prepares the tables for a cell, and starts and warms up a worker process.
@@ -122,7 +122,7 @@ func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell)
 		return before, nil, err
 	}
 	if before, err = e.loadCell(ctx, i, q, c); err != nil {
-		return before, nil, w.abandon(err)
+		return before, nil, w.killWithError(err)
 	}
 	return before, w, nil
 }
@@ -154,8 +154,8 @@ func (e *env) loadCell(ctx context.Context, i *instance, q queue, c workCell) (b
 	return q.count(ctx)
 }
 
-// untilSettled waits until no task is pending in the database.
-func untilSettled(ctx context.Context, q queue) error {
+// untilFinished waits until no task is pending in the database.
+func untilFinished(ctx context.Context, q queue) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {

@@ -66,7 +66,7 @@ func (w *workerProcess) await(kind string, tasks int) (event, error) {
 	for w.events.Scan() {
 		var e event
 		if err := json.Unmarshal(w.events.Bytes(), &e); err != nil {
-			return e, w.abandon(fmt.Errorf("worker says %q: %w", w.events.Text(), err))
+			return e, w.killWithError(fmt.Errorf("worker says %q: %w", w.events.Text(), err))
 		}
 		if w.observe != nil {
 			w.observe(e)
@@ -77,11 +77,11 @@ func (w *workerProcess) await(kind string, tasks int) (event, error) {
 			return e, nil
 		}
 	}
-	return event{}, w.abandon(errors.Join(fmt.Errorf("the worker ended before it said %q", kind), w.events.Err()))
+	return event{}, w.killWithError(errors.Join(fmt.Errorf("the worker ended before it said %q", kind), w.events.Err()))
 }
 
-// abandon kills the process and adds its stderr to err.
-func (w *workerProcess) abandon(err error) error {
+// killWithError kills the process and adds its stderr to err.
+func (w *workerProcess) killWithError(err error) error {
 	defer w.cancel()
 	killErr := w.cmd.Process.Kill()
 	if errors.Is(killErr, os.ErrProcessDone) {
@@ -100,7 +100,7 @@ func (w *workerProcess) begin() error {
 // end shuts the worker down gracefully and returns its final event.
 func (w *workerProcess) end() (event, error) {
 	if err := w.in.Close(); err != nil {
-		return event{}, w.abandon(err)
+		return event{}, w.killWithError(err)
 	}
 	return w.wait()
 }

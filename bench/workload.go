@@ -51,14 +51,14 @@ func (e *env) run(ctx context.Context, w workload, budget time.Duration) ([]grou
 			}
 			for turn := range group.Variants {
 				v := &group.Variants[(turn+round)%len(group.Variants)]
-				began := time.Now()
+				start := time.Now()
 				s, err := v.run(ctx, round)
 				if err != nil {
 					return nil, fmt.Errorf("%s, %s: %w", group.Name, v.Name, err)
 				}
 				v.Samples = append(v.Samples, s)
 				fmt.Fprintf(os.Stderr, "%s %s, round %d/%d, %s: %.0f/s (%.1f s in all)\n",
-					w.id, group.Name, round+1, group.rounds, v.Name, s.Rate, time.Since(began).Seconds())
+					w.id, group.Name, round+1, group.rounds, v.Name, s.Rate, time.Since(start).Seconds())
 			}
 			last = time.Since(roundBegan)
 		}

@@ -52,4 +52,4 @@ func noGoroutineLeft() error {
 }
 
 // windingDown matches a failover probe in progress, and a stopped worker's pool that is closing unresponsive connections.
-var windingDown = regexp.MustCompile(`pgqueue\.\(\*route\)\.probe|pgqueue\.\(\*link\)\.close`)
+var windingDown = regexp.MustCompile(`conn\.\(\*failoverRoute\)\.probe|conn\.\(\*workerPools\)\.close`)

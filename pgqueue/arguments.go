@@ -193,9 +193,9 @@ func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// start truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a time
+// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a time
 // that it receives as text in a batch, so the same request would have different window key fingerprints in a batch and in a single call.
-func start(t time.Time) *time.Time {
+func truncateTime(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}

@@ -52,8 +52,8 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 	return context.WithValue(ctx, auditKey{}, a)
 }
 
-// asOneAction makes the batches of a method one audit entry, if ctx is from WithAudit. Other callers need no privilege on set_audit_context.
-func asOneAction(ctx context.Context) context.Context {
+// withSharedAuditEntry makes the batches of a method one audit entry, if ctx is from WithAudit. Other callers need no privilege on set_audit_context.
+func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")
 	}
@@ -70,8 +70,8 @@ func (a auditContext) set(ctx context.Context, db gen.DB) error {
 	})
 }
 
-// operate is call for functions that write to the audit log.
-func operate[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
+// auditedCall is call for functions that write to the audit log.
+func auditedCall[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
 	a := auditOf(ctx)
 	if a == (auditContext{}) {
 		return call(ctx, c, f)
@@ -164,7 +164,7 @@ func (c *Client) AuditRetention(ctx context.Context) (time.Duration, error) {
 
 // SetAuditRetention sets how long the namespace's audit entries are kept; the default is 90 days. Only the schema's owner can call it.
 func (c *Client) SetAuditRetention(ctx context.Context, retention time.Duration) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.SetAuditRetention(ctx, db, gen.SetAuditRetentionParams{Retention: &retention, Namespace: &c.namespace})
 	})
 	return err

@@ -78,27 +78,27 @@ type awaiter struct {
 }
 
 func (a *awaiter) await(ctx context.Context, id TaskID) (*SettledTask, error) {
-	answer := make(chan awaited, 1)
+	result := make(chan awaited, 1)
 	a.mu.Lock()
-	a.waiting[id] = append(a.waiting[id], answer)
+	a.waiting[id] = append(a.waiting[id], result)
 	if !a.running {
 		a.running = true
 		go a.run(context.WithoutCancel(ctx))
 	}
 	a.mu.Unlock()
 	select {
-	case found := <-answer:
+	case found := <-result:
 		return found.settled, found.err
 	case <-ctx.Done():
-		a.leave(id, answer)
+		a.leave(id, result)
 		return nil, ctx.Err()
 	}
 }
 
-func (a *awaiter) leave(id TaskID, answer chan awaited) {
+func (a *awaiter) leave(id TaskID, result chan awaited) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.waiting[id] = slices.DeleteFunc(a.waiting[id], func(c chan awaited) bool { return c == answer }); len(a.waiting[id]) == 0 {
+	if a.waiting[id] = slices.DeleteFunc(a.waiting[id], func(c chan awaited) bool { return c == result }); len(a.waiting[id]) == 0 {
 		delete(a.waiting, id)
 	}
 }
@@ -107,7 +107,7 @@ func (a *awaiter) run(ctx context.Context) {
 	due := time.NewTicker(awaitInterval)
 	defer due.Stop()
 	for ids := a.ids(); ids != nil; ids = a.ids() {
-		a.ask(ctx, ids)
+		a.poll(ctx, ids)
 		<-due.C
 	}
 }
@@ -121,8 +121,8 @@ func (a *awaiter) ids() []TaskID {
 	return ids
 }
 
-func (a *awaiter) ask(ctx context.Context, ids []TaskID) {
-	ctx, cancel := context.WithTimeout(ctx, choreTimeout)
+func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
+	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
 	all, err := call(ctx, a.client, func(db gen.DB) ([]SettledTask, error) {
 		return gen.ListSettled(ctx, db, gen.ListSettledParams{TaskIDs: ids, Namespace: &a.client.namespace})
@@ -130,11 +130,11 @@ func (a *awaiter) ask(ctx context.Context, ids []TaskID) {
 	switch {
 	case err == nil:
 		for i := range all {
-			a.answer(a.client.found(&all[i]))
+			a.deliver(a.client.found(&all[i]))
 		}
 	case !conn.Unavailable(err): // during an outage, keep polling until the callers' contexts end
 		for _, id := range ids {
-			a.answer(id, awaited{err: err})
+			a.deliver(id, awaited{err: err})
 		}
 	}
 }
@@ -148,11 +148,11 @@ func (c *Client) found(t *SettledTask) (TaskID, awaited) {
 	return t.TaskID, awaited{settled: t}
 }
 
-func (a *awaiter) answer(id TaskID, found awaited) {
+func (a *awaiter) deliver(id TaskID, found awaited) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, answer := range a.waiting[id] {
-		answer <- found
+	for _, result := range a.waiting[id] {
+		result <- found
 	}
 	delete(a.waiting, id)
 }

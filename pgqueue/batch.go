@@ -53,7 +53,7 @@ func (c *Client) enqueueMany(ctx context.Context, requests []Request, options Ba
 	if err := checkBatchSize("items", len(requests)); err != nil {
 		return nil, err
 	}
-	return c.through(ctx, requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
+	return c.withMiddleware(ctx, requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		return c.sendValid(ctx, requests, options, send)
 	}))
 }
@@ -127,7 +127,7 @@ func outcomesFrom(receipts []gen.Receipt, err error) ([]Outcome, error) {
 	}
 	outcomes := make([]Outcome, len(receipts))
 	for i, r := range receipts {
-		outcomes[i].Receipt, outcomes[i].Err = finish(r, nil)
+		outcomes[i].Receipt, outcomes[i].Err = receiptOrError(r, nil)
 	}
 	return outcomes, nil
 }

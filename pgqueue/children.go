@@ -107,7 +107,7 @@ func (s *runSteps) spawn(ctx context.Context, client *Client, name string, reque
 	if client == nil || len(requests) == 0 {
 		_, err = send(ctx, requests)
 	} else {
-		_, err = client.through(ctx, requests, client.hooks.wrapBatch(send))
+		_, err = client.withMiddleware(ctx, requests, client.hooks.wrapBatch(send))
 	}
 	switch {
 	case err != nil && maybeStored:
@@ -219,7 +219,7 @@ func (c *Children[R]) await(
 	}
 	if err != nil {
 		err = c.steps.stop(fmt.Errorf("pgqueue: read the children of step %q: %w", c.name, err))
-		c.steps.note(err)
+		c.steps.recordReturned(err)
 		return nil, false, err
 	}
 	return rows, result.State == gen.StepStateTimedOut, nil

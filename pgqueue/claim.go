@@ -13,37 +13,37 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 
 // claimResult describes the tasks that a claim started.
 type claimResult struct {
-	tasks  int
-	bytes  int  // total size of their payloads and metadata
-	urgent bool // at least one of them could not have been prefetched
+	tasks          int
+	bytes          int  // total size of their payloads and metadata
+	unprefetchable bool // at least one of them could not have been prefetched
 }
 
 // claim starts runs of due tasks, for which the caller has taken slots. Their contexts do not end with ctx, because the worker drains.
 func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
-	w.vitals.claimingSince.CompareAndSwap(nil, new(time.Now()))
+	w.health.claimingSince.CompareAndSwap(nil, new(time.Now()))
 	defer func() { w.recordClaim(err) }()
-	under := w.leases.beginClaim()
-	if under == nil {
+	held := w.leases.beginClaim()
+	if held == nil {
 		return claimResult{}, errNoLease
 	}
-	p.LeaseID, p.Queues, p.Namespace = under.id, w.queues(), &w.client.namespace
-	claiming, cancel := context.WithTimeout(ctx, w.claimLimit())
+	p.LeaseID, p.Queues, p.Namespace = held.id, w.queues(), &w.client.namespace
+	claiming, cancel := context.WithTimeout(ctx, w.claimTimeout())
 	defer cancel()
-	begun := time.Now()
+	start := time.Now()
 	sent := false
 	tasks, err := callFor(claiming, w.db, conn.Claim, func(db gen.DB) ([]gen.ClaimedTask, error) {
 		sent = true
 		return gen.Claim(claiming, db, p)
 	})
-	w.onClaimed(claiming, len(tasks), time.Since(begun), err)
+	w.onClaimed(claiming, len(tasks), time.Since(start), err)
 	runs := make([]*run, len(tasks))
 	result.tasks = len(tasks)
 	ctx = context.WithoutCancel(ctx)
 	for i, task := range tasks {
-		runs[i] = &run{ClaimedTask: task, lease: under, batched: p.BatchOf != nil}
+		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 		result.bytes += len(task.Payload) + len(task.Metadata)
-		result.urgent = result.urgent || runs[i].startsWhenClaimed()
+		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
 	}
 	w.leases.add(runs...)
 	if p.BatchOf != nil && len(runs) > 0 {
@@ -54,9 +54,9 @@ func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResu
 	w.leases.endClaim()
 	switch {
 	case errors.Is(err, ErrInvalidState):
-		w.leases.remove(under)
+		w.leases.remove(held)
 	case err != nil && sent:
-		w.leases.retire(under)
+		w.leases.retire(held)
 	}
 	return result, err
 }

@@ -79,7 +79,7 @@ func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client,
 	}
 	version, err := call(ctx, c, func(db gen.DB) (int, error) { return gen.SchemaVersion(ctx, db) })
 	if err != nil {
-		return nil, advise(err, c.db.Role, "grant_producer")
+		return nil, addRemedy(err, c.db.Role, "grant_producer")
 	}
 	if version < schemaNeeded {
 		return nil, fmt.Errorf("%w: the database has schema version %d, this package needs %d or newer: run pgqueue migrate", ErrSchema, version, schemaNeeded)
@@ -106,8 +106,8 @@ func call[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (
 	return callFor(ctx, c.db, conn.Statement, f)
 }
 
-// ownCall runs one statement on the worker's own connections.
-func ownCall[T any](ctx context.Context, w *Worker, f func(db gen.DB) (T, error)) (T, error) {
+// workerCall runs one statement on the worker's own connections.
+func workerCall[T any](ctx context.Context, w *Worker, f func(db gen.DB) (T, error)) (T, error) {
 	return callFor(ctx, w.db, conn.Worker, f)
 }
 

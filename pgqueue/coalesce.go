@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// mostSingles is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
-	mostSingles = 4
-	// Up to mostBatches batches are in flight, so that the client and server can work on one while the other commits. A second batch starts
-	// only if it has worthwhileSize enqueues, because a smaller one costs more than the overlap gains.
-	mostBatches    = 2
-	worthwhileSize = 16
-	// patience is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
-	patience = 20 * time.Millisecond
-	// returnTime is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they have
+	// maxUnbatched is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
+	maxUnbatched = 4
+	// Up to maxBatches batches are in flight, so that the client and server can work on one while the other commits. A second batch starts
+	// only if it has minParallelBatch enqueues, because a smaller one costs more than the overlap gains.
+	maxBatches       = 2
+	minParallelBatch = 16
+	// batchOverlapAfter is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
+	batchOverlapAfter = 20 * time.Millisecond
+	// batchLinger is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they have
 	// their results, and waiting for them keeps batches large.
-	returnTime = 100 * time.Microsecond
+	batchLinger = 100 * time.Microsecond
 	// Every caller waits for the whole batch, so these limits on its enqueues and bytes bound their latency.
-	mostCoalesced      = 500
-	mostCoalescedBytes = 1 << 20
+	maxCoalesced      = 500
+	maxCoalescedBytes = 1 << 20
 )
 
 // coalescer batches concurrent enqueues, so that they share one call and one commit. At low concurrency, each enqueue is sent individually
@@ -36,13 +36,13 @@ const (
 type coalescer struct {
 	client *Client
 
-	mu      sync.Mutex
-	singles int // unbatched enqueues in flight
-	batches int // batches in flight or about to be sent
-	sent    int // enqueues in those batches
-	queue   []*coalesced
+	mu        sync.Mutex
+	unbatched int // unbatched enqueues in flight
+	batches   int // batches in flight or about to be sent
+	sent      int // enqueues in those batches
+	queue     []*coalesced
 	// When the latest batch returned, and how many enqueues were queued or in a batch at that moment.
-	answeredAt time.Time
+	returnedAt time.Time
 	callers    int
 }
 
@@ -53,13 +53,13 @@ type coalesced struct {
 	done    chan struct{}
 
 	// Set before done is closed. alone means that the batch gave no result for this request, so the caller must send it individually.
-	receipt gen.Receipt
-	err     error
-	alone   bool
+	receipt       gen.Receipt
+	err           error
+	sendUnbatched bool
 
 	// Guarded by coalescer.mu. left means that the caller's context has ended.
-	left  bool
-	batch *coalescedBatch
+	withdrawn bool
+	batch     *coalescedBatch
 }
 
 // coalescedBatch is a batch in flight. Its context is cancelled once all of its callers have stopped waiting.
@@ -79,12 +79,12 @@ func (r *Request) coalescible() bool {
 // enqueue sends a validated request, individually or in a batch, and waits for its result.
 func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
 	q.mu.Lock()
-	if q.batches == 0 && q.singles < mostSingles {
-		q.singles++
+	if q.batches == 0 && q.unbatched < maxUnbatched {
+		q.unbatched++
 		q.mu.Unlock()
 		receipt, err := q.client.send(ctx, r)
 		q.mu.Lock()
-		q.singles--
+		q.unbatched--
 		q.mu.Unlock()
 		return receipt, err
 	}
@@ -95,10 +95,10 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 	select {
 	case <-e.done:
 	case <-ctx.Done():
-		q.leave(e)
+		q.withdraw(e)
 		return gen.Receipt{}, ctx.Err()
 	}
-	if e.alone {
+	if e.sendUnbatched {
 		return q.client.send(ctx, r)
 	}
 	return e.receipt, e.err
@@ -106,7 +106,7 @@ func (q *coalescer) enqueue(ctx context.Context, r Request) (gen.Receipt, error)
 
 // startBatch starts a sender goroutine if there is none, or another one if the queue is long enough. It requires q.mu.
 func (q *coalescer) startBatch() {
-	if q.batches == 0 || q.batches < mostBatches && len(q.queue) >= worthwhileSize {
+	if q.batches == 0 || q.batches < maxBatches && len(q.queue) >= minParallelBatch {
 		q.batches++
 		go q.sendBatch()
 	}
@@ -114,7 +114,7 @@ func (q *coalescer) startBatch() {
 
 // sendBatch sends one batch from the queue. When that returns, or after patience, it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
-	for q.gathering() {
+	for q.shouldLinger() {
 		runtime.Gosched()
 	}
 	b := q.take()
@@ -124,12 +124,12 @@ func (q *coalescer) sendBatch() {
 	defer b.cancel()
 	next := sync.OnceFunc(func() {
 		q.mu.Lock()
-		q.answeredAt, q.callers = time.Now(), len(q.queue)+q.sent
+		q.returnedAt, q.callers = time.Now(), len(q.queue)+q.sent
 		q.sent -= len(b.enqueues)
 		q.mu.Unlock()
 		go q.sendBatch()
 	})
-	timer := time.AfterFunc(patience, next)
+	timer := time.AfterFunc(batchOverlapAfter, next)
 	q.client.sendCoalesced(b)
 	timer.Stop()
 	next()
@@ -138,19 +138,19 @@ func (q *coalescer) sendBatch() {
 	}
 }
 
-// share returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to split.
-func share(enqueues int) int {
-	if enqueues < mostBatches*worthwhileSize {
+// batchSize returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to split.
+func batchSize(enqueues int) int {
+	if enqueues < maxBatches*minParallelBatch {
 		return enqueues
 	}
-	return (enqueues + mostBatches - 1) / mostBatches
+	return (enqueues + maxBatches - 1) / maxBatches
 }
 
-// gathering reports whether the next batch should still wait for callers of the previous one to enqueue again; see returnTime.
-func (q *coalescer) gathering() bool {
+// shouldLinger reports whether the next batch should still wait for callers of the previous one to enqueue again; see batchLinger.
+func (q *coalescer) shouldLinger() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.queue) < share(q.callers) && time.Since(q.answeredAt) < returnTime
+	return len(q.queue) < batchSize(q.callers) && time.Since(q.returnedAt) < batchLinger
 }
 
 // take removes the next batch from the queue. If the batch would be empty, it returns nil and the calling goroutine must exit.
@@ -158,15 +158,15 @@ func (q *coalescer) take() *coalescedBatch {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	b := &coalescedBatch{}
-	most := min(share(len(q.queue)+q.sent), mostCoalesced)
+	limit := min(batchSize(len(q.queue)+q.sent), maxCoalesced)
 	taken, size := 0, 0
 	for _, e := range q.queue {
 		size += len(e.request.Payload) + len(e.request.Metadata)
-		if len(b.enqueues) == most || len(b.enqueues) > 0 && size > mostCoalescedBytes {
+		if len(b.enqueues) == limit || len(b.enqueues) > 0 && size > maxCoalescedBytes {
 			break
 		}
 		taken++
-		if !e.left {
+		if !e.withdrawn {
 			e.batch = b
 			b.enqueues = append(b.enqueues, e)
 		}
@@ -186,11 +186,11 @@ func (q *coalescer) take() *coalescedBatch {
 	return b
 }
 
-// leave withdraws an enqueue whose caller's context has ended. If it has already been sent, it may still commit.
-func (q *coalescer) leave(e *coalesced) {
+// withdraw withdraws an enqueue whose caller's context has ended. If it has already been sent, it may still commit.
+func (q *coalescer) withdraw(e *coalesced) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	e.left = true
+	e.withdrawn = true
 	if e.batch != nil {
 		if e.batch.waiting--; e.batch.waiting == 0 {
 			e.batch.cancel()
@@ -219,11 +219,11 @@ func (c *Client) sendCoalesced(b *coalescedBatch) {
 	for i, e := range b.enqueues {
 		switch {
 		case rolledBack(err):
-			e.alone = true // another request may have caused the error
+			e.sendUnbatched = true // another request may have caused the error
 		case err != nil:
 			e.err = err
 		case receipts[i].ErrorCode != nil && *receipts[i].ErrorCode == codeRace:
-			e.alone = true
+			e.sendUnbatched = true
 		default:
 			e.receipt = receipts[i]
 		}

@@ -119,7 +119,7 @@ func (c *Client) Register(ctx context.Context, types ...Definition) error {
 		}
 		p := t.declaration()
 		p.Namespace = &c.namespace
-		_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareTask(ctx, db, p) })
+		_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareTask(ctx, db, p) })
 		if err != nil {
 			return err
 		}

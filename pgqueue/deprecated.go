@@ -89,7 +89,7 @@ func (h *Hooks) wrapHandler(worker string, next handler) handler {
 			Worker: worker, ID: r.ID, Name: r.Name, Queue: r.Queue, Attempt: r.Attempt, MaxAttempts: r.MaxAttempts,
 			Metadata: r.Metadata, Waited: r.ClaimedAt.Sub(r.RunAfter),
 		})
-		begun := time.Now()
+		start := time.Now()
 		err = errExited // unless the handler returns or panics
 		defer func() {
 			if p := recover(); p != nil {
@@ -97,7 +97,7 @@ func (h *Hooks) wrapHandler(worker string, next handler) handler {
 			}
 			cause := context.Cause(ctx)
 			brokenOff := err != nil && (errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost))
-			done(ExecutionResult{Err: err, BrokenOff: brokenOff, Took: time.Since(begun)})
+			done(ExecutionResult{Err: err, BrokenOff: brokenOff, Took: time.Since(start)})
 		}()
 		return next(ctx, r)
 	}

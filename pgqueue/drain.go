@@ -32,9 +32,9 @@ type drainer struct {
 // start reclaims tasks and runs due schedules before the first claim, so that those tasks run in their normal order. An error is only
 // logged, because finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, d.limit())
+	limited, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
-	if _, err := d.recover(limited); err != nil && ctx.Err() == nil {
+	if _, err := d.reclaimAndSchedule(limited); err != nil && ctx.Err() == nil {
 		d.w.warn("drain", err)
 	}
 }
@@ -44,7 +44,7 @@ func (d *drainer) start(ctx context.Context) {
 func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	w := d.w
 	if busy {
-		w.look.wait(ctx, min(w.config.PollInterval, drainPause))
+		w.claimNow.wait(ctx, min(w.config.PollInterval, drainPause))
 		return false, nil
 	}
 	more, err := d.step(ctx)
@@ -71,9 +71,9 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	return false, nil
 }
 
-// limit returns the timeout for a round of maintenance. It doubles with each failure, up to choreTimeout, in case the server is slow.
-func (d *drainer) limit() time.Duration {
-	return min(max(d.w.callLimit(), time.Second)<<min(d.failures, 6), choreTimeout)
+// timeout returns the timeout for a round of maintenance. It doubles with each failure, up to maintenanceTimeout, in case the server is slow.
+func (d *drainer) timeout() time.Duration {
+	return min(max(d.w.callTimeout(), time.Second)<<min(d.failures, 6), maintenanceTimeout)
 }
 
 // step does a round of maintenance, and reports whether the drain has work left.
@@ -81,22 +81,22 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 	w := d.w
 	w.maintaining.Lock()
 	defer w.maintaining.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, d.limit())
+	ctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
-	if more, err = d.recover(ctx); more || err != nil {
+	if more, err = d.reclaimAndSchedule(ctx); more || err != nil {
 		return more, err
 	}
-	under := w.leases.forClaims()
-	if under == nil || w.leases.busy() {
+	held := w.leases.forClaims()
+	if held == nil || w.leases.busy() {
 		return false, errNoLease
 	}
 	return callFor(ctx, w.db, conn.Claim, func(db gen.DB) (bool, error) {
-		return gen.DrainStep(ctx, db, gen.DrainStepParams{LeaseID: under.id, Prune: new(!w.config.NoPruning), Namespace: &w.client.namespace})
+		return gen.DrainStep(ctx, db, gen.DrainStepParams{LeaseID: held.id, Prune: new(!w.config.NoPruning), Namespace: &w.client.namespace})
 	})
 }
 
-// recover reclaims tasks and runs due schedules, one batch of each. It reports whether either did something.
-func (d *drainer) recover(ctx context.Context) (more bool, err error) {
+// reclaimAndSchedule reclaims tasks and runs due schedules, one batch of each. It reports whether either did something.
+func (d *drainer) reclaimAndSchedule(ctx context.Context) (more bool, err error) {
 	afterReaping, reapErr := d.w.reap(ctx)
 	afterSchedules, err := d.w.runSchedules(ctx)
 	return afterReaping <= 0 || afterSchedules <= 0, errors.Join(reapErr, err)
@@ -112,8 +112,8 @@ func (d *drainer) pause(ctx context.Context) {
 		d.w.log.Info("the drain is not finished: due tasks are locked or wait for a resource key, or old tasks are being pruned")
 	}
 	if d.slow {
-		d.w.look.wait(ctx, slowDrainPause)
+		d.w.claimNow.wait(ctx, slowDrainPause)
 	} else {
-		d.w.look.wait(ctx, drainPause)
+		d.w.claimNow.wait(ctx, drainPause)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // Enqueue enqueues and commits one task. Concurrent calls may share a transaction; see Config.NoCoalescing.
 func (c *Client) Enqueue(ctx context.Context, r Request) (Receipt, error) {
-	return c.throughOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) { return finish(c.enqueue(ctx, r)) })
+	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) { return receiptOrError(c.enqueue(ctx, r)) })
 }
 
 func (c *Client) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
@@ -24,18 +24,18 @@ func (c *Client) enqueue(ctx context.Context, r Request) (gen.Receipt, error) {
 
 // send enqueues a validated request in a call of its own.
 func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
-	return call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.try(ctx, db, r) })
+	return call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.tryEnqueue(ctx, db, r) })
 }
 
 // EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so they commit
 // together. A rejection, including ErrRace, leaves the transaction usable. Transactions that enqueue several
 // keys one by one can deadlock; use [Client.EnqueueManyTx] for those.
 func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, error) {
-	return c.throughOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
+	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {
 		if err := r.Check(); err != nil {
 			return Receipt{}, err
 		}
-		found, err := c.try(ctx, tx, r)
+		found, err := c.tryEnqueue(ctx, tx, r)
 		if err == nil && found.ErrorCode != nil && *found.ErrorCode == codeRace {
 			if fresh := c.freshRead(ctx, r.TaskName, found); fresh != nil {
 				found = *fresh
@@ -45,13 +45,13 @@ func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, erro
 			c.log.WarnContext(ctx, "deadlock in EnqueueTx: to enqueue several tasks with keys in one transaction, call EnqueueManyTx once",
 				"error", err)
 		}
-		return finish(found, c.txError(ctx, err))
+		return receiptOrError(found, c.txError(ctx, err))
 	})
 }
 
-func finish(g gen.Receipt, err error) (Receipt, error) {
+func receiptOrError(g gen.Receipt, err error) (Receipt, error) {
 	if err == nil {
-		err = refusal(g)
+		err = receiptError(g)
 	}
 	if err != nil {
 		return Receipt{}, err
@@ -59,9 +59,9 @@ func finish(g gen.Receipt, err error) (Receipt, error) {
 	return receiptFrom(g), nil
 }
 
-// try calls the try_ form of the SQL function, which returns a rejection in the receipt, so that it does not abort the caller's
+// tryEnqueue calls the try_ form of the SQL function, which returns a rejection in the receipt, so that it does not abort the caller's
 // transaction.
-func (c *Client) try(ctx context.Context, db gen.DB, r Request) (gen.Receipt, error) {
+func (c *Client) tryEnqueue(ctx context.Context, db gen.DB, r Request) (gen.Receipt, error) {
 	p := c.single(r)
 	if r.Unique {
 		return gen.TryEnqueueUnique(ctx, db, gen.TryEnqueueUniqueParams(p))

@@ -7,8 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// vague matches error types that do not identify the cause: the unexported types of packages errors and fmt, and this package's wrappers.
-var vague = regexp.MustCompile(`^\*?(errors|fmt|pgqueue)\.[a-z]`)
+// genericErrorType matches error types that do not identify the cause: the unexported types of packages errors and fmt, and this package's wrappers.
+var genericErrorType = regexp.MustCompile(`^\*?(errors|fmt|pgqueue)\.[a-z]`)
 
 // errorType returns the name of the first specific type in an error's tree, such as *net.OpError, or "" if all of them are vague.
 func errorType(err error) string {
@@ -22,7 +22,7 @@ func errorType(err error) string {
 	if copied, ok := err.(*errcopy.Error); ok { //nolint:errorlint // as above
 		name = copied.Type
 	}
-	if !vague.MatchString(name) {
+	if !genericErrorType.MatchString(name) {
 		return name
 	}
 	switch e := err.(type) { //nolint:errorlint // it looks at this error alone; those in it have their turn

@@ -175,15 +175,15 @@ func serverError(err error) *pgconn.PgError {
 	return &pgconn.PgError{Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n')}
 }
 
-// lockedOut reports whether a call failed because it would have had to wait for a lock.
-func lockedOut(err error) bool {
+// isLockTimeout reports whether a call failed because it would have had to wait for a lock.
+func isLockTimeout(err error) bool {
 	server := serverError(err)
 	return server != nil && server.Code == "55P03"
 }
 
-// advise adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL function
+// addRemedy adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL function
 // that grants the privilege for that call.
-func advise(err error, role, grant string) error {
+func addRemedy(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {
 		return err
@@ -198,8 +198,8 @@ func advise(err error, role, grant string) error {
 	return err
 }
 
-// refusal returns the rejection that a receipt reports, or nil.
-func refusal(r gen.Receipt) error {
+// receiptError returns the rejection that a receipt reports, or nil.
+func receiptError(r gen.Receipt) error {
 	if r.ErrorCode == nil {
 		return nil
 	}

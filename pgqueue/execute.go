@@ -54,9 +54,9 @@ const (
 // keyed reports whether the task has resource keys, in which case other tasks may be waiting for its outcome.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
-// mayBeSuspect reports whether the task may have been in a crash. That costs the tasks of a batch no attempt, so only their lease number
+// mayHaveCrashed reports whether the task may have been in a crash. That costs the tasks of a batch no attempt, so only their lease number
 // shows it. A first claim has the number 1, or after a failover one of eight others; see pgqueue._next_lease_number.
-func (r *run) mayBeSuspect() bool {
+func (r *run) mayHaveCrashed() bool {
 	const firstAfterFailover = 1<<24 + 8
 	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^7 != firstAfterFailover
 }
@@ -84,11 +84,11 @@ func (w *Worker) execute(r *run) {
 	}
 	ctx := context.WithValue(r.ctx, runKey{}, r)
 	if r.Timeout != nil {
-		begun := time.Now()
+		start := time.Now()
 		if r.round != nil {
-			begun = r.round.begun // equal timeouts end together
+			start = r.round.start // equal timeouts end together
 		}
-		timed, cancel := context.WithDeadlineCause(ctx, begun.Add(*r.Timeout), ErrTimeout)
+		timed, cancel := context.WithDeadlineCause(ctx, start.Add(*r.Timeout), ErrTimeout)
 		defer cancel()
 		ctx = timed
 	}
@@ -116,7 +116,7 @@ func (w *Worker) execute(r *run) {
 func (w *Worker) finish(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)
-		w.vitals.detached.Add(-1)
+		w.health.detached.Add(-1)
 		return
 	}
 	if r.repeat {
@@ -129,15 +129,15 @@ func (w *Worker) finish(r *run) {
 		w.leases.forget(r)
 		return
 	}
-	w.conclude(r, cause)
+	w.queueOutcome(r, cause)
 }
 
 func interrupted(cause error) bool {
 	return errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost)
 }
 
-// conclude queues a run's outcome for the writer.
-func (w *Worker) conclude(r *run, cause error) {
+// queueOutcome queues a run's outcome for the writer.
+func (w *Worker) queueOutcome(r *run, cause error) {
 	switch {
 	case r.err == nil && r.completed:
 		// This fails the task if the handler did not commit. If it did, the task is SUCCESSFUL and the database ignores the failure.

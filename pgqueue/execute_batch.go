@@ -17,10 +17,10 @@ import (
 // innermost handler joins the batch, and waits for the result of the call that the tasks share.
 
 const (
-	// firstStall is how long tasks wait for others that do not come out of middleware, and laterStall how long once that has happened.
+	// firstStallTimeout is how long tasks wait for others that do not come out of middleware, and laterStallTimeout how long once that has happened.
 	// Middleware may be waiting for something that those tasks hold, such as a connection.
-	firstStall = time.Second
-	laterStall = 20 * time.Millisecond
+	firstStallTimeout = time.Second
+	laterStallTimeout = 20 * time.Millisecond
 )
 
 // errRepeat is what middleware sees for a task that runs again because of another task in its batch.
@@ -31,17 +31,17 @@ var errLeftBatch = errors.New("the task's batch has ended without it")
 
 // batchRound is one execution of the tasks of a batch. It usually makes one call of the handler.
 type batchRound struct {
-	w     *Worker
-	kind  *batchType
-	begun time.Time
-	frame *run // identifies the handler's goroutine in a stack dump
+	w           *Worker
+	batchType   *batchType
+	start       time.Time
+	stackMarker *run // identifies the handler's goroutine in a stack dump
 
 	joined chan *batchMember
 	left   chan *run     // a task has finished or was detached
 	done   chan struct{} // all have
 
-	panicked atomic.Bool
-	logged   atomic.Bool // as stuck
+	panicked    atomic.Bool
+	loggedStuck atomic.Bool // as stuck
 }
 
 // batchMember is a task that has passed its middleware.
@@ -70,7 +70,7 @@ func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 		return
 	}
 	b := &batchRound{
-		w: w, kind: kind, begun: time.Now(), frame: &run{},
+		w: w, batchType: kind, start: time.Now(), stackMarker: &run{},
 		joined: make(chan *batchMember), left: make(chan *run), done: make(chan struct{}),
 	}
 	b.execute(runs)
@@ -105,7 +105,7 @@ func (b *batchRound) execute(runs []*run) {
 	var waiting []*batchMember
 	var returned chan struct{}
 	calling := make(map[*run]bool)
-	stall := time.NewTimer(firstStall)
+	stall := time.NewTimer(firstStallTimeout)
 	defer stall.Stop()
 	for stalled := false; len(present) > 0; {
 		stall.Stop()
@@ -119,10 +119,10 @@ func (b *batchRound) execute(runs []*run) {
 			returned = make(chan struct{})
 			go b.call(waiting, returned)
 			waiting, stalled = nil, false
-		case b.kind.stalled.Load():
-			stall.Reset(laterStall)
+		case b.batchType.stalled.Load():
+			stall.Reset(laterStallTimeout)
 		default:
-			stall.Reset(firstStall)
+			stall.Reset(firstStallTimeout)
 		}
 		select {
 		case m := <-b.joined:
@@ -134,8 +134,8 @@ func (b *batchRound) execute(runs []*run) {
 			returned = nil
 			clear(calling)
 		case <-stall.C:
-			if stalled = true; !b.kind.stalled.Swap(true) {
-				b.w.log.Warn("middleware holds up some tasks of a batch, so the handler is called with fewer", "name", b.kind.name,
+			if stalled = true; !b.batchType.stalled.Swap(true) {
+				b.w.log.Warn("middleware holds up some tasks of a batch, so the handler is called with fewer", "name", b.batchType.name,
 					"tasks", len(waiting), "of", len(present))
 			}
 		}
@@ -191,17 +191,17 @@ func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 	}
 	ctx, cancel := sharedContext(members)
 	defer cancel()
-	begun, exited := time.Now(), true
+	start, exited := time.Now(), true
 	defer func() {
 		if !exited {
-			b.afterReturn(ctx, members, time.Since(begun))
+			b.afterReturn(ctx, members, time.Since(start))
 		} else if p := recover(); p != nil {
 			b.afterPanic(members, fmt.Errorf("panic: %s", describePanic(p)))
 		} else {
 			b.afterPanic(members, errExited)
 		}
 	}()
-	b.frame.invoke(func() { b.kind.call(ctx, members) })
+	b.stackMarker.invoke(func() { b.batchType.call(ctx, members) })
 	exited = false
 }
 
@@ -245,17 +245,17 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 			}
 		}
 	}
-	var innocent []*batchMember
+	var bystanders []*batchMember
 	interrupted := false
 	for _, m := range members {
 		if m.cause() != nil {
 			interrupted = true
 		} else if m.err != nil {
-			innocent = append(innocent, m)
+			bystanders = append(bystanders, m)
 		}
 	}
 	if interrupted {
-		b.repeat(innocent)
+		b.repeat(bystanders)
 	}
 }
 
@@ -269,7 +269,7 @@ func (b *batchRound) afterPanic(members []*batchMember, err error) {
 		return
 	}
 	b.panicked.Store(true)
-	b.w.log.Error("batch handler panicked, repeating its tasks in halves", "name", b.kind.name, "tasks", len(members), "error", err, "stack", trace)
+	b.w.log.Error("batch handler panicked, repeating its tasks in halves", "name", b.batchType.name, "tasks", len(members), "error", err, "stack", trace)
 	b.repeat(members)
 }
 
@@ -281,7 +281,7 @@ func (b *batchRound) repeat(members []*batchMember) {
 			completed = append(completed, m.run)
 		}
 	}
-	committed, err := b.w.ended(completed)
+	committed, err := b.w.endedRuns(completed)
 	if err != nil {
 		b.w.warn("check the transaction of an interrupted batch", err)
 	}
@@ -295,14 +295,14 @@ func (b *batchRound) repeat(members []*batchMember) {
 	}
 }
 
-// ended returns the runs whose task is no longer running. It waits for a transaction that has locked one.
-func (w *Worker) ended(runs []*run) (map[*run]bool, error) {
+// endedRuns returns the runs whose task is no longer running. It waits for a transaction that has locked one.
+func (w *Worker) endedRuns(runs []*run) (map[*run]bool, error) {
 	if len(runs) == 0 {
 		return nil, nil
 	}
-	w.borrowing.Lock()
-	defer w.borrowing.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), w.callLimit())
+	w.handlerConn.Lock()
+	defer w.handlerConn.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), w.callTimeout())
 	defer cancel()
-	return ownCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
+	return workerCall(ctx, w, func(db gen.DB) (map[*run]bool, error) { return w.client.lostRuns(ctx, db, runs) })
 }

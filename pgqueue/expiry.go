@@ -34,7 +34,7 @@ func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExpiry, error) {
 		return gen.GetExpiry(ctx, db, gen.GetExpiryParams{TaskID: id, Namespace: &c.namespace})
 	})
-	found, err := known(c, id, rows, err)
+	found, err := singleRow(c, id, rows, err)
 	if err != nil {
 		return Expiry{}, err
 	}

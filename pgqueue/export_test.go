@@ -7,7 +7,7 @@ import (
 
 // PrefetchFirst makes the worker's first batches prefetch these numbers of tasks, and later ones none.
 func (w *Worker) PrefetchFirst(sizes ...int) {
-	w.prefetchSize = func(*ahead, bool) (n int) {
+	w.prefetchSize = func(*prefetcher, bool) (n int) {
 		if len(sizes) > 0 {
 			n, sizes = sizes[0], sizes[1:]
 		}

@@ -122,9 +122,9 @@ func (o *TaskOptions[T]) failureConflict() string {
 	switch next := o.OnFailure.(type) {
 	case nil:
 	case *TaskType[T]:
-		return next.unfitForFailures(o.OnFailureDiscarded)
+		return next.failureTypeProblem(o.OnFailureDiscarded)
 	case *TaskType[json.RawMessage]:
-		return next.unfitForFailures(o.OnFailureDiscarded)
+		return next.failureTypeProblem(o.OnFailureDiscarded)
 	default:
 		return "OnFailure gets the failed task's arguments, so its type must have the same ones, or json.RawMessage"
 	}
@@ -134,7 +134,7 @@ func (o *TaskOptions[T]) failureConflict() string {
 	return ""
 }
 
-func (t *TaskType[T]) unfitForFailures(discarded bool) string {
+func (t *TaskType[T]) failureTypeProblem(discarded bool) string {
 	switch {
 	case t == nil:
 		return "OnFailure is a nil *TaskType: define that type first"

@@ -30,7 +30,7 @@ func (c *Client) ResetFairnessWeight(ctx context.Context, key string) error {
 }
 
 func (c *Client) setFairnessWeight(ctx context.Context, key string, weight *int) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.SetFairnessWeight(ctx, db, gen.SetFairnessWeightParams{Key: key, Weight: weight, Namespace: &c.namespace})
 	})
 	return err

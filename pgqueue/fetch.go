@@ -12,12 +12,12 @@ func (w *Worker) fetch(ctx context.Context) error {
 	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
 	defer cancel()
-	turns := newTurns(w)
+	turns := newClaimScheduler(w)
 	d := drainer{w: w}
 	if w.config.ExitWhenEmpty {
 		d.start(ctx)
 	}
-	p := pace{wake: w.look, poll: w.config.PollInterval, pause: w.config.PollInterval, quiet: w.config.NoListen, timer: dueTimer{ask: w.nextDue}}
+	p := claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen, timer: dueTimer{query: w.nextDue}}
 	p.timer.batchWait = w.shortestBatchWait()
 	more := false
 	for failures := 0; ; {
@@ -25,8 +25,8 @@ func (w *Worker) fetch(ctx context.Context) error {
 			return nil
 		}
 		busy := w.leases.busy()
-		w.look.reset()
-		begun := time.Now()
+		w.claimNow.reset()
+		start := time.Now()
 		claimed, err := turns.claim(ctx, claiming, &p)
 		more = claimed.more
 		// A claim does not tell whether a partial batch has begun to wait.
@@ -44,7 +44,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 			return nil
 		case errors.Is(err, errNoLease):
 			// leases.keep opens a new lease, and logs the error if it cannot.
-			w.look.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
+			w.claimNow.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
 		case err != nil:
 			failures++
 			w.warn("claim", err)
@@ -54,10 +54,10 @@ func (w *Worker) fetch(ctx context.Context) error {
 			p.countWake(claimed.tasks)
 			if claimed.prefetched {
 				// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
-				p.pause = flowInterval
+				p.pause = streamPollInterval
 			}
 		case !w.config.ExitWhenEmpty:
-			p.next(ctx, begun, claimed.tasks)
+			p.next(ctx, start, claimed.tasks)
 		case claimed.tasks > 0:
 		default:
 			if done, err := d.finished(ctx, busy); done || err != nil {
@@ -73,7 +73,7 @@ const gatherTime = 2 * time.Millisecond
 // awaitSlots waits for a free slot, and returns false if ctx ends. A claim for one task costs nearly as much as one for many, so if more
 // tasks are due, it then waits up to gatherTime for the other slots.
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
-	soon, cancel := context.WithTimeout(ctx, stuckTime)
+	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()
 	if !w.slots.await(soon, 1) {
 		w.handBack()

@@ -90,7 +90,7 @@ func (c *Client) enqueueGraph(ctx context.Context, g *Graph, options GraphOption
 	if err := cmp.Or(checkBatchSize("items", len(g.requests)), checkBatchSize("dependencies", g.edges)); err != nil {
 		return nil, err
 	}
-	return receiptsFrom(c.through(ctx, g.requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
+	return receiptsFrom(c.withMiddleware(ctx, g.requests, c.hooks.wrapBatch(func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		items, err := g.items(requests)
 		if err != nil {
 			return nil, err

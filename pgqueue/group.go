@@ -59,16 +59,16 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 //
 // If last has a GroupID, it also joins that group. A Replaced task keeps its members, and its group is reopened.
 func (c *Client) OpenGroup(ctx context.Context, last Request) (Receipt, error) {
-	return c.throughOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
-		return finish(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))
+	return c.withMiddlewareOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
+		return receiptOrError(call(ctx, c, func(db gen.DB) (gen.Receipt, error) { return c.openGroup(ctx, db, last) }))
 	})
 }
 
 // OpenGroupTx is OpenGroup in the caller's transaction.
 func (c *Client) OpenGroupTx(ctx context.Context, tx DB, last Request) (Receipt, error) {
-	return c.throughOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
+	return c.withMiddlewareOne(ctx, last, func(ctx context.Context, last Request) (Receipt, error) {
 		receipt, err := c.openGroup(ctx, tx, last)
-		return finish(receipt, c.txError(ctx, err))
+		return receiptOrError(receipt, c.txError(ctx, err))
 	})
 }
 

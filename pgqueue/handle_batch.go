@@ -130,20 +130,20 @@ func (b *Batch[T]) Fail(task *Task[T], err error) {
 	if b.failures == nil {
 		b.failures = make(map[*run]error)
 	}
-	b.failures[task.left()] = err
+	b.failures[task.currentRun()] = err
 }
 
 // Err returns the last error that was passed to Fail for a task, or nil.
 func (b *Batch[T]) Err(task *Task[T]) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.failures[task.left()]
+	return b.failures[task.currentRun()]
 }
 
 // Context returns the context that a plain handler would get for a task, with the values that middleware has added, such as its span.
 // The batch handler's own context has none of those.
 func (b *Batch[T]) Context(task *Task[T]) context.Context {
-	return cmp.Or(b.contexts[task.left()], context.Background())
+	return cmp.Or(b.contexts[task.currentRun()], context.Background())
 }
 
 // Guard is [Task.Guard] for all tasks, in one statement. If it returns ErrLeaseLost, roll back and return that error. The handler is then
@@ -193,7 +193,7 @@ func guardTasks[T any](ctx context.Context, tx DB, tasks []*Task[T]) error {
 // lostRuns guards runs, and returns those whose task is no longer running under their lease number.
 func (c *Client) lostRuns(ctx context.Context, db gen.DB, runs []*run) (map[*run]bool, error) {
 	p := gen.GuardManyParams{Namespace: &c.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(runs)
+	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)
 	ids, err := gen.GuardMany(ctx, db, p)
 	lost := make(map[*run]bool)
 	for _, r := range runs {
@@ -207,7 +207,7 @@ func (c *Client) lostRuns(ctx context.Context, db gen.DB, runs []*run) (map[*run
 func runsOf[T any](tasks []*Task[T]) []*run {
 	runs := make([]*run, len(tasks))
 	for i, task := range tasks {
-		runs[i] = task.left()
+		runs[i] = task.currentRun()
 	}
 	return runs
 }

@@ -26,8 +26,8 @@ type Health struct {
 	DetachedHandlers int `json:"detached_handlers"`
 }
 
-// vitals is the worker state that Health reports.
-type vitals struct {
+// healthState is the worker state that Health reports.
+type healthState struct {
 	heartbeat       atomic.Pointer[time.Time]
 	claimingSince   atomic.Pointer[time.Time] // when the first claim after the last successful one began; nil if there is none
 	claimError      atomic.Pointer[string]
@@ -37,7 +37,7 @@ type vitals struct {
 }
 
 // reset prepares for a Run. Detached handlers outlive the previous one.
-func (v *vitals) reset() {
+func (v *healthState) reset() {
 	v.heartbeat.Store(nil)
 	v.claimingSince.Store(nil)
 	v.claimError.Store(nil)
@@ -49,10 +49,10 @@ func (v *vitals) reset() {
 // Health reports the worker's state without calling the database. It is safe to call at any time, from any goroutine.
 func (w *Worker) Health() Health {
 	h := Health{
-		Running: w.running.Load(), LastHeartbeat: value(w.vitals.heartbeat.Load()),
-		StuckHandlers: int(w.vitals.stuck.Load()), DetachedHandlers: int(max(w.vitals.detached.Load(), 0)),
+		Running: w.running.Load(), LastHeartbeat: value(w.health.heartbeat.Load()),
+		StuckHandlers: int(w.health.stuck.Load()), DetachedHandlers: int(max(w.health.detached.Load(), 0)),
 	}
-	h.Draining = h.Running && w.vitals.draining.Load()
+	h.Draining = h.Running && w.health.draining.Load()
 	h.LeaseValid = h.Running && time.Since(h.LastHeartbeat) < w.config.Lease
 	switch {
 	case !h.Running:
@@ -60,7 +60,7 @@ func (w *Worker) Health() Health {
 	case !h.LeaseValid:
 		h.Problem = "the worker has no valid lease"
 	case !h.Draining && w.cannotClaim():
-		h.Problem = "the worker cannot claim tasks" + value(w.vitals.claimError.Load())
+		h.Problem = "the worker cannot claim tasks" + value(w.health.claimError.Load())
 	case h.StuckHandlers >= w.config.Concurrency:
 		h.Problem = "all handlers are stuck"
 	default:
@@ -69,15 +69,15 @@ func (w *Worker) Health() Health {
 	return h
 }
 
-// cannotClaim reports whether claims have failed or hung for claimLimit.
+// cannotClaim reports whether claims have failed or hung for claimTimeout.
 func (w *Worker) cannotClaim() bool {
-	since := w.vitals.claimingSince.Load()
-	return since != nil && time.Since(*since) >= w.claimLimit()
+	since := w.health.claimingSince.Load()
+	return since != nil && time.Since(*since) >= w.claimTimeout()
 }
 
 // recordClaim updates the worker's health after a claim, and logs a change that an outage does not explain.
 func (w *Worker) recordClaim(err error) {
-	v := &w.vitals
+	v := &w.health
 	if err == nil {
 		if v.claimsReported {
 			w.log.Info("claims succeed again")
@@ -90,7 +90,7 @@ func (w *Worker) recordClaim(err error) {
 	if server := serverError(err); server != nil { // only the code, because health endpoints are often public
 		v.claimError.Store(new(" (SQLSTATE " + server.Code + ")"))
 	}
-	if !v.claimsReported && w.cannotClaim() && !w.trouble.outage.Load() {
+	if !v.claimsReported && w.cannotClaim() && !w.outages.outage.Load() {
 		v.claimsReported = true
 		w.log.Error("the worker is unhealthy: it cannot claim tasks", "error", err)
 	}

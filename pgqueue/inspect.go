@@ -14,7 +14,7 @@ func (c *Client) Task(ctx context.Context, id TaskID) (*TaskInfo, error) {
 	found, err := call(ctx, c, func(db gen.DB) ([]gen.TaskView, error) {
 		return gen.GetTask(ctx, db, gen.GetTaskParams{TaskID: id, Namespace: &c.namespace})
 	})
-	return known(c, id, found, err)
+	return singleRow(c, id, found, err)
 }
 
 // Result returns a task's status and result without its payload, or ErrUnknownTask. Producer and worker roles
@@ -23,7 +23,7 @@ func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 	found, err := call(ctx, c, func(db gen.DB) ([]TaskResult, error) {
 		return gen.GetResult(ctx, db, gen.GetResultParams{TaskID: id, Namespace: &c.namespace})
 	})
-	return known(c, id, found, err)
+	return singleRow(c, id, found, err)
 }
 
 // TaskExplanation says what keeps a task from running, other than its start time.
@@ -41,15 +41,15 @@ func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, e
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExplanation, error) {
 		return gen.ExplainTask(ctx, db, gen.ExplainTaskParams{TaskID: id, Namespace: &c.namespace})
 	})
-	found, err := known(c, id, rows, err)
+	found, err := singleRow(c, id, rows, err)
 	if err != nil {
 		return TaskExplanation{}, err
 	}
 	return TaskExplanation{WaitsFor: found.WaitsFor, SupersededBy: found.SupersededBy, FairnessKey: value(found.FairnessKey)}, nil
 }
 
-// known returns the single row that a query found for a task, or ErrUnknownTask.
-func known[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
+// singleRow returns the single row that a query found for a task, or ErrUnknownTask.
+func singleRow[T any](c *Client, id TaskID, found []T, err error) (*T, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (c *Client) Dependencies(ctx context.Context, id TaskID) ([]Dependency, err
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.GraphNode, error) {
 		return gen.GroupGraph(ctx, db, gen.GroupGraphParams{TaskID: id, Namespace: &c.namespace})
 	})
-	if _, err := known(c, id, rows, err); err != nil {
+	if _, err := singleRow(c, id, rows, err); err != nil {
 		return nil, err
 	}
 	nodes := make([]Dependency, len(rows))
@@ -140,7 +140,7 @@ type TaskFilter struct {
 
 // FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
 // page can be short or empty. Pass nil as before for the first page, then each page's NextID until it is nil.
-func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, before *TaskID) (TaskPage, error) {
+func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
 		Error: optional(filter.Error), Payload: optional(filter.Payload),
@@ -149,7 +149,7 @@ func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, most int, bef
 		PayloadContains: filter.PayloadContains, MetadataContains: filter.MetadataContains, FairnessKey: optional(filter.FairnessKey),
 		DiscardReason: optional(string(filter.DiscardReason)),
 		AwaitedSignal: optional(filter.AwaitedSignal), SequenceKey: optional(filter.SequenceKey),
-		MaxTasks: &most, Before: before, Namespace: &c.namespace,
+		MaxTasks: &limit, Before: before, Namespace: &c.namespace,
 	}
 	for _, state := range filter.WaitStates {
 		p.Statuses = append(p.Statuses, string(state))
@@ -178,9 +178,9 @@ func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey 
 }
 
 // Windows returns a task type's open window keys in order of expiry. An empty name selects all types.
-func (c *Client) Windows(ctx context.Context, taskName string, most int) ([]OpenWindow, error) {
+func (c *Client) Windows(ctx context.Context, taskName string, limit int) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
-		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskName: optional(taskName), MaxWindows: &most, Namespace: &c.namespace})
+		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskName: optional(taskName), MaxWindows: &limit, Namespace: &c.namespace})
 	})
 }
 

@@ -16,7 +16,7 @@ func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 // range. It counts numbers at their expanded size: 1e131000 is short here but huge in the database, where it would delay every call in its
 // batch.
 func checkJSON(what string, text json.RawMessage) error {
-	return checkJSONSize(what, text, mostJSON)
+	return checkJSONSize(what, text, maxJSONBytes)
 }
 
 // checkJSONSize is checkJSON with a limit on the size, which it counts as the database does.
@@ -37,8 +37,8 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	if bad != nil {
 		return invalidArgument("%s has the number %s, which PostgreSQL's JSON cannot hold", what, clip(bad))
 	}
-	if size > mostJSON {
-		return invalidArgument("%s has, with its numbers written out, more than the %d bytes that PostgreSQL's JSON can hold", what, mostJSON)
+	if size > maxJSONBytes {
+		return invalidArgument("%s has, with its numbers written out, more than the %d bytes that PostgreSQL's JSON can hold", what, maxJSONBytes)
 	}
 	if size > limit {
 		return invalidArgument("%s has %d bytes, at most %d are allowed", what, size, limit)
@@ -46,8 +46,8 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	return nil
 }
 
-// mostJSON is the maximum size of a jsonb value in bytes, and so the largest payload limit that a task type can declare.
-const mostJSON = 1<<28 - 1
+// maxJSONBytes is the maximum size of a jsonb value in bytes, and so the largest payload limit that a task type can declare.
+const maxJSONBytes = 1<<28 - 1
 
 // badEscape describes the first escape in valid JSON text that jsonb rejects, or returns "".
 func badEscape(text []byte) string {
@@ -92,11 +92,11 @@ func hexUnit(text []byte) int {
 }
 
 func clip(text []byte) string {
-	const most = 80
-	if len(text) <= most {
+	const limit = 80
+	if len(text) <= limit {
 		return string(text)
 	}
-	return strings.ToValidUTF8(string(text[:most]), "") + "…"
+	return strings.ToValidUTF8(string(text[:limit]), "") + "…"
 }
 
 // cleanText replaces NUL and invalid UTF-8, which PostgreSQL's text cannot store, so that a handler's error never makes writing its outcome

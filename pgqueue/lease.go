@@ -25,8 +25,8 @@ const (
 
 type lease struct {
 	id uuid.UUID
-	// asked is when open_lease was called. The first expiry counts from then.
-	asked time.Time
+	// requestedAt is when open_lease was called. The first expiry counts from then.
+	requestedAt time.Time
 	// expiry cancels the lease's tasks before the database can give them to other workers, even if the database is unreachable.
 	expiry *time.Timer
 	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
@@ -41,10 +41,10 @@ type lease struct {
 // the database may count tasks to the lease that the worker does not run. The lease then retires: no more claims under it, what is
 // known goes on, and the rest is handed back. A lease also retires after tasksPerLease tasks.
 type leases struct {
-	w        *Worker
-	instance string          // stored in each lease's details, so that they are listed as one worker
-	missing  signal          // a lease has retired, and there may be no current one
-	moved    context.Context // ends at the next failover
+	w              *Worker
+	instance       string          // stored in each lease's details, so that they are listed as one worker
+	needsAttention signal          // a lease has retired, and there may be no current one
+	failover       context.Context // ends at the next failover
 
 	// claiming is locked during a claim, so that reconcile can wait for its runs.
 	claiming sync.Mutex
@@ -59,12 +59,12 @@ type leases struct {
 }
 
 func newLeases(w *Worker) *leases {
-	return &leases{w: w, instance: uuid.NewString(), missing: newSignal(), moved: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
+	return &leases{w: w, instance: uuid.NewString(), needsAttention: newSignal(), failover: w.client.db.NextFailover(), runs: make(map[*run]struct{})}
 }
 
 func (l *leases) open(ctx context.Context) error {
-	asked := time.Now()
-	id, err := ownCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
+	sentAt := time.Now()
+	id, err := workerCall(ctx, l.w, func(db gen.DB) (uuid.UUID, error) {
 		return gen.OpenLease(ctx, db, gen.OpenLeaseParams{
 			Worker: l.w.config.Name, Length: &l.w.config.Lease, Queues: l.w.config.Queues, TaskNames: l.w.taskNames, Details: l.w.details(l.instance),
 			BatchNames: l.w.batchNames, Namespace: &l.w.client.namespace,
@@ -75,81 +75,81 @@ func (l *leases) open(ctx context.Context) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	one := &lease{id: id, asked: asked}
-	l.w.vitals.heartbeat.Store(&asked)
-	one.expiry = time.AfterFunc(l.left(asked), func() { l.lose(one, errNotRenewed) })
-	l.current, l.all = one, append(l.all, one)
-	l.w.look.ring() // the tasks of a previous lease may be claimable again
+	held := &lease{id: id, requestedAt: sentAt}
+	l.w.health.heartbeat.Store(&sentAt)
+	held.expiry = time.AfterFunc(l.remaining(sentAt), func() { l.lose(held, errNotRenewed) })
+	l.current, l.all = held, append(l.all, held)
+	l.w.claimNow.notify() // the tasks of a previous lease may be claimable again
 	return nil
 }
 
 var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
-// left returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at asked. The server starts
+// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at asked. The server starts
 // counting later, and the last 10% of the lease is reserved for handlers to stop.
-func (l *leases) left(asked time.Time) time.Duration {
-	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(asked)
+func (l *leases) remaining(sentAt time.Time) time.Duration {
+	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(sentAt)
 }
 
 // closeAll closes all leases, which returns their unfinished tasks to the queue, and counts those tasks.
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
-	for _, one := range l.list() {
-		one.expiry.Stop()
-		n, closeErr := l.close(ctx, one, nil)
+	for _, held := range l.list() {
+		held.expiry.Stop()
+		n, closeErr := l.close(ctx, held, nil)
 		handedBack, err = handedBack+n, errors.Join(err, closeErr)
 	}
 	return handedBack, err
 }
 
-func (l *leases) close(ctx context.Context, one *lease, keep []uuid.UUID) (handedBack int64, err error) {
-	handedBack, err = ownCall(ctx, l.w, func(db gen.DB) (int64, error) {
-		return gen.CloseLease(ctx, db, gen.CloseLeaseParams{LeaseID: one.id, Keep: keep, Namespace: &l.w.client.namespace})
+func (l *leases) close(ctx context.Context, held *lease, keep []uuid.UUID) (handedBack int64, err error) {
+	handedBack, err = workerCall(ctx, l.w, func(db gen.DB) (int64, error) {
+		return gen.CloseLease(ctx, db, gen.CloseLeaseParams{LeaseID: held.id, Keep: keep, Namespace: &l.w.client.namespace})
 	})
 	if err != nil {
 		err = fmt.Errorf("close lease: %w", err)
 	}
 	if handedBack > 0 {
-		l.w.look.ring()
+		l.w.claimNow.notify()
 	}
 	return handedBack, err
 }
 
-// keep renews the leases until ctx ends, with one statement per lease regardless of its tasks. It replaces a retired lease immediately.
+// maintain renews the leases until ctx ends, with one statement per lease regardless of its tasks. It replaces a retired lease immediately.
 // Pauses count from the start of a try, so a try that timed out is repeated without further delay.
-func (l *leases) keep(ctx context.Context) {
+func (l *leases) maintain(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
 	defer l.heartbeats.Wait()
 	reconciler.Go(func() { l.reconcile(ctx) })
 	usual, soon := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
 	for next := l.firstRenewal(usual); ; {
-		if l.missing.wait(ctx, time.Until(next)); ctx.Err() != nil {
+		if l.needsAttention.wait(ctx, time.Until(next)); ctx.Err() != nil {
 			return
 		}
-		begun := time.Now()
-		next = begun.Add(usual)
+		start := time.Now()
+		next = start.Add(usual)
 		renewed := true
-		for _, one := range l.list() {
-			renewed = l.renew(ctx, one) && renewed
+		for _, held := range l.list() {
+			renewed = l.renew(ctx, held) && renewed
 		}
 		opened := l.forClaims() != nil || l.reopen(ctx)
 		if released := renewed && l.releaseRetired(ctx); !released || !opened {
-			next = begun.Add(soon)
+			next = start.Add(soon)
 		}
 	}
 }
 
 // firstRenewal counts from the same moment as the expiry, so that a slow start does not cost the lease.
 func (l *leases) firstRenewal(interval time.Duration) time.Time {
-	if one := l.forClaims(); one != nil {
-		return one.asked.Add(interval)
+	if held := l.forClaims(); held != nil {
+		return held.requestedAt.Add(interval)
 	}
 	return time.Now()
 }
 
 // reopen opens a new lease. It has the same timeout as a renewal, because it delays the renewal of leases that still have running tasks.
 func (l *leases) reopen(ctx context.Context) bool {
-	opening, cancel := context.WithTimeout(ctx, l.w.callLimit())
+	opening, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
 	err := l.open(opening)
 	if err != nil && ctx.Err() == nil {
@@ -160,10 +160,10 @@ func (l *leases) reopen(ctx context.Context) bool {
 
 // renew sends a heartbeat for one lease, and waits until it is time to try another connection. The heartbeat stays in flight after that:
 // cancelling it would close its connection, and on a server that is only slow, each retry would take longer than the one before.
-func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
+func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
-	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, one) })
-	overdue := time.NewTimer(l.w.callLimit())
+	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
+	overdue := time.NewTimer(l.w.callTimeout())
 	defer overdue.Stop()
 	select {
 	case healthy = <-result:
@@ -175,12 +175,12 @@ func (l *leases) renew(ctx context.Context, one *lease) (healthy bool) {
 }
 
 // heartbeat renews one lease and applies the result.
-func (l *leases) heartbeat(ctx context.Context, one *lease) (healthy bool) {
-	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callLimit())
+func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
+	ctx, cancel := context.WithTimeout(ctx, maxHeartbeats*l.w.callTimeout())
 	defer cancel()
-	asked := time.Now()
-	renewal, err := ownCall(ctx, l.w, func(db gen.DB) (gen.LeaseRenewal, error) {
-		return gen.RenewLease(ctx, db, gen.RenewLeaseParams{LeaseID: one.id, Namespace: &l.w.client.namespace})
+	sentAt := time.Now()
+	renewal, err := workerCall(ctx, l.w, func(db gen.DB) (gen.LeaseRenewal, error) {
+		return gen.RenewLease(ctx, db, gen.RenewLeaseParams{LeaseID: held.id, Namespace: &l.w.client.namespace})
 	})
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -190,54 +190,54 @@ func (l *leases) heartbeat(ctx context.Context, one *lease) (healthy bool) {
 			l.w.warn("renew lease", err)
 		}
 		return false
-	case !renewal.Renewed && l.retired(one) && !l.handling(one):
+	case !renewal.Renewed && l.retired(held) && !l.handling(held):
 		// close_lease closes a retired lease if the outcomes of the tasks to keep have just been committed. Nothing is lost.
-		l.remove(one)
+		l.remove(held)
 		return true
 	case !renewal.Renewed:
-		l.lose(one, errors.New("it has expired"))
-		l.remove(one)
+		l.lose(held, errors.New("it has expired"))
+		l.remove(held)
 		return false
 	}
-	l.extend(one, asked)
+	l.extend(held, sentAt)
 	l.cancel(ErrCancelled, func(r *run) bool { return slices.Contains(renewal.Cancelled, r.ID) })
 	return true
 }
 
 // extend records a successful heartbeat that was sent at asked, unless a later one has been recorded.
-func (l *leases) extend(one *lease, asked time.Time) {
+func (l *leases) extend(held *lease, sentAt time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if asked.After(one.renewed) {
-		one.renewed = asked
-		one.expiry.Reset(l.left(asked))
+	if sentAt.After(held.renewed) {
+		held.renewed = sentAt
+		held.expiry.Reset(l.remaining(sentAt))
 	}
-	if asked.After(value(l.w.vitals.heartbeat.Load())) {
-		l.w.vitals.heartbeat.Store(&asked)
+	if sentAt.After(value(l.w.health.heartbeat.Load())) {
+		l.w.health.heartbeat.Store(&sentAt)
 	}
 }
 
 // releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It
 // comes after the heartbeats and has one time limit for all leases, because it can wait for a lock.
 func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
-	limited, cancel := context.WithTimeout(ctx, l.w.callLimit())
+	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
-	for _, one := range l.list() {
-		if !l.retired(one) {
+	for _, held := range l.list() {
+		if !l.retired(held) {
 			continue
 		}
-		keep, inSync := l.tasks(one)
+		keep, inSync := l.tasks(held)
 		if inSync && (len(keep) > 0 || l.forClaims() == nil) { // its successor takes the worker's start time from it
 			continue
 		}
-		if _, err := l.close(limited, one, keep); err != nil {
+		if _, err := l.close(limited, held, keep); err != nil {
 			if ctx.Err() == nil {
 				l.w.warn("retired lease", err)
 			}
 			return false
 		}
 		if len(keep) == 0 {
-			l.remove(one)
+			l.remove(held)
 		}
 	}
 	return true
@@ -245,38 +245,38 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 
 // retire stops claims under a lease that may hold tasks the worker does not know about. It always wakes keep, which returns those tasks to
 // the queue, even if the lease was already retired.
-func (l *leases) retire(one *lease) {
+func (l *leases) retire(held *lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.current == one {
+	if l.current == held {
 		l.current = nil
 	}
-	one.inSync = false
-	l.missing.ring()
+	held.inSync = false
+	l.needsAttention.notify()
 }
 
 // lose cancels the tasks under a lease, because other workers may soon claim them, or already have.
-func (l *leases) lose(one *lease, reason error) {
-	l.retire(one)
+func (l *leases) lose(held *lease, reason error) {
+	l.retire(held)
 	l.mu.Lock()
-	known := one.lost
-	one.lost = true
+	known := held.lost
+	held.lost = true
 	l.mu.Unlock()
 	if !known {
-		l.w.log.Error("lease lost", "lease", one.id, "error", reason)
+		l.w.log.Error("lease lost", "lease", held.id, "error", reason)
 	}
-	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == one })
+	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == held })
 }
 
 // remove forgets a closed or lost lease and cancels its remaining runs, whose tasks the worker no longer holds.
-func (l *leases) remove(one *lease) {
-	one.expiry.Stop()
-	l.retire(one)
+func (l *leases) remove(held *lease) {
+	held.expiry.Stop()
+	l.retire(held)
 	l.mu.Lock()
-	one.lost = true
-	l.all = slices.DeleteFunc(slices.Clone(l.all), func(other *lease) bool { return other == one })
+	held.lost = true
+	l.all = slices.DeleteFunc(slices.Clone(l.all), func(other *lease) bool { return other == held })
 	l.mu.Unlock()
-	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == one })
+	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == held })
 }
 
 // forClaims returns the lease for new claims, or nil.
@@ -303,7 +303,7 @@ func (l *leases) endClaim() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inUse != l.current {
-		l.missing.ring() // it has retired and can be closed now
+		l.needsAttention.notify() // it has retired and can be closed now
 	}
 	l.inUse = nil
 }
@@ -315,7 +315,7 @@ func (l *leases) dueForReplacement() bool {
 		return false
 	}
 	for r := range l.runs {
-		if r.lease == l.current && r.mayBeSuspect() {
+		if r.lease == l.current && r.mayHaveCrashed() {
 			return false
 		}
 	}
@@ -323,10 +323,10 @@ func (l *leases) dueForReplacement() bool {
 }
 
 // retired reports whether a lease can get no more tasks.
-func (l *leases) retired(one *lease) bool {
+func (l *leases) retired(held *lease) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return one != l.current && one != l.inUse
+	return held != l.current && held != l.inUse
 }
 
 func (l *leases) list() []*lease {
@@ -335,23 +335,23 @@ func (l *leases) list() []*lease {
 	return l.all
 }
 
-func (l *leases) tasks(one *lease) (ids []uuid.UUID, inSync bool) {
+func (l *leases) tasks(held *lease) (ids []uuid.UUID, inSync bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for r := range l.runs {
-		if r.lease == one {
+		if r.lease == held {
 			ids = append(ids, r.ID)
 		}
 	}
-	return ids, one.inSync
+	return ids, held.inSync
 }
 
 // handling reports whether a handler is running or waiting to start under a lease.
-func (l *leases) handling(one *lease) bool {
+func (l *leases) handling(held *lease) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for r := range l.runs {
-		if r.lease == one && r.phase.Load() < phaseReturned {
+		if r.lease == held && r.phase.Load() < phaseReturned {
 			return true
 		}
 	}
@@ -389,7 +389,7 @@ func (l *leases) forget(runs ...*run) {
 	for _, r := range runs {
 		delete(l.runs, r)
 		if r.lease != l.current {
-			l.missing.ring() // it may be ready to close
+			l.needsAttention.notify() // it may be ready to close
 		}
 	}
 }

@@ -51,24 +51,24 @@ func (m *Maintainer) Run(ctx context.Context) error {
 	db, release, err := w.client.db.ForWorker(ctx)
 	if err == nil {
 		defer release()
-		w.db, w.trouble = db, newTrouble(w)
-		first, cancel := context.WithTimeout(ctx, choreTimeout)
+		w.db, w.outages = db, newOutageMonitor(w)
+		first, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 		_, err = w.reap(first) // reports a missing privilege immediately
 		cancel()
 	}
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
-		return advise(err, w.client.db.Role, "grant_worker")
+		return addRemedy(err, w.client.db.Role, "grant_worker")
 	}
 
 	m.setFailing(make(map[string]error))
 	defer m.setFailing(nil)
 	w.log.Info("maintenance started", "version", version())
 	var jobs sync.WaitGroup
-	jobs.Go(func() { w.trouble.watch(ctx) })
-	for _, c := range w.chores() {
-		jobs.Go(func() { w.repeat(ctx, m.recorded(c)) })
+	jobs.Go(func() { w.outages.watch(ctx) })
+	for _, c := range w.maintenanceJobs() {
+		jobs.Go(func() { w.runPeriodically(ctx, m.recordingFailures(c)) })
 	}
 	jobs.Wait()
 	return nil
@@ -80,8 +80,8 @@ func (m *Maintainer) setFailing(failing map[string]error) {
 	m.failing = failing
 }
 
-// recorded wraps a job so that Check sees its results.
-func (m *Maintainer) recorded(c chore) chore {
+// recordingFailures wraps a job so that Check sees its results.
+func (m *Maintainer) recordingFailures(c maintenanceJob) maintenanceJob {
 	do := c.do
 	c.do = func(ctx context.Context) (time.Duration, error) {
 		pause, err := do(ctx)
@@ -106,7 +106,7 @@ func (m *Maintainer) Check() error {
 		return errors.New("maintenance is not running")
 	} else if len(m.failing) == 0 {
 		return nil
-	} else if m.worker.trouble.outage.Load() {
+	} else if m.worker.outages.outage.Load() {
 		return errors.New("the database is unavailable")
 	}
 	jobs := slices.Sorted(maps.Keys(m.failing))

@@ -34,8 +34,8 @@ type Middleware struct {
 
 var errRequests = errors.New("pgqueue: a middleware changed the number of requests or of outcomes")
 
-// through sends requests through the middleware.
-func (c *Client) through(ctx context.Context, requests []Request, send EnqueueFunc) ([]Outcome, error) {
+// withMiddleware sends requests through the middleware.
+func (c *Client) withMiddleware(ctx context.Context, requests []Request, send EnqueueFunc) ([]Outcome, error) {
 	if !slices.ContainsFunc(c.middleware, func(m Middleware) bool { return m.Enqueue != nil }) {
 		return send(ctx, requests)
 	}
@@ -57,13 +57,13 @@ func (c *Client) through(ctx context.Context, requests []Request, send EnqueueFu
 	return outcomes, err
 }
 
-// throughOne is through for a single request.
-func (c *Client) throughOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
+// withMiddlewareOne is through for a single request.
+func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
 	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {
 		return hooked(ctx, r)
 	}
-	outcomes, err := c.through(ctx, []Request{r}, func(ctx context.Context, requests []Request) ([]Outcome, error) {
+	outcomes, err := c.withMiddleware(ctx, []Request{r}, func(ctx context.Context, requests []Request) ([]Outcome, error) {
 		receipt, err := hooked(ctx, requests[0])
 		if err != nil {
 			return nil, err

@@ -27,7 +27,7 @@ type RetryOptions struct {
 
 // RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
 func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
-	return operate(ctx, c, func(db gen.DB) (Retried, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (Retried, error) {
 		return gen.Retry(ctx, db, gen.RetryParams{
 			TaskID: id, IgnoreMembers: optional(options.IgnoreMembers), StartOver: optional(options.StartOver), Namespace: &c.namespace,
 			IgnoreFailureTask: optional(options.IgnoreFailureTask),
@@ -39,7 +39,7 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 // Discard marks a READY, FAILED or LOST task DISCARDED. Its sequence continues without it, so it also accepts a DISCARDED task that
 // halts one. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Discard(ctx context.Context, id TaskID) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.Discard(ctx, db, gen.DiscardParams{TaskID: id, Namespace: &c.namespace})
 	})
 	return err
@@ -48,14 +48,14 @@ func (c *Client) Discard(ctx context.Context, id TaskID) error {
 // Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context
 // is cancelled at its worker's next heartbeat. Errors: ErrUnknownTask, ErrInvalidState.
 func (c *Client) Cancel(ctx context.Context, id TaskID) (TaskStatus, error) {
-	return operate(ctx, c, func(db gen.DB) (TaskStatus, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
 
 // PauseQueue stops claims from a queue until ResumeQueue. Running tasks continue.
 func (c *Client) PauseQueue(ctx context.Context, queue string) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.PauseQueue(ctx, db, gen.PauseQueueParams{Queue: queue, Namespace: &c.namespace})
 	})
 	return err
@@ -63,7 +63,7 @@ func (c *Client) PauseQueue(ctx context.Context, queue string) error {
 
 // ResumeQueue resumes a paused queue.
 func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.ResumeQueue(ctx, db, gen.ResumeQueueParams{Queue: queue, Namespace: &c.namespace})
 	})
 	return err
@@ -71,14 +71,14 @@ func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 
 // ForgetWindow expires a window early and reports whether it existed.
 func (c *Client) ForgetWindow(ctx context.Context, taskName, windowKey string) (bool, error) {
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.ForgetWindow(ctx, db, gen.ForgetWindowParams{TaskName: taskName, WindowKey: windowKey, Namespace: &c.namespace})
 	})
 }
 
 // AdoptPending assigns active keys to a declared type's pending tasks that have none; see pgqueue.adopt_pending.
 func (c *Client) AdoptPending(ctx context.Context, taskName string) ([]Adoption, error) {
-	return operate(ctx, c, func(db gen.DB) ([]Adoption, error) {
+	return auditedCall(ctx, c, func(db gen.DB) ([]Adoption, error) {
 		return gen.AdoptPending(ctx, db, gen.AdoptPendingParams{TaskName: taskName, Namespace: &c.namespace})
 	})
 }
@@ -102,7 +102,7 @@ func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (er
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
 	}
-	_, err = operate(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.SetRetention(ctx, db, options) })
+	_, err = auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.SetRetention(ctx, db, options) })
 	return err
 }
 
@@ -114,7 +114,7 @@ type PruneOptions = gen.PruneParams
 // Prune deletes all finished tasks past their retention, one transaction per batch; see pgqueue.prune. Workers
 // do this automatically.
 func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned, err error) {
-	ctx = asOneAction(ctx)
+	ctx = withSharedAuditEntry(ctx)
 	for more := true; more; {
 		var part Pruned
 		if part, more, err = c.PruneBatch(ctx, options); err != nil {
@@ -138,7 +138,7 @@ func (c *Client) PruneBatch(ctx context.Context, options PruneOptions) (part Pru
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return part, false, err
 	}
-	part, err = operate(ctx, c, func(db gen.DB) (Pruned, error) { return gen.Prune(ctx, db, options) })
+	part, err = auditedCall(ctx, c, func(db gen.DB) (Pruned, error) { return gen.Prune(ctx, db, options) })
 	more = err == nil && (part.Tasks >= int64(batch) || part.Windows >= int64(batch))
 	return part, more, err
 }

@@ -130,11 +130,11 @@ func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions
 	}
 	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
 	share := func(tasks int) time.Duration { return options.Spread / time.Duration(len(ids)) * time.Duration(tasks) }
-	ctx = asOneAction(ctx)
+	ctx = withSharedAuditEntry(ctx)
 	for first := 0; first < len(ids); first += batchSize {
 		batch := ids[first:min(first+batchSize, len(ids))]
 		spread, delay := share(len(batch)).Round(time.Microsecond), (options.Delay + share(first)).Round(time.Microsecond)
-		rows, err := operate(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
+		rows, err := auditedCall(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
 			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: &spread, Delay: &delay, Namespace: &c.namespace})
 		})
 		for _, row := range rows {

@@ -20,7 +20,7 @@ type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err err
 
 // byKind divides runs into batches that one statement can write. Outcomes that also close a resource key are kept apart, because its row
 // may be locked.
-func (o *outcomes) byKind(runs []*run) []outcomeBatch {
+func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
 	batches := []outcomeBatch{
 		returned: {write: o.handBack}, done: {write: o.complete}, failed: {write: o.fail}, snoozed: {write: o.snooze},
@@ -36,7 +36,7 @@ func (o *outcomes) byKind(runs []*run) []outcomeBatch {
 		case IsSnooze(r.err):
 			kind = snoozed
 		}
-		if kind >= failed && errors.As(r.err, new(closes)) {
+		if kind >= failed && errors.As(r.err, new(closeKeysError)) {
 			kind += closing
 		}
 		batches[kind].runs = append(batches[kind].runs, r)
@@ -44,23 +44,23 @@ func (o *outcomes) byKind(runs []*run) []outcomeBatch {
 	return batches
 }
 
-func (o *outcomes) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID, err error) {
+func (o *outcomeWriter) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID, err error) {
 	p := gen.HandBackParams{Wait: new(false), Namespace: &o.w.client.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(runs)
+	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)
 	// A task that never started and was reclaimed has lost no outcome.
-	_, err = ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) })
+	_, err = workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) })
 	return nil, err
 }
 
-func (o *outcomes) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
+func (o *outcomeWriter) complete(ctx context.Context, done []*run) (lost []uuid.UUID, err error) {
 	p := o.w.client.completion(done)
 	p.Wait = new(false)
-	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
+	return workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.CompleteMany(ctx, db, p) })
 }
 
 func (c *Client) completion(done []*run) gen.CompleteManyParams {
 	p := gen.CompleteManyParams{Namespace: &c.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(done)
+	p.TaskIDs, p.LeaseNumbers = taskRefs(done)
 	if slices.ContainsFunc(done, func(r *run) bool { return r.result != nil }) {
 		for _, r := range done {
 			p.Results = append(p.Results, r.result)
@@ -71,13 +71,13 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 
 // closeKeys closes the resource keys that handlers asked to close. It must run before the outcomes are written, because those free the
 // keys' slots for other tasks. A key that the database rejects is only logged, so that it does not block the outcomes.
-func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
+func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
-		if c := (closes{}); errors.As(r.err, &c) {
+		if c := (closeKeysError{}); errors.As(r.err, &c) {
 			for _, key := range c.keys {
 				longest[key] = max(longest[key], c.delay)
-				o.warnOfForeignKey(r, key)
+				o.warnOfUnrelatedKey(r, key)
 			}
 		}
 	}
@@ -86,10 +86,10 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 			o.w.log.Error("resource key not closed", "key", key, "error", "it is not valid text")
 			continue
 		}
-		_, err := ownCall(ctx, o.w, func(db gen.DB) (struct{}, error) {
+		_, err := workerCall(ctx, o.w, func(db gen.DB) (struct{}, error) {
 			return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Wait: new(false), Namespace: &o.w.client.namespace})
 		})
-		if conn.Unavailable(err) || lockedOut(err) {
+		if conn.Unavailable(err) || isLockTimeout(err) {
 			return err
 		} else if err != nil {
 			o.w.log.Error("resource key not closed", "key", key, "error", err)
@@ -98,24 +98,24 @@ func (o *outcomes) closeKeys(ctx context.Context, runs []*run) error {
 	return nil
 }
 
-// warnOfForeignKey warns, once per task type, that closing a key does not hold back tasks like the one that closes it.
-func (o *outcomes) warnOfForeignKey(r *run, key string) {
+// warnOfUnrelatedKey warns, once per task type, that closing a key does not hold back tasks like the one that closes it.
+func (o *outcomeWriter) warnOfUnrelatedKey(r *run, key string) {
 	class, isClass := strings.CutSuffix(key, "*")
 	if slices.ContainsFunc(r.ResourceKeys, func(own string) bool { return own == key || isClass && strings.HasPrefix(own, class) }) {
 		return
 	}
-	if _, warned := o.w.foreignKeys.LoadOrStore(r.Name, true); !warned {
+	if _, warned := o.w.warnedOfUnrelatedKey.LoadOrStore(r.Name, true); !warned {
 		o.w.log.Warn("task closed a resource key that it does not have, which holds back only tasks that have it: add the key to ResourceKeys",
 			"task", r.ID, "name", r.Name, "key", key)
 	}
 }
 
-func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, err error) {
+func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, err error) {
 	if err := o.closeKeys(ctx, failed); err != nil {
 		return nil, err
 	}
 	p := gen.FailManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(failed)
+	p.TaskIDs, p.LeaseNumbers = taskRefs(failed)
 	for _, r := range failed {
 		var after *time.Duration
 		if retry := (retryAfter{}); errors.As(r.err, &retry) {
@@ -128,7 +128,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 		p.RetryAfter = append(p.RetryAfter, after)
 		p.Discard = append(p.Discard, errors.As(r.err, new(discard)))
 	}
-	written, err := ownCall(ctx, o.w, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
+	written, err := workerCall(ctx, o.w, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
 	for i, f := range written {
 		switch {
 		case f.Result == gen.WriteResultOK:
@@ -147,7 +147,7 @@ func (o *outcomes) fail(ctx context.Context, failed []*run) (lost []uuid.UUID, e
 }
 
 // report logs a failure. Permanent failures and panics need an operator's attention and are logged as errors; retries and discards are not.
-func (o *outcomes) report(r *run, f gen.Failure) {
+func (o *outcomeWriter) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"
 	switch {
@@ -172,22 +172,22 @@ func (o *outcomes) report(r *run, f gen.Failure) {
 	o.w.log.Log(context.Background(), level, what, args...)
 }
 
-func (o *outcomes) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID, err error) {
+func (o *outcomeWriter) snooze(ctx context.Context, snoozed []*run) (lost []uuid.UUID, err error) {
 	if err := o.closeKeys(ctx, snoozed); err != nil {
 		return nil, err
 	}
 	p := gen.SnoozeManyParams{Wait: new(false), Namespace: &o.w.client.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(snoozed)
+	p.TaskIDs, p.LeaseNumbers = taskRefs(snoozed)
 	for _, r := range snoozed {
 		var s snooze
 		errors.As(r.err, &s)
 		p.Delays = append(p.Delays, s.delay)
 	}
-	return ownCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.SnoozeMany(ctx, db, p) })
+	return workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.SnoozeMany(ctx, db, p) })
 }
 
-// named returns the runs' task IDs and lease numbers, which identify them in the database.
-func named(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
+// taskRefs returns the runs' task IDs and lease numbers, which identify them in the database.
+func taskRefs(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 	for _, r := range runs {
 		ids, leaseNumbers = append(ids, r.ID), append(leaseNumbers, r.LeaseNumber)
 	}
@@ -195,7 +195,7 @@ func named(runs []*run) (ids []uuid.UUID, leaseNumbers []int) {
 }
 
 // observeBatch passes successes and snoozes to the observer. Failures reach it through report.
-func (o *outcomes) observeBatch(batch []*run, lost []uuid.UUID) {
+func (o *outcomeWriter) observeBatch(batch []*run, lost []uuid.UUID) {
 	if o.w.observer == nil {
 		return
 	}
@@ -210,7 +210,7 @@ func (o *outcomes) observeBatch(batch []*run, lost []uuid.UUID) {
 	}
 }
 
-func (o *outcomes) observe(r *run, status TaskStatus) {
+func (o *outcomeWriter) observe(r *run, status TaskStatus) {
 	if o.w.observer == nil {
 		return
 	}

@@ -18,7 +18,7 @@ func (c *Client) PauseTasks(ctx context.Context, t PauseTarget) (changed bool, e
 	if err := checkText("TaskName or FairnessKey", t.TaskName+t.FairnessKey); err != nil {
 		return false, err
 	}
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.PauseTasks(ctx, db, gen.PauseTasksParams{
 			TaskName: optional(t.TaskName), FairnessKey: optional(t.FairnessKey), Namespace: &c.namespace,
 		})
@@ -30,7 +30,7 @@ func (c *Client) ResumeTasks(ctx context.Context, t PauseTarget) (changed bool, 
 	if err := checkText("TaskName or FairnessKey", t.TaskName+t.FairnessKey); err != nil {
 		return false, err
 	}
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.ResumeTasks(ctx, db, gen.ResumeTasksParams{
 			TaskName: optional(t.TaskName), FairnessKey: optional(t.FairnessKey), Namespace: &c.namespace,
 		})

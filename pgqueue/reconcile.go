@@ -19,25 +19,25 @@ func (l *leases) reconcile(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.moved.Done():
+		case <-l.failover.Done():
 		}
-		l.moved = l.w.client.db.NextFailover()
+		l.failover = l.w.client.db.NextFailover()
 		l.w.log.Info("the primary has changed or restarted, checking running tasks")
 
 		l.claiming.Lock()
 		l.mu.Lock()
 		l.current = nil
-		for _, one := range l.all {
-			one.inSync = false
+		for _, held := range l.all {
+			held.inSync = false
 		}
 		runs := slices.Collect(maps.Keys(l.runs))
 		l.mu.Unlock()
 		l.claiming.Unlock()
-		l.missing.ring()
-		l.w.look.ring()
+		l.needsAttention.notify()
+		l.w.claimNow.notify()
 
 		for failures := 1; ; failures++ {
-			if runs = l.verifyClaims(ctx, runs); len(runs) == 0 || !l.w.db.Backoff(ctx, min(failures, 4)) || l.moved.Err() != nil {
+			if runs = l.verifyClaims(ctx, runs); len(runs) == 0 || !l.w.db.Backoff(ctx, min(failures, 4)) || l.failover.Err() != nil {
 				break
 			}
 		}
@@ -53,8 +53,8 @@ func (l *leases) verifyClaims(ctx context.Context, runs []*run) (unchecked []*ru
 		return runs
 	}
 	for i, r := range free {
-		checking, cancel := context.WithTimeout(ctx, l.w.callLimit())
-		_, err := ownCall(checking, l.w, func(db gen.DB) (struct{}, error) {
+		checking, cancel := context.WithTimeout(ctx, l.w.callTimeout())
+		_, err := workerCall(checking, l.w, func(db gen.DB) (struct{}, error) {
 			return struct{}{}, gen.Guard(checking, db, gen.GuardParams{TaskID: r.ID, LeaseNumber: r.LeaseNumber, Namespace: &l.w.client.namespace})
 		})
 		cancel()

@@ -35,7 +35,7 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 			f.text = fmt.Sprintf("the handler returned a broken error of type %T: %v", err, r.panicked(p))
 		}
 	}()
-	if wrapsDeeper(err, maxErrorDepth) {
+	if wrapsDeeperThan(err, maxErrorDepth) {
 		f.text = fmt.Sprintf("the handler returned a broken error of type %T: it wraps itself", err)
 		return f, false
 	}
@@ -48,16 +48,16 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	if retry, found := errors.AsType[retryAfter](err); found {
 		f.directives = append(f.directives, RetryAfter(retry.delay, nil))
 	}
-	if c, found := errors.AsType[closes](err); found {
-		f.directives = append(f.directives, closes{errNoReason, slices.Clone(c.keys), c.delay})
+	if c, found := errors.AsType[closeKeysError](err); found {
+		f.directives = append(f.directives, closeKeysError{errNoReason, slices.Clone(c.keys), c.delay})
 	}
 	f.kind = errorType(err)
 	f.text = err.Error()
 	return f, true
 }
 
-func wrapsDeeper(err error, depth int) bool {
-	return depth == 0 || slices.ContainsFunc(causesOf(err), func(part error) bool { return wrapsDeeper(part, depth-1) })
+func wrapsDeeperThan(err error, depth int) bool {
+	return depth == 0 || slices.ContainsFunc(causesOf(err), func(part error) bool { return wrapsDeeperThan(part, depth-1) })
 }
 
 // causesOf returns the errors that err wraps directly.

@@ -94,7 +94,7 @@ func (c *Client) ChangeTasks(ctx context.Context, ids []TaskID, change TaskChang
 	if err := checkText("Queue", change.Queue); err != nil {
 		return nil, err
 	}
-	return repairResults(operate(ctx, c, func(db gen.DB) ([]gen.RepairResult, error) {
+	return repairResults(auditedCall(ctx, c, func(db gen.DB) ([]gen.RepairResult, error) {
 		return gen.ChangeTasks(ctx, db, gen.ChangeTasksParams{
 			TaskIDs: ids, Queue: optional(change.Queue), Priority: change.Priority, RunAfter: optional(change.RunAfter),
 			Delay: change.Delay, MaxAttempts: optional(change.MaxAttempts), Namespace: &c.namespace,
@@ -133,7 +133,7 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 	}
 	// The function does not wait for keys, because it holds the original's lock.
 	for pause := 5 * time.Millisecond; ; pause *= 2 {
-		receipt, err := finish(operate(ctx, c, func(db gen.DB) (gen.Receipt, error) {
+		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 			return gen.CopyTask(ctx, db, gen.CopyTaskParams{
 				TaskID: id, Payload: o.Payload, Patch: o.Patch, Options: o.Options, DiscardOriginal: optional(o.DiscardOriginal),
 				Namespace: &c.namespace,

@@ -12,7 +12,7 @@ func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) 
 	if err := checkText("name", name); err != nil {
 		return nil, err
 	}
-	return repairResults(operate(ctx, c, func(db gen.DB) ([]gen.RepairResult, error) {
+	return repairResults(auditedCall(ctx, c, func(db gen.DB) ([]gen.RepairResult, error) {
 		return gen.TimeOutSignals(ctx, db, gen.TimeOutSignalsParams{TaskIDs: ids, Name: optional(name), Namespace: &c.namespace})
 	}))
 }
@@ -23,7 +23,7 @@ func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (dele
 	if err := checkStepName(name); err != nil {
 		return false, err
 	}
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.DeleteSignal(ctx, db, gen.DeleteSignalParams{TaskID: id, Name: name, Namespace: &c.namespace})
 	})
 }
@@ -38,7 +38,7 @@ func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, valu
 	if err != nil {
 		return false, err
 	}
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.ReplaceSignal(ctx, db, gen.ReplaceSignalParams{TaskID: id, Name: name, Value: text, Namespace: &c.namespace})
 	})
 }
@@ -49,7 +49,7 @@ func (c *Client) DeleteStep(ctx context.Context, id TaskID, name string) (delete
 	if err := checkStepName(name); err != nil {
 		return false, err
 	}
-	return operate(ctx, c, func(db gen.DB) (bool, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.DeleteStep(ctx, db, gen.DeleteStepParams{TaskID: id, Name: name, Namespace: &c.namespace})
 	})
 }
@@ -74,7 +74,7 @@ func (c *Client) ExplainSignal(ctx context.Context, id TaskID, name string, valu
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.SignalExplanation, error) {
 		return gen.ExplainSignal(ctx, db, gen.ExplainSignalParams{TaskID: id, Name: name, Value: text, Namespace: &c.namespace})
 	})
-	found, err := known(c, id, rows, err)
+	found, err := singleRow(c, id, rows, err)
 	if err != nil {
 		return SignalExplanation{}, err
 	}

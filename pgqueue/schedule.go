@@ -67,7 +67,7 @@ func (c *Client) Schedule(ctx context.Context, s Schedule) (next time.Time, err 
 	if err != nil {
 		return time.Time{}, err
 	}
-	next, err = operate(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
+	next, err = auditedCall(ctx, c, func(db gen.DB) (time.Time, error) { return gen.DeclareSchedule(ctx, db, p) })
 	if err == nil {
 		c.logCronWarnings(ctx, s)
 	}
@@ -110,7 +110,7 @@ func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
 	warnings := map[times]*string{{}: nil} // an interval without a cron expression or zone has no warnings
 	for _, s := range all {
 		key := times{s.options.Cron, s.options.Zone}
-		if _, asked := warnings[key]; !asked {
+		if _, sentAt := warnings[key]; !sentAt {
 			warning, err := call(ctx, c, func(db gen.DB) (*string, error) {
 				return gen.CronWarning(ctx, db, gen.CronWarningParams{Cron: optional(key.cron), Zone: optional(key.zone)})
 			})
@@ -151,7 +151,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 	if err != nil {
 		return err
 	}
-	_, err = operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err = auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.DeclareSchedules(ctx, db, gen.DeclareSchedulesParams{Owner: owner, Schedules: text, Namespace: &c.namespace})
 	})
 	if err == nil {
@@ -162,7 +162,7 @@ func (c *Client) Schedules(ctx context.Context, owner string, all ...Schedule) e
 
 // EndSchedule ends a schedule. Tasks it has already enqueued are kept.
 func (c *Client) EndSchedule(ctx context.Context, name string) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.EndSchedule(ctx, db, gen.EndScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 	return err
@@ -177,7 +177,7 @@ func (c *Client) ListSchedules(ctx context.Context) ([]ScheduleState, error) {
 
 // PauseSchedule pauses a schedule until ResumeSchedule. Storing it again does not resume it.
 func (c *Client) PauseSchedule(ctx context.Context, name string) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.PauseSchedule(ctx, db, gen.PauseScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 	return err
@@ -185,14 +185,14 @@ func (c *Client) PauseSchedule(ctx context.Context, name string) error {
 
 // ResumeSchedule resumes a schedule and returns its next run time. Runs missed during the pause are skipped.
 func (c *Client) ResumeSchedule(ctx context.Context, name string) (next time.Time, err error) {
-	return operate(ctx, c, func(db gen.DB) (time.Time, error) {
+	return auditedCall(ctx, c, func(db gen.DB) (time.Time, error) {
 		return gen.ResumeSchedule(ctx, db, gen.ResumeScheduleParams{Name: name, Namespace: &c.namespace})
 	})
 }
 
 // RunScheduleNow enqueues a schedule's task immediately, without changing its next run.
 func (c *Client) RunScheduleNow(ctx context.Context, name string) (Receipt, error) {
-	return finish(operate(ctx, c, func(db gen.DB) (gen.Receipt, error) {
+	return receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 		return gen.RunScheduleNow(ctx, db, gen.RunScheduleNowParams{Name: name, Namespace: &c.namespace})
 	}))
 }

@@ -18,7 +18,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
 	}
-	_, err = operate(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
+	_, err = auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.DeclareScope(ctx, db, options) })
 	return err
 }
 
@@ -26,7 +26,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 // Across calls the latest end time wins, except that 0 reopens the key. Handlers can close keys with Snooze and
 // RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
-	_, err := operate(ctx, c, func(db gen.DB) (struct{}, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
 	})
 	return err
@@ -56,8 +56,8 @@ func (c *Client) ExplainScope(ctx context.Context, key string) (ScopeState, erro
 
 // ListScopes returns resource keys and classes, up to a limit: those blocking the most tasks first, then other
 // declared ones.
-func (c *Client) ListScopes(ctx context.Context, most int) ([]ScopeState, error) {
+func (c *Client) ListScopes(ctx context.Context, limit int) ([]ScopeState, error) {
 	return call(ctx, c, func(db gen.DB) ([]ScopeState, error) {
-		return gen.ListScopes(ctx, db, gen.ListScopesParams{MaxScopes: &most, Namespace: &c.namespace})
+		return gen.ListScopes(ctx, db, gen.ListScopesParams{MaxScopes: &limit, Namespace: &c.namespace})
 	})
 }

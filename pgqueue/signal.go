@@ -41,7 +41,7 @@ type SignalReceipt struct {
 // Signal sends a signal, which is kept until the task waits for it; see pgqueue.send_signal. It returns ErrUnknownTask if no task has the ID or holds the key.
 func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
-		return operate(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
+		return auditedCall(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
 	})
 }
 

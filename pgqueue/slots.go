@@ -10,18 +10,18 @@ import (
 type slots struct {
 	execute func(r *run)
 
-	mu     sync.Mutex
-	most   int
-	free   int    // negative while prefetched tasks wait for a slot
-	wanted int    // how many free slots await is waiting for
-	enough signal // rung when that many are free
-	runs   []*run // claimed, but not started yet
-	coming bool   // a goroutine has been started and will take the next run
-	at     int    // number of goroutines that execute runs
+	mu         sync.Mutex
+	capacity   int
+	free       int    // negative while prefetched tasks wait for a slot
+	wanted     int    // how many free slots await is waiting for
+	ready      signal // rung when that many are free
+	runs       []*run // claimed, but not started yet
+	spawning   bool   // a goroutine has been started and will take the next run
+	goroutines int    // number of goroutines that execute runs
 }
 
-func newSlots(most int, execute func(r *run)) *slots {
-	return &slots{execute: execute, most: most, free: most, enough: newSignal()}
+func newSlots(limit int, execute func(r *run)) *slots {
+	return &slots{execute: execute, capacity: limit, free: limit, ready: newSignal()}
 }
 
 // await waits until n slots are free or ctx ends, and reports whether they are free.
@@ -35,7 +35,7 @@ func (s *slots) await(ctx context.Context, n int) bool {
 		s.wanted = n
 		s.mu.Unlock()
 		select {
-		case <-s.enough:
+		case <-s.ready:
 		case <-ctx.Done():
 			return false
 		}
@@ -43,11 +43,11 @@ func (s *slots) await(ctx context.Context, n int) bool {
 }
 
 // take reserves all free slots, plus ahead more for prefetching, and returns the total.
-func (s *slots) take(ahead int) int {
+func (s *slots) take(prefetch int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.free + ahead
-	s.free = -ahead
+	n := s.free + prefetch
+	s.free = -prefetch
 	return n
 }
 
@@ -78,7 +78,7 @@ func (s *slots) releaseLocked(n int) {
 	s.free += n
 	if s.wanted > 0 && s.free >= s.wanted {
 		s.wanted = 0
-		s.enough.ring()
+		s.ready.notify()
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *slots) releaseLocked(n int) {
 func (s *slots) taken() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.most - s.free
+	return s.capacity - s.free
 }
 
 // start executes runs whose slots have been reserved. It takes ownership of the slice.
@@ -97,15 +97,15 @@ func (s *slots) start(runs []*run) {
 		runs = append(s.runs, runs...)
 	}
 	s.runs = runs
-	s.call()
+	s.spawn()
 }
 
-// call starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short runs
+// spawn starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short runs
 // share a few goroutines and long ones get one each. It requires s.mu.
-func (s *slots) call() {
-	if len(s.runs) > 0 && !s.coming && s.at < s.most {
-		s.coming = true
-		s.at++
+func (s *slots) spawn() {
+	if len(s.runs) > 0 && !s.spawning && s.goroutines < s.capacity {
+		s.spawning = true
+		s.goroutines++
 		go s.work()
 	}
 }
@@ -115,8 +115,8 @@ func (s *slots) detach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.releaseLocked(1)
-	s.at--
-	s.call()
+	s.goroutines--
+	s.spawn()
 }
 
 func (s *slots) work() {
@@ -127,12 +127,12 @@ func (s *slots) work() {
 		}
 	}()
 	s.mu.Lock()
-	s.coming = false
+	s.spawning = false
 	for len(s.runs) > 0 {
 		r = s.runs[0]
 		s.runs[0] = nil
 		s.runs = s.runs[1:]
-		s.call()
+		s.spawn()
 		s.mu.Unlock()
 		s.execute(r)
 		if r.phase.Load() == phaseDetached {
@@ -142,6 +142,6 @@ func (s *slots) work() {
 		s.mu.Lock()
 		s.releaseLocked(1)
 	}
-	s.at--
+	s.goroutines--
 	s.mu.Unlock()
 }

@@ -33,17 +33,17 @@ func SQLTx(tx SQLConn) DB { return sqlTx{tx} }
 type sqlTx struct{ tx SQLConn }
 
 func (s sqlTx) Query(ctx context.Context, query string, args ...any) (pgx.Rows, error) {
-	rows, err := s.tx.QueryContext(ctx, query, texts(args)...) //nolint:sqlclosecheck,rowserrcheck // who reads the rows closes them
+	rows, err := s.tx.QueryContext(ctx, query, intervalArgs(args)...) //nolint:sqlclosecheck,rowserrcheck // who reads the rows closes them
 	return sqlRows{rows: rows, err: err}, err
 }
 
 func (s sqlTx) Exec(ctx context.Context, query string, args ...any) (pgconn.CommandTag, error) {
-	_, err := s.tx.ExecContext(ctx, query, texts(args)...)
+	_, err := s.tx.ExecContext(ctx, query, intervalArgs(args)...)
 	return pgconn.CommandTag{}, err
 }
 
-// texts replaces durations with interval text, because database/sql would send a time.Duration as an integer.
-func texts(args []any) []any {
+// intervalArgs replaces durations with interval text, because database/sql would send a time.Duration as an integer.
+func intervalArgs(args []any) []any {
 	for i, arg := range args {
 		if length, ok := arg.(time.Duration); ok {
 			args[i] = gen.Interval(length)

@@ -19,7 +19,7 @@ type stacks map[string]string
 
 func (s stacks) of(r *run) string {
 	if r.round != nil {
-		if stack := s.of(r.round.frame); stack != "" {
+		if stack := s.of(r.round.stackMarker); stack != "" {
 			return stack
 		}
 	}

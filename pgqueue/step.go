@@ -34,7 +34,7 @@ var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {
-		result, failure := f(ctx, uuid.NewSHA1(steps.earlier.Generation, []byte(name)).String())
+		result, failure := f(ctx, uuid.NewSHA1(steps.saved.Generation, []byte(name)).String())
 		if failure != nil {
 			return nil, failure, nil
 		}
@@ -72,7 +72,7 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {
-	defer func() { steps.note(err) }()
+	defer func() { steps.recordReturned(err) }()
 	saved, err := steps.begin(ctx, checkpoint.Wait{Kind: kind, Name: name})
 	if err != nil {
 		return result, err
@@ -153,7 +153,7 @@ func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) 
 	}
 	if result.State == gen.StepStateTimedOut {
 		err = fmt.Errorf("%w: %q", ErrSignalTimeout, wait.Name)
-		steps.note(err)
+		steps.recordReturned(err)
 		return "", value, err
 	}
 	if signal = wait.Name; result.Signal != nil {
@@ -161,7 +161,7 @@ func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) 
 	}
 	if err = json.Unmarshal(result.Value, &value); err != nil {
 		err = fmt.Errorf("pgqueue: decode signal %q: %w", signal, err)
-		steps.note(err)
+		steps.recordReturned(err)
 	}
 	return signal, value, err
 }

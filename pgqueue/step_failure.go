@@ -30,7 +30,7 @@ func (e *stepError) Unwrap() error { return e.Err }
 func (s *runSteps) fail(ctx context.Context, name string, err error) error {
 	failure := &stepError{Recorder: errcopy.Recorder{Err: err}, name: name}
 	// A snooze asks to run the step again. So does a cancellation because a sibling was suspended, as in errgroup.WithContext.
-	if wrapsDeeper(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
+	if wrapsDeeperThan(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
 		return failure
 	}
 	s.mu.Lock()
@@ -77,13 +77,13 @@ func (s *runSteps) saveFailures(ctx context.Context) error {
 // afterSteps returns the outcome of a handler that has returned err, and decides which failed steps the next run repeats.
 func (r *run) afterSteps(ctx context.Context, err error) error {
 	s := r.steps.Load()
-	if s == nil || r.completed || wrapsDeeper(err, maxErrorDepth) {
+	if s == nil || r.completed || wrapsDeeperThan(err, maxErrorDepth) {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unread != nil {
-		return s.unread
+	if s.progressErr != nil {
+		return s.progressErr
 	}
 	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil { // the handler may be on the wrong branch, so err means nothing
 		s.warn("failed steps run again", "reason", *unrestored)
@@ -111,12 +111,12 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
-		if failure.stored && reports(err, failure) {
+		if failure.stored && wrapsOrMentions(err, failure) {
 			names = append(names, failure.name)
 		}
 	}
 	// An error of the handler's own, such as "3 of 10 uploads failed", may stand for any of the failures.
-	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return reports(err, cause) })
+	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return wrapsOrMentions(err, cause) })
 	if names != nil || unexplained && s.hasStoredFailures() {
 		if failed := s.deleteFailures(ctx, names); failed != nil {
 			return errors.Join(err, failed)
@@ -124,7 +124,7 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 	}
 	var waits []string
 	for _, wait := range s.failedWaits {
-		if unexplained || reports(err, wait.err) {
+		if unexplained || wrapsOrMentions(err, wait.err) {
 			waits = append(waits, wait.name)
 		}
 	}
@@ -136,14 +136,14 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 	if s.onlyReplayed(err) {
 		return fmt.Errorf("running step %q again: %w", names[0], Snooze(0))
 	}
-	if !errors.As(err, new(snooze)) && slices.ContainsFunc(s.suspensions, func(p suspension) bool { return reports(err, p.err) }) {
+	if !errors.As(err, new(snooze)) && slices.ContainsFunc(s.suspensions, func(p suspension) bool { return wrapsOrMentions(err, p.err) }) {
 		return fmt.Errorf("%w (the task was not suspended: wrap that error with %%w)", err)
 	}
 	return err
 }
 
-// reports reports whether err wraps cause, or includes its text as after formatting with %v.
-func reports(err, cause error) bool {
+// wrapsOrMentions reports whether err wraps cause, or includes its text as after formatting with %v.
+func wrapsOrMentions(err, cause error) bool {
 	return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
 }
 
@@ -152,7 +152,7 @@ func reports(err, cause error) bool {
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&
-		slices.ContainsFunc(s.failures, func(e *stepError) bool { return reports(err, e) })
+		slices.ContainsFunc(s.failures, func(e *stepError) bool { return wrapsOrMentions(err, e) })
 }
 
 // rerunsAfter reports whether the handler would run again in the same attempt if it returned err. s may be nil.
@@ -166,10 +166,10 @@ func (s *runSteps) rerunsAfter(err error) bool {
 }
 
 func (s *runSteps) hasStoredFailures() bool {
-	if s.earlier == nil {
+	if s.saved == nil {
 		return false
 	}
-	for _, step := range s.earlier.Steps {
+	for _, step := range s.saved.Steps {
 		if step.State == gen.StepStateFailed {
 			return true
 		}

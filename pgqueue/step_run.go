@@ -33,7 +33,7 @@ type runSteps struct {
 	unrestored atomic.Pointer[error]
 
 	mu          sync.Mutex
-	earlier     *checkpoint.State // constant once loaded
+	saved       *checkpoint.State // constant once loaded
 	used        map[string]bool
 	added       int
 	suspensions []suspension
@@ -41,7 +41,7 @@ type runSteps struct {
 	failures    []*stepError
 	returned    []error // errors that steps, sleeps and waits have returned to the handler
 	stopped     error   // why no further step may run: the outcome of one is not known or not stored
-	unread      error   // why Progress could not load the stored value
+	progressErr error   // why Progress could not load the stored value
 
 	// failedWaits are the waits for children that have returned an error since the last step began. The handler has not acted
 	// on them, so they can be decided again if it ends with their errors or one of its own.
@@ -62,7 +62,7 @@ func init() {
 }
 
 func (t *Task[T]) steps() *runSteps {
-	r := t.left()
+	r := t.currentRun()
 	if r.steps.Load() == nil {
 		var store checkpoint.Store = stepStore{t.client, r, conn.Handler}
 		if t.client == nil {
@@ -83,14 +83,14 @@ func (s *runSteps) warn(message string, args ...any) {
 
 // load requires s.mu.
 func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
-	if s.earlier != nil {
+	if s.saved != nil {
 		return nil
 	}
 	state, err := store.Load(ctx)
 	if err != nil {
 		return fmt.Errorf("pgqueue: load the task's steps and progress: %w", err)
 	}
-	s.earlier, s.used = &state, map[string]bool{}
+	s.saved, s.used = &state, map[string]bool{}
 	return nil
 }
 
@@ -103,15 +103,15 @@ func (s *runSteps) storedProgress(r *run) json.RawMessage {
 		store = stepStore{w.client, r, conn.Worker}
 	}
 	if err := s.load(r.ctx, store); err != nil {
-		s.unread = err
+		s.progressErr = err
 		r.cancel(err)
 		return nil
 	}
-	return s.earlier.Progress
+	return s.saved.Progress
 }
 
-// note records an error that the handler receives from a step, sleep or wait.
-func (s *runSteps) note(err error) {
+// recordReturned records an error that the handler receives from a step, sleep or wait.
+func (s *runSteps) recordReturned(err error) {
 	if err != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -159,7 +159,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	if s.stopped = s.load(ctx, s.store); s.stopped != nil {
 		return saved, s.stopped
 	}
-	saved, known := s.earlier.Steps[w.Name]
+	saved, known := s.saved.Steps[w.Name]
 	if saved.State == gen.StepStateFailed && hasEffect(w.Kind) { // errors are stored without the kind of their step
 		saved.Kind = w.Kind
 	} else if saved.State == gen.StepStateFailed { // new code uses the name for a wait, which replaces the error
@@ -174,7 +174,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 		return saved, invalidArgument("name %q is already used by a wait for any signal of this task", w.Name)
 	case known && (saved.Kind != w.Kind || saved.Signals == nil && w.Signals != nil):
 		return saved, invalidArgument("name %q is already used by a %s of this task", w.Name, describeKind(saved.Kind))
-	case !known && len(s.earlier.Steps)+s.added >= maxSteps:
+	case !known && len(s.saved.Steps)+s.added >= maxSteps:
 		return saved, invalidArgument("a task can have at most %d steps", maxSteps)
 	case !known:
 		s.added++
@@ -185,7 +185,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 }
 
 func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.SignalWait, err error) {
-	defer func() { s.note(err) }()
+	defer func() { s.recordReturned(err) }()
 	saved, err := s.begin(ctx, w)
 	if err != nil {
 		return result, err

@@ -27,7 +27,7 @@ type stepStore struct {
 }
 
 func (s stepStore) Load(ctx context.Context) (checkpoint.State, error) {
-	found, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
+	found, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (gen.TaskCheckpoint, error) {
 		return gen.GetCheckpoint(ctx, db, gen.GetCheckpointParams{
 			TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Errors: new(true), Namespace: &s.client.namespace,
 		})
@@ -44,7 +44,7 @@ func (s stepStore) save(ctx context.Context, db gen.DB, name string, result json
 }
 
 func (s stepStore) Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
-	saved, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
+	saved, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
 	return saved.Result, err
 }
 
@@ -78,18 +78,18 @@ func (s stepStore) SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json
 
 func (s stepStore) SaveError(ctx context.Context, name string, failure json.RawMessage) error {
 	p := gen.SaveStepErrorParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Error: failure, Namespace: &s.client.namespace}
-	_, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (bool, error) { return gen.SaveStepError(ctx, db, p) })
+	_, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (bool, error) { return gen.SaveStepError(ctx, db, p) })
 	return err
 }
 
 func (s stepStore) DeleteErrors(ctx context.Context, names []string) error {
 	p := gen.DeleteStepErrorsParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Names: names, Namespace: &s.client.namespace}
-	_, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) (int, error) { return gen.DeleteStepErrors(ctx, db, p) })
+	_, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (int, error) { return gen.DeleteStepErrors(ctx, db, p) })
 	return err
 }
 
 func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait, error) {
-	return persistently(ctx, s, func(ctx context.Context, db gen.DB) (_ gen.SignalWait, err error) {
+	return retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (_ gen.SignalWait, err error) {
 		id, number, namespace := s.run.ID, s.run.LeaseNumber, &s.client.namespace
 		var r gen.WaitResult
 		switch {
@@ -116,25 +116,25 @@ func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage
 		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
 	}
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		receipts, err := persistently(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.Receipt, error) { return gen.SpawnChildren(ctx, db, p) })
+		receipts, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.Receipt, error) { return gen.SpawnChildren(ctx, db, p) })
 		if !errors.Is(err, ErrRace) || !sleep(ctx, rand.N(pause)) {
-			return receipts, advise(err, s.client.db.Role, "grant_producer")
+			return receipts, addRemedy(err, s.client.db.Role, "grant_producer")
 		}
 	}
 }
 
 func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, error) {
 	p := gen.ListChildrenParams{TaskID: s.run.ID, AsOf: &wait, Namespace: &s.client.namespace}
-	return persistently(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
+	return retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
 }
 
-// persistently repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,
+// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,
 // so a step that has had its effect is saved even after a timeout or during shutdown.
-func persistently[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
-	w, began := s.run.worker, time.Now()
+func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
+	w, start := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {
 		result, err := onAnyPool(context.WithoutCancel(ctx), s, f)
-		if !conn.Unavailable(err) || time.Since(began) > w.config.Lease || !w.db.Backoff(ctx, failures) {
+		if !conn.Unavailable(err) || time.Since(start) > w.config.Lease || !w.db.Backoff(ctx, failures) {
 			return result, err
 		}
 	}
@@ -144,20 +144,20 @@ func persistently[T any](ctx context.Context, s stepStore, f func(context.Contex
 // in time takes its turn on one of the worker's.
 func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, started := s.run.worker, false
-	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	call := func(db gen.DB) (T, error) {
 		started = true
 		return f(ctx, db)
 	}
 	if s.purpose == conn.Handler {
-		acquiring, cancel := context.WithTimeout(ctx, min(time.Second, w.callLimit()/4))
+		acquiring, cancel := context.WithTimeout(ctx, min(time.Second, w.callTimeout()/4))
 		defer cancel()
 		if result, err := callFor(acquiring, w.db, conn.Handler, call); started {
 			return result, err
 		}
 	}
-	w.borrowing.Lock()
-	defer w.borrowing.Unlock()
-	return ownCall(ctx, w, call)
+	w.handlerConn.Lock()
+	defer w.handlerConn.Unlock()
+	return workerCall(ctx, w, call)
 }

@@ -53,7 +53,7 @@ func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
 			return suspended.err
 		}
 	}
-	if _, saved := s.earlier.Steps[w.Name]; saved || !hasEffect(w.Kind) {
+	if _, saved := s.saved.Steps[w.Name]; saved || !hasEffect(w.Kind) {
 		return nil
 	}
 	for _, suspended := range s.suspensions {

@@ -41,7 +41,7 @@ func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 // although the handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState
 // if the task has finished or a guarded transaction stays open.
 func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
-	_, err := operate(ctx, c, func(db gen.DB) (TaskStatus, error) {
+	_, err := auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})
 	})
 	return err
@@ -70,8 +70,8 @@ func (w *Worker) watch(ctx context.Context) {
 	}
 	for sleep(ctx, max(limit/5, 50*time.Millisecond)) {
 		d.checkPool()
-		for under, stuck := range d.scan(ctx, limit) {
-			if err := d.resolve(ctx, under, stuck); err != nil && ctx.Err() == nil {
+		for held, stuck := range d.scan(ctx, limit) {
+			if err := d.resolve(ctx, held, stuck); err != nil && ctx.Err() == nil {
 				w.warn("report stuck handlers", err)
 			}
 		}
@@ -133,7 +133,7 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 			dump = handlerStacks()
 		}
 		o.logged, o.stack = true, dump.of(r)
-		if r.round != nil && r.round.logged.Swap(true) {
+		if r.round != nil && r.round.loggedStuck.Swap(true) {
 			continue
 		}
 		cause := context.Cause(r.handlerCtx)
@@ -144,22 +144,22 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 			}
 		}
 	}
-	d.w.vitals.stuck.Store(count)
+	d.w.health.stuck.Store(count)
 	return stuck
 }
 
 // resolve reports the stuck handlers of a lease, and detaches those that an operator or ForceAfter has ended.
-func (d *watchdog) resolve(ctx context.Context, under *lease, stuck []*run) error {
+func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error {
 	w := d.w
-	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
-	p := gen.ReportStuckParams{LeaseID: under.id, Namespace: &w.client.namespace}
+	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
 	// If two runs of one task are stuck, a task ID in the result refers to the older run: the newer one was claimed after that had been
 	// ended.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	stuck = stuck[:min(len(stuck), maxConcurrency)] // the database's limit, which batches can exceed
-	p.TaskIDs, p.LeaseNumbers = named(stuck)
-	forced, err := ownCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
+	p.TaskIDs, p.LeaseNumbers = taskRefs(stuck)
+	forced, err := workerCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
 	if err != nil {
 		return err
 	}
@@ -189,13 +189,13 @@ func (d *watchdog) force(ctx context.Context, r *run) error {
 		task = r.ClaimedTask
 	}
 	ended := &run{ClaimedTask: task, err: fmt.Errorf("%w: the handler did not return within %s", context.Cause(r.handlerCtx), w.config.ForceAfter)}
-	failure, err := ownCall(ctx, w, func(db gen.DB) (gen.Failure, error) {
+	failure, err := workerCall(ctx, w, func(db gen.DB) (gen.Failure, error) {
 		return gen.Fail(ctx, db, gen.FailParams{
 			TaskID: r.ID, LeaseNumber: r.LeaseNumber, Error: ended.err.Error(), ErrorType: new("pgqueue.StuckHandler"), ErrorTrace: new(cleanText(o.stack)),
 			Wait: new(false), Namespace: &w.client.namespace,
 		})
 	})
-	if lockedOut(err) {
+	if isLockTimeout(err) {
 		if !o.deferred {
 			w.log.Warn("cannot end the stuck attempt while an open transaction locks its task", "task", r.ID, "name", r.Name)
 		}
@@ -216,16 +216,16 @@ func (w *Worker) detach(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseDetached) {
 		return
 	}
-	w.vitals.detached.Add(1)
+	w.health.detached.Add(1)
 	if r.round != nil {
 		w.log.Warn("task detached from its stuck batch handler, whose slot is free once it has no task left", "task", r.ID, "name", r.Name)
 		w.leases.forget(r)
 		r.round.leave(r)
 	} else {
-		w.vitals.stuck.Add(-1)
+		w.health.stuck.Add(-1)
 		w.log.Warn("stuck handler detached: its slot is free, and its goroutine keeps running", "task", r.ID, "name", r.Name)
 		w.leases.forget(r)
 		w.slots.detach()
 	}
-	w.look.ring()
+	w.claimNow.notify()
 }

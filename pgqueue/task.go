@@ -44,8 +44,8 @@ type Task[T any] struct {
 	failure *gen.TaskFailure // set by pgqueuetest
 }
 
-// left returns the run that collects the handler's outcome. It creates one for a Task that a test built without a worker.
-func (t *Task[T]) left() *run {
+// currentRun returns the run that collects the handler's outcome. It creates one for a Task that a test built without a worker.
+func (t *Task[T]) currentRun() *run {
 	if t.run == nil {
 		t.run = &run{}
 	}
@@ -53,12 +53,12 @@ func (t *Task[T]) left() *run {
 }
 
 // Result returns the last value passed to SetResult, as JSON.
-func (t *Task[T]) Result() json.RawMessage { return t.left().result }
+func (t *Task[T]) Result() json.RawMessage { return t.currentRun().result }
 
 // Progress returns the last value stored by SetProgress, as JSON, also if an earlier attempt stored it. If that value cannot be read,
 // Progress returns nil, the handler's context is cancelled and the attempt fails. To avoid repeating an effect, use [Step].
 func (t *Task[T]) Progress() json.RawMessage {
-	r := t.left()
+	r := t.currentRun()
 	if r.progress != nil || t.LeaseNumber <= 1 || r.steps.Load() == nil && (r.completed || r.phase.Load() == phaseReturned) {
 		return r.progress
 	}
@@ -87,7 +87,7 @@ func (t *Task[T]) SetResult(v any) error {
 	if err != nil {
 		return err
 	}
-	t.left().result = text
+	t.currentRun().result = text
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	if err != nil {
 		return err
 	}
-	t.left().progress = text
+	t.currentRun().progress = text
 	if t.client == nil {
 		return nil
 	}
@@ -132,7 +132,7 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 // call is needed, and the transaction is terminated in the same case.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
-		t.left().completed = true
+		t.currentRun().completed = true
 		return nil
 	}
 	if len(t.run.ResourceKeys) > 0 { // a LOST task may still complete, but other tasks may have its resource keys' slots
@@ -175,7 +175,7 @@ func (s snooze) Error() string { return fmt.Sprintf("snooze for %s", s.delay) }
 // Snooze returns an error that makes the task run again later without using up an attempt. Resource keys listed
 // in closed are blocked for the same time, for example when an upstream service asks clients to back off.
 func Snooze(delay time.Duration, closed ...string) error {
-	return closing(snooze{delay: max(delay, 0)}, delay, closed)
+	return withClosedKeys(snooze{delay: max(delay, 0)}, delay, closed)
 }
 
 // IsSnooze reports whether err is or wraps the result of Snooze, or the suspension of a sleep or wait. A suspension that is joined with a
@@ -234,24 +234,24 @@ func (r retryAfter) Unwrap() error { return r.err }
 // RetryAfter returns an error that fails the attempt and replaces the backoff with the given delay. As with
 // Snooze, resource keys listed in closed are blocked for the same time.
 func RetryAfter(delay time.Duration, err error, closed ...string) error {
-	return closing(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
+	return withClosedKeys(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
 
-// closes is an error that closes resource keys for a time.
-type closes struct {
+// closeKeysError is an error that closes resource keys for a time.
+type closeKeysError struct {
 	error
 
 	keys  []string
 	delay time.Duration
 }
 
-func (c closes) Unwrap() error { return c.error }
+func (c closeKeysError) Unwrap() error { return c.error }
 
-func closing(err error, delay time.Duration, keys []string) error {
+func withClosedKeys(err error, delay time.Duration, keys []string) error {
 	if len(keys) == 0 || delay <= 0 {
 		return err
 	}
-	return closes{err, keys, delay}
+	return closeKeysError{err, keys, delay}
 }
 
 // handler runs a claimed task.

@@ -20,9 +20,9 @@ const (
 // dueTimer ends an idle worker's pause when its next scheduled task is due. It asks the database only after something has happened, so
 // polling an idle queue costs no extra query.
 type dueTimer struct {
-	// ask returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
-	ask func(ctx context.Context, since time.Duration) time.Duration
-	at  time.Time // zero if unknown
+	// query returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
+	query func(ctx context.Context, since time.Duration) time.Duration
+	at    time.Time // zero if unknown
 	// batchWait is the shortest BatchConfig.Wait, or 0. The timer must be set before that has passed.
 	batchWait time.Duration
 }
@@ -30,10 +30,10 @@ type dueTimer struct {
 func (d *dueTimer) forget() { d.at = time.Time{} }
 
 // wait is signal.wait, but also returns when a task is due. claimed is when the last claim began.
-func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, most time.Duration) (woken bool) {
-	end := time.Now().Add(most)
+func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, limit time.Duration) (woken bool) {
+	end := time.Now().Add(limit)
 	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))
-	if d.ask != nil && !d.at.After(claimed) && most > idle {
+	if d.query != nil && !d.at.After(claimed) && limit > idle {
 		if woken = wake.wait(ctx, idle); !woken && ctx.Err() == nil {
 			d.at = d.dueAt(ctx, claimed)
 		}
@@ -51,9 +51,9 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, mos
 // task that became due just after the claim. It is then repeated with a wider margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
-		asked := time.Now()
-		left := d.ask(ctx, asked.Sub(claimed)+margin)
-		took := time.Since(asked)
+		sentAt := time.Now()
+		left := d.query(ctx, sentAt.Sub(claimed)+margin)
+		took := time.Since(sentAt)
 		if took <= margin || left <= took || ctx.Err() != nil {
 			return time.Now().Add(left)
 		}
@@ -63,27 +63,27 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 
 // nextDue asks when the worker's next task or partial batch is due.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
-	begun := time.Now()
-	left := w.askDue(ctx, gen.NextDueParams{Since: &since})
+	start := time.Now()
+	left := w.queryNextDue(ctx, gen.NextDueParams{Since: &since})
 	for _, name := range w.batchNames {
 		if wait := w.handlers[name].batch.config.Wait; wait > 0 {
-			asked := time.Now()
-			batchLeft := w.askDue(ctx, gen.NextDueParams{Since: new(since + asked.Sub(begun)), BatchOf: &name, BatchWait: &wait})
-			left = min(max(left-time.Since(asked), 0), batchLeft)
+			sentAt := time.Now()
+			batchLeft := w.queryNextDue(ctx, gen.NextDueParams{Since: new(since + sentAt.Sub(start)), BatchOf: &name, BatchWait: &wait})
+			left = min(max(left-time.Since(sentAt), 0), batchLeft)
 		}
 	}
 	return left
 }
 
-// askDue falls back to the next poll if it gets no answer.
-func (w *Worker) askDue(ctx context.Context, p gen.NextDueParams) time.Duration {
-	under := w.leases.forClaims()
-	if under == nil {
+// queryNextDue falls back to the next poll if it gets no answer.
+func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Duration {
+	held := w.leases.forClaims()
+	if held == nil {
 		return w.config.PollInterval
 	}
-	asking, cancel := context.WithTimeout(ctx, w.callLimit())
+	asking, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
-	p.LeaseID, p.Namespace = under.id, &w.client.namespace
+	p.LeaseID, p.Namespace = held.id, &w.client.namespace
 	left, err := callFor(asking, w.db, conn.Claim, func(db gen.DB) (time.Duration, error) { return gen.NextDue(asking, db, p) })
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, ErrInvalidState) { // the next claim or heartbeat reports a lost lease
@@ -97,5 +97,5 @@ func (w *Worker) askDue(ctx context.Context, p gen.NextDueParams) time.Duration 
 // affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to
 // the queue, or may be the retry after a crash that others wait for.
 func (r *run) affectsClaims() bool {
-	return r.keyed() || r.err != nil || r.handedBack || r.mayBeSuspect()
+	return r.keyed() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

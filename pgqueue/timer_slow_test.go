@@ -11,7 +11,7 @@ func TestTimerFindsTaskDespiteSlowQuery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		claimed := time.Now()
 		due := claimed.Add(10 * time.Millisecond)
-		timer := dueTimer{ask: func(ctx context.Context, since time.Duration) time.Duration {
+		timer := dueTimer{query: func(ctx context.Context, since time.Duration) time.Duration {
 			sleep(ctx, 40*time.Millisecond) // until the server reads its clock
 			if due.After(time.Now().Add(-since)) {
 				return 0

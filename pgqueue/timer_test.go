@@ -13,7 +13,7 @@ func TestL19_DueTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const poll = 2 * time.Second
 		wake, due, asked := newSignal(), time.Now().Add(poll+200*time.Millisecond), 0
-		timer := dueTimer{ask: func(context.Context, time.Duration) time.Duration { asked++; return time.Until(due) }}
+		timer := dueTimer{query: func(context.Context, time.Duration) time.Duration { asked++; return time.Until(due) }}
 		expect := func(what string, pause time.Duration, questions int) {
 			t.Helper()
 			begun := time.Now()
@@ -29,7 +29,7 @@ func TestL19_DueTimer(t *testing.T) {
 			expect("idle", poll, 2)
 		}
 		due = time.Now().Add(time.Second)
-		wake.ring()
+		wake.notify()
 		expect("notified", 0, 2)
 		expect("the new task", time.Second, 3)
 	})

@@ -29,13 +29,13 @@ func (w *Worker) vacuum(ctx context.Context) {
 			continue
 		}
 		checked = ran
-		begun := time.Now()
+		start := time.Now()
 		limited, cancel := context.WithTimeout(ctx, vacuumTimeout)
 		done, err := w.db.Vacuum(limited, vacuumRows)
 		cancel()
 		switch {
 		case done:
-			w.log.Debug("vacuumed task_live", "took", time.Since(begun).Round(time.Millisecond).String())
+			w.log.Debug("vacuumed task_live", "took", time.Since(start).Round(time.Millisecond).String())
 		case err != nil && ctx.Err() == nil:
 			w.warn("vacuum", wrap(err))
 			sleep(ctx, vacuumTimeout)

@@ -11,7 +11,7 @@ type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
 
-func (s signal) ring() {
+func (s signal) notify() {
 	select {
 	case s <- struct{}{}:
 	default:
@@ -27,8 +27,8 @@ func (s signal) reset() {
 }
 
 // wait blocks until the signal arrives, most has passed or ctx ends, and reports whether the signal arrived.
-func (s signal) wait(ctx context.Context, most time.Duration) bool {
-	timer := time.NewTimer(most)
+func (s signal) wait(ctx context.Context, limit time.Duration) bool {
+	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
 	case <-s:

@@ -84,33 +84,33 @@ type Worker struct {
 	handlers map[string]registration
 	other    handler
 
-	running atomic.Bool
-	settled sync.Once
+	running     atomic.Bool
+	resolveOnce sync.Once
 
-	taskNames  []string // the types it has handlers for; nil for all
-	batchNames []string // those of them that have a batch handler
-	mixed      bool     // no queue has priority, so each claim shuffles them
+	taskNames     []string // the types it has handlers for; nil for all
+	batchNames    []string // those of them that have a batch handler
+	shuffleQueues bool     // no queue has priority, so each claim shuffles them
 
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
 
 	db       *conn.DB // with the worker's own connections
-	trouble  *trouble
+	outages  *outageMonitor
 	leases   *leases
 	slots    *slots
-	outcomes *outcomes
-	look     signal // makes the fetch loop claim immediately
+	outcomes *outcomeWriter
+	claimNow signal // makes the fetch loop claim immediately
 
-	prefetchSize  func(a *ahead, more bool) int // replaced in tests, because the default depends on timing
-	tasksPerLease int                           // lowered in tests
+	prefetchSize  func(a *prefetcher, more bool) int // replaced in tests, because the default depends on timing
+	tasksPerLease int                                // lowered in tests
 
-	ran, failed atomic.Int64 // task counts, for the log
-	foreignKeys sync.Map     // task types that have closed a resource key of other tasks
-	vitals      vitals
-	observer    observe.Observer // nil outside pgqueuetest
+	ran, failed          atomic.Int64 // task counts, for the log
+	warnedOfUnrelatedKey sync.Map     // task types that have closed a resource key of other tasks
+	health               healthState
+	observer             observe.Observer // nil outside pgqueuetest
 
-	// borrowing makes handlers take turns on one of the worker's own connections.
-	borrowing sync.Mutex
+	// handlerConn makes handlers take turns on one of the worker's own connections.
+	handlerConn sync.Mutex
 	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about
 	// to commit.
 	maintaining sync.RWMutex
@@ -131,8 +131,8 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	config.ReapInterval = cmp.Or(config.ReapInterval, 5*time.Second)
 	config.DrainTimeout = cmp.Or(config.DrainTimeout, 30*time.Second)
 	config.Logger = cmp.Or(config.Logger, client.log)
-	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), look: newSignal()}
-	w.prefetchSize, w.tasksPerLease = (*ahead).tasks, tasksPerLease
+	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), claimNow: newSignal()}
+	w.prefetchSize, w.tasksPerLease = (*prefetcher).nextSize, tasksPerLease
 	w.abandoned, w.abandon = context.WithCancel(context.Background())
 	return w
 }
@@ -200,12 +200,12 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		w.config.ExitWhenEmpty = true
 		defer func() { w.config.ExitWhenEmpty = false }()
 	}
-	w.vitals.reset()
-	begun := time.Now()
-	w.settled.Do(w.settle)
+	w.health.reset()
+	start := time.Now()
+	w.resolveOnce.Do(w.resolveQueues)
 	w.ran.Store(0)
 	w.failed.Store(0)
-	w.leases, w.slots, w.outcomes = newLeases(w), newSlots(w.config.Concurrency, w.execute), newOutcomes(w)
+	w.leases, w.slots, w.outcomes = newLeases(w), newSlots(w.config.Concurrency, w.execute), newOutcomeWriter(w)
 	if w.observer = observe.From(ctx); w.observer != nil {
 		w.observer.Started(observe.Worker{DB: w.client.pool, Namespace: w.client.namespace, Queues: w.config.Queues, TaskNames: w.taskNames})
 	}
@@ -214,12 +214,12 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 		return err
 	}
 	defer release()
-	w.db, w.trouble = db, newTrouble(w)
+	w.db, w.outages = db, newOutageMonitor(w)
 	if err := w.checkFailureTypes(ctx); err != nil {
-		return advise(err, w.db.Role, "grant_worker")
+		return addRemedy(err, w.db.Role, "grant_worker")
 	}
 	if err := w.leases.open(ctx); err != nil {
-		return advise(err, w.db.Role, "grant_worker")
+		return addRemedy(err, w.db.Role, "grant_worker")
 	}
 	types := any("all")
 	if w.taskNames != nil {
@@ -232,9 +232,9 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	var helpers sync.WaitGroup
-	helpers.Go(func() { w.leases.keep(background) })
+	helpers.Go(func() { w.leases.maintain(background) })
 	helpers.Go(func() { w.watch(background) })
-	helpers.Go(func() { w.trouble.watch(background) })
+	helpers.Go(func() { w.outages.watch(background) })
 	helpers.Go(func() { w.outcomes.write(background) })
 	fetching, stopFetching := context.WithCancel(ctx)
 	defer stopFetching()
@@ -242,21 +242,21 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	defer stopDraining()
 	drainEnded := make(chan time.Time, 1)
 	context.AfterFunc(draining, func() { drainEnded <- time.Now() })
-	for _, c := range w.chores() {
-		helpers.Go(func() { w.repeat(fetching, c) })
+	for _, c := range w.maintenanceJobs() {
+		helpers.Go(func() { w.runPeriodically(fetching, c) })
 	}
 	helpers.Go(func() { w.vacuum(fetching) })
 	if !w.config.NoListen {
 		helpers.Go(func() {
 			w.db.Listen(fetching, &conn.Subscription{
-				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.look.ring, Direct: w.config.ListenConfig, Log: w.log,
+				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.claimNow.notify, Direct: w.config.ListenConfig, Log: w.log,
 			})
 		})
 	}
 
 	err = w.fetch(fetching)
 	stopFetching()
-	w.vitals.draining.Store(true)
+	w.health.draining.Store(true)
 	prefetched := w.handBack()
 	w.drain(draining)
 	w.outcomes.flush(draining)
@@ -268,15 +268,15 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	defer stopClosing()
 	handedBack, closeErr := w.leases.closeAll(closing)
 	w.log.Info("worker ended", "tasks", w.ran.Load(), "failed", w.failed.Load(), "handed_back", handedBack+int64(prefetched),
-		"after", time.Since(begun).Round(time.Millisecond).String())
+		"after", time.Since(start).Round(time.Millisecond).String())
 	return errors.Join(err, closeErr)
 }
 
 // RunUntilEmpty is Run with ExitWhenEmpty set for this call, for tests and batch jobs.
 func (w *Worker) RunUntilEmpty(ctx context.Context) error { return w.work(ctx, true) }
 
-// settle derives the worker's task types and queues from its handlers.
-func (w *Worker) settle() {
+// resolveQueues derives the worker's task types and queues from its handlers.
+func (w *Worker) resolveQueues() {
 	var queues []string
 	for name, h := range w.handlers {
 		w.taskNames, queues = append(w.taskNames, name), append(queues, h.queue)
@@ -292,7 +292,7 @@ func (w *Worker) settle() {
 	}
 	slices.Sort(w.taskNames)
 	slices.Sort(w.batchNames)
-	if w.mixed = len(w.config.Queues) == 0; w.mixed {
+	if w.shuffleQueues = len(w.config.Queues) == 0; w.shuffleQueues {
 		slices.Sort(queues)
 		w.config.Queues = slices.Compact(queues)
 	}
@@ -300,7 +300,7 @@ func (w *Worker) settle() {
 
 // queues returns the queues for the next claim. Nil means all of the lease's queues, in their order.
 func (w *Worker) queues() []string {
-	if !w.mixed {
+	if !w.shuffleQueues {
 		return nil
 	}
 	queues := slices.Clone(w.config.Queues)
@@ -322,9 +322,9 @@ func (w *Worker) drain(draining context.Context) {
 	}
 }
 
-// callLimit is the timeout for one of the worker's own calls. A dead connection may never return an error, and the cap keeps a long lease
+// callTimeout is the timeout for one of the worker's own calls. A dead connection may never return an error, and the cap keeps a long lease
 // from stalling the worker for as long.
-func (w *Worker) callLimit() time.Duration { return min(w.config.Lease/3, 10*time.Second) }
+func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, 10*time.Second) }
 
-// claimLimit is how long a claim may take, and how long claims may fail before the worker is unhealthy.
-func (w *Worker) claimLimit() time.Duration { return 3 * w.callLimit() }
+// claimTimeout is how long a claim may take, and how long claims may fail before the worker is unhealthy.
+func (w *Worker) claimTimeout() time.Duration { return 3 * w.callTimeout() }

@@ -21,18 +21,18 @@ const (
 	lockWarning = 5 * time.Second
 )
 
-// outcomes writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock
+// outcomeWriter writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock
 // are set aside and retried between batches, so they delay no others.
-type outcomes struct {
+type outcomeWriter struct {
 	w       *Worker
 	delayed []*outcomeBatch // used only by write
 	written chan struct{}   // closed when write returns
 
-	mu      sync.Mutex
-	pending []*run
-	room    *sync.Cond // signals that pending was taken
-	signal  signal     // rung for the first pending outcome, at maxOutcomes, and by flush
-	last    bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
+	mu       sync.Mutex
+	pending  []*run
+	notFull  *sync.Cond // signals that pending was taken
+	signal   signal     // rung for the first pending outcome, at maxOutcomes, and by flush
+	flushing bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
 }
 
 // outcomeBatch holds outcomes of one kind, which one statement can write.
@@ -47,45 +47,45 @@ type outcomeBatch struct {
 	due       time.Time
 }
 
-func newOutcomes(w *Worker) *outcomes {
-	o := &outcomes{w: w, signal: newSignal(), written: make(chan struct{})}
-	o.room = sync.NewCond(&o.mu)
+func newOutcomeWriter(w *Worker) *outcomeWriter {
+	o := &outcomeWriter{w: w, signal: newSignal(), written: make(chan struct{})}
+	o.notFull = sync.NewCond(&o.mu)
 	return o
 }
 
 // add queues a handler's outcome, and waits if too many are pending.
-func (o *outcomes) add(r *run) {
+func (o *outcomeWriter) add(r *run) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for len(o.pending) >= maxOutcomes && !o.last {
-		o.room.Wait()
+	for len(o.pending) >= maxOutcomes && !o.flushing {
+		o.notFull.Wait()
 	}
-	if o.last {
+	if o.flushing {
 		return
 	}
 	o.pending = append(o.pending, r)
 	if n := len(o.pending); n == 1 || n == maxOutcomes {
-		o.signal.ring()
+		o.signal.notify()
 	}
 }
 
 // addNow queues runs without waiting.
-func (o *outcomes) addNow(runs []*run) {
+func (o *outcomeWriter) addNow(runs []*run) {
 	if len(runs) == 0 {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.pending = append(o.pending, runs...)
-	o.signal.ring()
+	o.signal.notify()
 }
 
 // flush waits for the queued outcomes to be written, until draining ends but for at least flushTimeout.
-func (o *outcomes) flush(draining context.Context) {
+func (o *outcomeWriter) flush(draining context.Context) {
 	o.mu.Lock()
-	o.last = true
-	o.room.Broadcast()
-	o.signal.ring()
+	o.flushing = true
+	o.notFull.Broadcast()
+	o.signal.notify()
 	o.mu.Unlock()
 	least, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
@@ -98,7 +98,7 @@ func (o *outcomes) flush(draining context.Context) {
 }
 
 // write writes outcomes until flush has been called and none is left, or ctx ends.
-func (o *outcomes) write(ctx context.Context) {
+func (o *outcomeWriter) write(ctx context.Context) {
 	defer close(o.written)
 	for last := false; !last || len(o.delayed) > 0; {
 		var runs []*run
@@ -117,7 +117,7 @@ func (o *outcomes) write(ctx context.Context) {
 
 // collect waits for an outcome, or for a delayed batch to be due. It then waits briefly for more, unless other tasks may be waiting for
 // these.
-func (o *outcomes) collect(ctx context.Context) (runs []*run, last bool) {
+func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {
 		limit = time.Until(o.delayed[0].due)
@@ -128,11 +128,11 @@ func (o *outcomes) collect(ctx context.Context) (runs []*run, last bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	runs, o.pending = o.pending, make([]*run, 0, len(o.pending))
-	o.room.Broadcast()
-	return runs, o.last
+	o.notFull.Broadcast()
+	return runs, o.flushing
 }
 
-func (o *outcomes) urgent() bool {
+func (o *outcomeWriter) urgent() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.ContainsFunc(o.pending, (*run).keyed)
@@ -141,18 +141,18 @@ func (o *outcomes) urgent() bool {
 // persist writes a batch, except for the parts that it sets aside. It repeats a failed write for a lease's length, after which the tasks
 // may belong to other workers. That is harmless, because a write ignores tasks that have ended. Each try has more time than the last, in
 // case the server is slow.
-func (o *outcomes) persist(ctx context.Context, b *outcomeBatch) {
-	began := time.Now()
+func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
+	start := time.Now()
 	for failures := 1; len(b.runs) > 0; failures++ {
-		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callLimit())
+		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callTimeout())
 		switch {
 		case err == nil:
-		case lockedOut(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
+		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
 			// The cause is another row, such as a resource key's, or one bad outcome. Halving the batch isolates it.
 			half := len(b.runs) / 2
 			o.delay(b, b.runs[:half], false)
 			o.delay(b, b.runs[half:], false)
-		case errors.Is(err, ErrInvalidArgument) || time.Since(began) > o.w.config.Lease || ctx.Err() != nil:
+		case errors.Is(err, ErrInvalidArgument) || time.Since(start) > o.w.config.Lease || ctx.Err() != nil:
 			o.giveUp(b.runs, err)
 		default:
 			b.uncertain = true
@@ -166,7 +166,7 @@ func (o *outcomes) persist(ctx context.Context, b *outcomeBatch) {
 
 // try writes a batch. If the write hits a lock, it sets the locked tasks aside and writes the rest. It returns a lock error only if none of
 // the tasks is locked.
-func (o *outcomes) try(ctx context.Context, b *outcomeBatch, limit time.Duration) (err error) {
+func (o *outcomeWriter) try(ctx context.Context, b *outcomeBatch, limit time.Duration) (err error) {
 	for ctx.Err() == nil {
 		if b.locked {
 			locked, free, checkErr := o.w.splitLocked(ctx, b.runs)
@@ -180,7 +180,7 @@ func (o *outcomes) try(ctx context.Context, b *outcomeBatch, limit time.Duration
 				return err
 			}
 		}
-		if err = o.writeOnce(ctx, b, limit); !lockedOut(err) {
+		if err = o.writeOnce(ctx, b, limit); !isLockTimeout(err) {
 			return err
 		}
 		b.locked = true
@@ -188,13 +188,13 @@ func (o *outcomes) try(ctx context.Context, b *outcomeBatch, limit time.Duration
 	return ctx.Err()
 }
 
-func (o *outcomes) writeOnce(ctx context.Context, b *outcomeBatch, limit time.Duration) error {
-	begun := time.Now()
+func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit time.Duration) error {
+	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	lost, err := b.write(limited, b.runs)
 	if !b.runs[0].handedBack {
-		o.w.onWritten(ctx, len(b.runs), time.Since(begun), err)
+		o.w.onWritten(ctx, len(b.runs), time.Since(start), err)
 	}
 	if err != nil {
 		return err
@@ -211,7 +211,7 @@ func (o *outcomes) writeOnce(ctx context.Context, b *outcomeBatch, limit time.Du
 }
 
 // delay sets some runs of a batch aside. The pause grows with the time that they have waited, up to a second.
-func (o *outcomes) delay(from *outcomeBatch, runs []*run, locked bool) {
+func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if len(runs) == 0 {
 		return
 	}
@@ -233,7 +233,7 @@ func (o *outcomes) delay(from *outcomeBatch, runs []*run, locked bool) {
 }
 
 // giveUp retires the leases of runs whose outcomes cannot be written, which returns their tasks to the queue.
-func (o *outcomes) giveUp(runs []*run, err error) {
+func (o *outcomeWriter) giveUp(runs []*run, err error) {
 	if !runs[0].handedBack {
 		o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(runs), "first", runs[0].ID, "error", err)
 	}
@@ -243,10 +243,10 @@ func (o *outcomes) giveUp(runs []*run, err error) {
 	o.finish(runs)
 }
 
-func (o *outcomes) finish(runs []*run) {
+func (o *outcomeWriter) finish(runs []*run) {
 	o.w.leases.forget(runs...)
 	if slices.ContainsFunc(runs, (*run).affectsClaims) {
-		o.w.look.ring()
+		o.w.claimNow.notify()
 	}
 }
 
@@ -255,11 +255,11 @@ func (w *Worker) splitLocked(ctx context.Context, runs []*run) (locked, free []*
 	if len(runs) == 0 {
 		return nil, nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.callLimit())
+	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ListLockedParams{Namespace: &w.client.namespace}
-	p.TaskIDs, p.LeaseNumbers = named(runs)
-	ids, err := ownCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ListLocked(ctx, db, p) })
+	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)
+	ids, err := workerCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ListLocked(ctx, db, p) })
 	if err != nil {
 		return nil, nil, err
 	}

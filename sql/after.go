@@ -85,7 +85,7 @@ func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 }
 
 func (m migrator) buildIndex(ctx context.Context, s afterStep) error {
-	return giveWay(ctx, m.conn, m.notify, func() error {
+	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error {
 		// An interrupted build leaves an invalid index.
 		if _, err := m.conn.Exec(ctx, "drop index concurrently if exists pgqueue."+s.Index); err != nil {
 			return err

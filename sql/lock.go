@@ -65,7 +65,7 @@ func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock
 
 func reportHolder(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	var holder *string
-	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+	err := withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `select min(format('process %s (%s); if it is not migrating, end it: select pg_terminate_backend(%1$s)', l.pid,
 				concat_ws(', ', 'user ' || a.usename, 'application ' || nullif(a.application_name, ''), a.state)))
 			from pg_locks l

@@ -169,14 +169,14 @@ func (m migrator) commit(ctx context.Context, work func(tx pgx.Tx) error) error 
 
 // transact retries the transaction after a lock timeout or deadlock.
 func (m migrator) transact(ctx context.Context, work func(tx pgx.Tx) error) error {
-	return giveWay(ctx, m.conn, m.notify, func() error { return pinnedTx(ctx, m.conn, work) })
+	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error { return withMigrationTx(ctx, m.conn, work) })
 }
 
-// pinnedTx runs a transaction that does not depend on the session's settings.
-func pinnedTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
+// withMigrationTx runs a transaction that does not depend on the session's settings.
+func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		// The timeout releases the locks of a migrator that freezes or loses its network.
-		if _, err := tx.Exec(ctx, pinned+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
+		if _, err := tx.Exec(ctx, migrationPrelude+"set local idle_in_transaction_session_timeout = '30s'; set local jit = off"); err != nil {
 			return err
 		}
 		return work(tx)

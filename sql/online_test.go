@@ -44,7 +44,7 @@ func disruptiveRelease(t testing.TB) []migration {
 	last.functions = strings.ReplaceAll(last.functions, "pgqueue._authorized(", "pgqueue._permitted(")
 	last.functions = regexp.MustCompile(`(create or replace \w+ pgqueue\.(enqueue|queue_stats|pause_queue|maintain_all)\([^)]*)`).
 		ReplaceAllString(last.functions, "$1, appended integer default null")
-	last.text = pinned + last.functions
+	last.text = migrationPrelude + last.functions
 	name := fmt.Sprintf("after/%03d_", len(next))
 	err := loadAfterSteps(fstest.MapFS{
 		name + "index.sql": {Data: []byte("-- A comment.\ncreate index concurrently made_up_idx on pgqueue.task_live (namespace, made_up);\n")},

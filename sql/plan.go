@@ -29,7 +29,7 @@ func (p plan) begin() (string, error) {
 func (p plan) migration(i int) (string, error) {
 	m, upgrade, newest := p.loaded[i], p.from > 0, i == len(p.loaded)-1
 	data := script{Version: len(p.loaded), After: afterSteps(p.loaded)}
-	source := strings.TrimPrefix(m.text, pinned)
+	source := strings.TrimPrefix(m.text, migrationPrelude)
 
 	var t text
 	if upgrade {

@@ -106,7 +106,7 @@ func releaseProblems(text string, loaded []migration) []string {
 		// A migration no longer installs functions once a newer one does.
 		case loaded[i].functions != "" && (len(line) < 3 || line[2] != digest(loaded[i].functions)):
 			problems = append(problems, fmt.Sprintf("functions/ was changed after the release of %s: add a migration %03d_functions.sql with the line %s",
-				line[0], len(loaded)+1, functionsHere))
+				line[0], len(loaded)+1, functionsPlaceholder))
 		}
 	}
 	return problems
@@ -114,7 +114,7 @@ func releaseProblems(text string, loaded []migration) []string {
 
 func TestReleaseProblems(t *testing.T) {
 	tables := migration{name: "001_tables.sql", source: "create table a ()"}
-	functions := migration{name: "002_functions.sql", source: functionsHere, functions: "create function f()"}
+	functions := migration{name: "002_functions.sql", source: functionsPlaceholder, functions: "create function f()"}
 	released := noteReleased("# head\n", []migration{tables, functions})
 
 	tablesChanged, functionsChanged := tables, functions
@@ -122,7 +122,7 @@ func TestReleaseProblems(t *testing.T) {
 	functionsChanged.functions += ";"
 	relieved := functions
 	relieved.functions = ""
-	newer := migration{name: "003_functions.sql", source: functionsHere, functions: functionsChanged.functions}
+	newer := migration{name: "003_functions.sql", source: functionsPlaceholder, functions: functionsChanged.functions}
 
 	for name, test := range map[string]struct {
 		loaded []migration
@@ -134,7 +134,7 @@ func TestReleaseProblems(t *testing.T) {
 		"table changed":                  {[]migration{tablesChanged, functions}, "001_tables.sql was changed"},
 		"functions changed":              {[]migration{tables, functionsChanged}, "add a migration 003_functions.sql"},
 		"functions changed, table added": {[]migration{tables, functionsChanged, {name: "003_more.sql", source: "x"}}, "add a migration 004_functions.sql"},
-		"renamed":                        {[]migration{tables, {name: "002_code.sql", source: functionsHere}}, "its number has 002_code.sql"},
+		"renamed":                        {[]migration{tables, {name: "002_code.sql", source: functionsPlaceholder}}, "its number has 002_code.sql"},
 		"gone":                           {[]migration{tables}, "002_functions.sql is gone"},
 	} {
 		t.Run(name, func(t *testing.T) {

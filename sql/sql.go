@@ -23,13 +23,13 @@ const (
 	// VersionTable is the table that records the latest applied migration.
 	VersionTable = "pgqueue.schema_migration"
 
-	// functionsHere is the placeholder that marks where a migration installs the functions.
-	functionsHere = "{{ .functions }}"
+	// functionsPlaceholder is the placeholder that marks where a migration installs the functions.
+	functionsPlaceholder = "{{ .functions }}"
 
 	minimumServer = 140000
-	// pinned starts every migration, so that it neither depends on the caller's search path nor waits long for a lock. It shares a line
+	// migrationPrelude starts every migration, so that it neither depends on the caller's search path nor waits long for a lock. It shares a line
 	// with the first statement, so that line numbers in errors match the file.
-	pinned = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
+	migrationPrelude = "set local search_path = pg_catalog, pg_temp; set local lock_timeout = '" + lockTimeout + "'; "
 )
 
 // ErrSchemaTooNew is returned if the database was migrated by a newer, incompatible release.
@@ -68,11 +68,11 @@ func load() ([]migration, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read migration: %w", err)
 		}
-		loaded[i] = migration{name: name, source: string(source), text: pinned + strings.ReplaceAll(string(source), functionsHere, "")}
+		loaded[i] = migration{name: name, source: string(source), text: migrationPrelude + strings.ReplaceAll(string(source), functionsPlaceholder, "")}
 	}
 	newest := &loaded[len(loaded)-1]
-	before, after, _ := strings.Cut(newest.source, functionsHere)
-	newest.functions, newest.text = text, pinned+before+"\n"+text+after
+	before, after, _ := strings.Cut(newest.source, functionsPlaceholder)
+	newest.functions, newest.text = text, migrationPrelude+before+"\n"+text+after
 	return loaded, loadAfterSteps(afterFiles, loaded)
 }
 

@@ -41,7 +41,7 @@ func TestServerCheck(t *testing.T) {
 
 // An error in a migration is reported with its line number in the source file.
 func TestExplain(t *testing.T) {
-	text := pinned + "-- head\ncreate table a ();\ncreate index on b (c);\n"
+	text := migrationPrelude + "-- head\ncreate table a ();\ncreate index on b (c);\n"
 	failed := migrate.MigrationPgError{
 		MigrationName: "003_more.sql", Sql: text,
 		PgError: &pgconn.PgError{Code: "42P01", Message: `relation "b" does not exist`, Position: int32(strings.Index(text, "b (c)") + 1)},
@@ -69,7 +69,7 @@ func TestOnlyTheNewestMigrationInstallsFunctions(t *testing.T) {
 	}
 	installing := len(loaded) - 1
 	for _, m := range loaded {
-		if !strings.HasPrefix(m.text, pinned) {
+		if !strings.HasPrefix(m.text, migrationPrelude) {
 			t.Errorf("%s runs without the pinned path", m.name)
 		}
 		if strings.Contains(m.text, "{{") {

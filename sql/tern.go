@@ -52,7 +52,7 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 			return err
 		}
 		// As one block, a migration takes one round trip. Citus also needs it: it forwards the whole query string of an ALTER TABLE.
-		migrations[i] = "do $migration$ begin " + pinned + text + "\nend $migration$"
+		migrations[i] = "do $migration$ begin " + migrationPrelude + text + "\nend $migration$"
 	}
 	if _, err := tx.Exec(ctx, begin); err != nil {
 		return err

@@ -110,7 +110,7 @@ func TestMigrateNamesTheFailingLine(t *testing.T) {
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	for _, line := range []string{"create index on pgqueue.missing (c);", "create tabel a ();", "do $$ begin\nperform 1 / 0; end $$;"} {
-		loaded := []migration{{name: "001_mine.sql", text: pinned + "-- A comment.\ncreate table pgqueue.a ();\n" + line}}
+		loaded := []migration{{name: "001_mine.sql", text: migrationPrelude + "-- A comment.\ncreate table pgqueue.a ();\n" + line}}
 		want := "at line 3 of 001_mine.sql: " + strings.Split(line, "\n")[0]
 		if err := migrateTo(t.Context(), conn, loaded, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

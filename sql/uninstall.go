@@ -40,7 +40,7 @@ func Uninstall(ctx context.Context, conn *pgx.Conn, notify func(text string)) (l
 	if err != nil {
 		return nil, err
 	}
-	err = giveWay(ctx, conn, notify, func() error {
+	err = retryOnLockTimeout(ctx, conn, notify, func() error {
 		_, err := conn.Exec(ctx, text)
 		return err
 	})

@@ -15,7 +15,7 @@ func nextRelease(t testing.TB, loaded []migration) []migration {
 	next := slices.Clone(loaded)
 	installing := slices.IndexFunc(next, func(m migration) bool { return m.functions != "" })
 	functions := next[installing].functions
-	next[installing].functions, next[installing].text = "", pinned+strings.ReplaceAll(next[installing].source, functionsHere, "")
+	next[installing].functions, next[installing].text = "", migrationPrelude+strings.ReplaceAll(next[installing].source, functionsPlaceholder, "")
 	const end = "\n-- PUBLIC has no right on anything"
 	if strings.Count(functions, end) != 1 || strings.Count(functions, "'Grants a role all") != 1 {
 		t.Fatal("install.sql has changed: this test puts a function before its end, and changes a comment")
@@ -27,8 +27,8 @@ create or replace function pgqueue.made_up() returns pgqueue.made_up_answer lang
 create type pgqueue.made_up_answer as (one integer);
 alter table pgqueue.task add column made_up integer;`
 	return append(next,
-		migration{name: fmt.Sprintf("%03d_next_tables.sql", len(loaded)+1), source: tables, text: pinned + tables},
-		migration{name: fmt.Sprintf("%03d_next_functions.sql", len(loaded)+2), source: functionsHere, text: pinned + functions, functions: functions})
+		migration{name: fmt.Sprintf("%03d_next_tables.sql", len(loaded)+1), source: tables, text: migrationPrelude + tables},
+		migration{name: fmt.Sprintf("%03d_next_functions.sql", len(loaded)+2), source: functionsPlaceholder, text: migrationPrelude + functions, functions: functions})
 }
 
 // All three ways to upgrade a database in use give the same result, including rows and role privileges (R1).

@@ -42,7 +42,7 @@ func readState(ctx context.Context, conn *pgx.Conn, newest int) (s state, err er
 	if err != nil {
 		return s, err
 	}
-	err = pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+	err = withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
 		if err := s.readRows(ctx, tx); err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) erro
 		}
 	}
 	var missing, keyless string
-	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+	err := withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `select coalesce(string_agg(t.name, ', ') filter (where c.oid is null), ''),
 			coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), '')
 		from unnest($1::text[]) t (name)
@@ -130,7 +130,7 @@ func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) erro
 
 func checkCompatible(ctx context.Context, conn *pgx.Conn, current, own int) error {
 	var breaking int
-	err := pinnedTx(ctx, conn, func(tx pgx.Tx) error {
+	err := withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `select greatest(max(c.breaking_version), (
 			select pg_get_expr(d.adbin, d.adrelid)::integer
 			from pg_attrdef d

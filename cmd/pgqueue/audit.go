@@ -22,7 +22,7 @@ const auditPageSize = 1000
 
 func newAuditCommand(a *app) *cobra.Command {
 	var filter pgqueue.AuditFilter
-	var since moment
+	var since momentFlag
 	limit := 50
 	cmd := &cobra.Command{
 		Use:   "audit [ID]",
@@ -62,8 +62,8 @@ this command line is the operating system's user. ACTION is the SQL function.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.Var((*filled)(&filter.Action), "action", "only calls of this SQL `function`, such as discard or change_tasks")
-	flags.Var((*filled)(&filter.Actor), "actor", "only actions of this `user`")
+	flags.Var((*nonEmptyFlag)(&filter.Action), "action", "only calls of this SQL `function`, such as discard or change_tasks")
+	flags.Var((*nonEmptyFlag)(&filter.Actor), "actor", "only actions of this `user`")
 	flags.Var(&since, "since", "only actions since this age (2h, 7d) or time (2030-01-31T09:00:00Z)")
 	flags.BoolVar(&filter.Database, "all-namespaces", false, "list the actions that apply to the whole database instead, such as grants")
 	flags.Var((*integer)(&limit), "limit", "maximum `number` of entries, or of an entry's tasks; 0 for all")
@@ -232,19 +232,19 @@ func (a *app) showEntry(ctx context.Context, c *pgqueue.Client, filter pgqueue.A
 	if a.json {
 		return a.printJSON(e)
 	}
-	a.fact("id", "%s", e.ID)
+	a.printField("id", "%s", e.ID)
 	a.printAction("action", e.actionOut)
 	if e.Count == 0 {
 		return nil
 	}
-	a.fact("changed", "%s", plural(e.Count, "task"))
+	a.printField("changed", "%s", plural(e.Count, "task"))
 	a.printf("\n")
 	return a.printTaskTable(ctx, c, e.TaskIDs)
 }
 
 func (a *app) printAction(label string, o actionOut) {
-	a.sentences(label, oneLine(o.Action+" by "+o.by()))
-	for _, text := range append([]string{when(o.At)}, o.details()...) {
-		a.fact("", "  %s", indent(a.fit(oneLine(text), factColumn+2), 2))
+	a.printWrappedField(label, oneLine(o.Action+" by "+o.by()))
+	for _, text := range append([]string{formatTime(o.At)}, o.details()...) {
+		a.printField("", "  %s", indent(a.wrapAt(oneLine(text), fieldColumn+2), 2))
 	}
 }

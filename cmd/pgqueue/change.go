@@ -16,7 +16,7 @@ func newChangeCommand(a *app) *cobra.Command {
 	var priority int
 	var delay time.Duration
 	define := func(flags *pflag.FlagSet) {
-		flags.Var((*filled)(&change.Queue), "set-queue", "move the tasks to this `queue`")
+		flags.Var((*nonEmptyFlag)(&change.Queue), "set-queue", "move the tasks to this `queue`")
 		flags.Var((*integer)(&priority), "set-priority", "the new `priority`, -100 to 100")
 		flags.Var((*duration)(&delay), "set-delay", "make the tasks due after this delay")
 		flags.Func("set-run-after", "make the tasks due at this `time`, such as 2030-01-31T09:00:00Z", func(text string) (err error) {

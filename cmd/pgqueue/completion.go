@@ -41,16 +41,16 @@ func complete(cmd *cobra.Command, flag string, values func(*cobra.Command) []str
 	}
 }
 
-// completionTime limits the query behind a tab completion. Counting the tasks of a large table takes longer, and the shell then gets no
+// completionTimeout limits the query behind a tab completion. Counting the tasks of a large table takes longer, and the shell then gets no
 // suggestions.
-const completionTime = time.Second
+const completionTimeout = time.Second
 
 // queueNames lists the queues for shell completion. It never starts the development server, which would be too slow for a key press.
 func (a *app) queueNames(cmd *cobra.Command) (names []string) {
 	if a.databaseURL == "" && os.Getenv(databaseEnv) == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	err := a.withClient(ctx, func(c *pgqueue.Client) error {
 		stats, err := c.Stats(ctx)

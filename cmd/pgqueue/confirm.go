@@ -22,8 +22,8 @@ func (a *app) confirm(ctx context.Context, question string) error {
 	case <-ctx.Done():
 		fmt.Fprintln(a.errOut)
 		return ctx.Err()
-	case answer := <-answered:
-		switch strings.ToLower(strings.TrimSpace(answer)) {
+	case result := <-answered:
+		switch strings.ToLower(strings.TrimSpace(result)) {
 		case "y", "yes":
 			return nil
 		}

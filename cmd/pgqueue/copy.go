@@ -57,7 +57,7 @@ like any new task. pgqueue task links the two.`,
 					a.note("warning: all " + plural(int64(tasks), "task") + " get the same payload; --patch changes only some fields")
 				}
 			},
-			describe: func(o *operated) {
+			describe: func(o *operationResult) {
 				if o.Replaced {
 					o.extra = "replaced the payload of a waiting task"
 				}

@@ -82,7 +82,7 @@ func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) e
 		if err != nil {
 			return badURL(err)
 		}
-		tune(config.ConnConfig)
+		applyConnDefaults(config.ConnConfig)
 		pgqueue.ConfigureFailover(config)
 		if !strings.Contains(url, "pool_max_conns") {
 			config.MaxConns = maxConnections
@@ -108,7 +108,7 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	if err != nil {
 		return badURL(err)
 	}
-	tune(config)
+	applyConnDefaults(config)
 	for _, change := range changes {
 		change(config)
 	}
@@ -120,8 +120,8 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	return f(conn)
 }
 
-// tune sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two minutes.
-func tune(config *pgx.ConnConfig) {
+// applyConnDefaults sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two minutes.
+func applyConnDefaults(config *pgx.ConnConfig) {
 	conn.LimitHosts(config)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	if config.RuntimeParams["application_name"] == "" {

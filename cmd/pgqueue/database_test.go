@@ -17,7 +17,7 @@ func TestConnectTimeout(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if tune(config); config.ConnectTimeout != want {
+		if applyConnDefaults(config); config.ConnectTimeout != want {
 			t.Errorf("%s: the timeout is %s, want %s", url, config.ConnectTimeout, want)
 		}
 	}

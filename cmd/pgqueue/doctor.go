@@ -58,7 +58,7 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 			return err
 		}
 		if findings, err = gen.Diagnose(ctx, conn, options); err != nil {
-			if installed == 0 || !wrong(version) {
+			if installed == 0 || !hasProblem(version) {
 				return err
 			}
 			// An older schema can be in a state that only the upgrade repairs.
@@ -73,7 +73,7 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 		connection, err := checkConnection(ctx, url, conn)
 		findings = append(append(findings, version), connection...)
 		return err
-	}, throughPoolers)
+	}, disablePreparedStatements)
 	if err != nil {
 		return err
 	}
@@ -83,14 +83,14 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 		a.printFindings(findings, *options.Thorough)
 	}
 	for _, f := range findings {
-		if err == nil && wrong(f) {
+		if err == nil && hasProblem(f) {
 			err = errSilent
 		}
 	}
 	return err
 }
 
-func wrong(f pgqueue.Finding) bool {
+func hasProblem(f pgqueue.Finding) bool {
 	return f.Severity == pgqueue.SeverityWarning || f.Severity == pgqueue.SeverityCritical
 }
 
@@ -113,7 +113,7 @@ func (a *app) printFindingsJSON(findings []pgqueue.Finding) error {
 
 // printFindings prints one line for each check that passed, then the problems with their remedies.
 func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
-	const most = 3 // findings shown per check, which may have one for each of thousands of namespaces
+	const limit = 3 // findings shown per check, which may have one for each of thousands of namespaces
 	width := a.readingWidth()
 	counts := map[pgqueue.Severity]int64{}
 	ofCheck := map[string]int{}
@@ -122,24 +122,24 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 		name := strings.ReplaceAll(f.CheckName, "_", " ")
 		counts[f.Severity]++
 		if f.Severity == pgqueue.SeverityOK {
-			a.printf("%s  %-15s  %s\n", a.colour(f.Severity, "ok"), name, wrap(f.Description, width, 21))
+			a.printf("%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(f.Description, width, 21))
 			continue
 		}
-		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > most {
+		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > limit {
 			continue
 		}
 		if f.Namespace != nil && *f.Namespace != "default" {
 			name += ", namespace " + *f.Namespace
 		}
-		fmt.Fprintf(&problems, "\n%s  %s\n    %s\n", a.colour(f.Severity, string(f.Severity)), name, wrap(printable(f.Description), width, 4))
+		fmt.Fprintf(&problems, "\n%s  %s\n    %s\n", a.colorize(f.Severity, string(f.Severity)), name, wrap(printable(f.Description), width, 4))
 		if f.Remedy != nil {
-			fmt.Fprintf(&problems, "    -> %s\n", wrap(printable(inCommands(f)), width, 7))
+			fmt.Fprintf(&problems, "    -> %s\n", wrap(printable(cliRemedy(f)), width, 7))
 		}
 	}
 	a.printf("%s\n", problems.String())
 	for name, n := range ofCheck {
-		if n > most {
-			a.printf("%s: %d more, see them with --json\n", strings.ReplaceAll(name, "_", " "), n-most)
+		if n > limit {
+			a.printf("%s: %d more, see them with --json\n", strings.ReplaceAll(name, "_", " "), n-limit)
 		}
 	}
 	if !thorough {
@@ -148,53 +148,53 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 	a.printf("%s\n", summary(counts))
 }
 
-// simple matches a name that needs no escaping in a shell or in SQL.
-const simple = `([\w.:-]+)`
+// simpleName matches a name that needs no escaping in a shell or in SQL.
+const simpleName = `([\w.:-]+)`
 
 // resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
 const resourceKey = `('[\w.:*-]+')`
 
 // The start and end of the remedy that moves tasks.
 const (
-	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simple + "', "
-	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simple + "'[^`]*`"
+	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simpleName + "', "
+	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simpleName + "'[^`]*`"
 )
 
-// mentions maps the SQL functions that a remedy names in prose to their commands.
-var mentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
+// remedyMentions maps the SQL functions that a remedy names in prose to their commands.
+var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// commands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come directly
+// remedyCommands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come directly
 // after the command, where dashedArgument expects it.
-var commands = []struct {
+var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string
 }{
-	{regexp.MustCompile("`select pgqueue.resume_queue\\('" + simple + "'[,)][^`]*`"), "resume $1"},
-	{regexp.MustCompile("`select t[^`]* from pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simple + "'[,)][^`]*`"), "tasks --status $1 --name $2"},
-	{regexp.MustCompile("`select pgqueue.(retry|discard)[^`]* pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simple + "'[,)][^`]*`"), "$1 --status $2 --name $3"},
+	{regexp.MustCompile("`select pgqueue.resume_queue\\('" + simpleName + "'[,)][^`]*`"), "resume $1"},
+	{regexp.MustCompile("`select t[^`]* from pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"), "tasks --status $1 --name $2"},
+	{regexp.MustCompile("`select pgqueue.(retry|discard)[^`]* pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"), "$1 --status $2 --name $3"},
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
 	{regexp.MustCompile("`select pgqueue.end_schedule\\(('[^']*'), '[^`]*`"), "schedules $1 --end"},
 	{regexp.MustCompile("`select pgqueue.cancel\\('([0-9a-f-]+)', [^`]*force => true\\)`"), "cancel --force $1"},
 	{regexp.MustCompile("`select pgqueue.(retry|discard|cancel)\\('([0-9a-f-]+)', '[^'`]*'\\)`"), "$1 $2"},
-	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(task_name => '" + simple + "', namespace[^`]*`"), "$1 --name $2"},
-	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(fairness_key => '" + simple + "', namespace[^`]*`"), "$1 --fairness-key $2"},
+	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(task_name => '" + simpleName + "', namespace[^`]*`"), "$1 --name $2"},
+	{regexp.MustCompile("`select pgqueue.(pause|resume)_tasks\\(fairness_key => '" + simpleName + "', namespace[^`]*`"), "$1 --fairness-key $2"},
 	{regexp.MustCompile(findInQueue + "max_tasks" + changeQueue), "change --queue $1 --set-queue $2"},
-	{regexp.MustCompile(findInQueue + "task_name => '" + simple + "', max_tasks" + changeQueue), "change --queue $1 --name $2 --set-queue $3"},
+	{regexp.MustCompile(findInQueue + "task_name => '" + simpleName + "', max_tasks" + changeQueue), "change --queue $1 --name $2 --set-queue $3"},
 	{regexp.MustCompile("`select pgqueue.reap_lost\\(\\)`"), "reap"},
 	{regexp.MustCompile("`call pgqueue.maintain_all\\(\\)`"), "prune"},
 }
 
-// inCommands returns a finding's remedy with its SQL replaced by CLI commands, where an equivalent exists.
-func inCommands(f pgqueue.Finding) string {
+// cliRemedy returns a finding's remedy with its SQL replaced by CLI commands, where an equivalent exists.
+func cliRemedy(f pgqueue.Finding) string {
 	program := "pgqueue "
 	if f.Namespace != nil && *f.Namespace != "default" {
 		program += "--namespace " + *f.Namespace + " "
 	}
-	simpleNamespace := f.Namespace == nil || regexp.MustCompile("^"+simple+"$").MatchString(*f.Namespace)
+	simpleNamespace := f.Namespace == nil || regexp.MustCompile("^"+simpleName+"$").MatchString(*f.Namespace)
 	remedy := parse.CodeSpan.ReplaceAllStringFunc(*f.Remedy, func(sql string) string {
-		sql = sqlString.ReplaceAllStringFunc(sql, revealInSQL)
-		for _, c := range commands {
+		sql = sqlString.ReplaceAllStringFunc(sql, escapeUnsafeInSQL)
+		for _, c := range remedyCommands {
 			if simpleNamespace && c.sql.FindString(sql) == sql {
 				command := c.sql.ReplaceAllString(sql, c.command)
 				if _, arguments, _ := strings.Cut(c.command, " "); strings.HasPrefix(arguments, "$1") {
@@ -205,7 +205,7 @@ func inCommands(f pgqueue.Finding) string {
 		}
 		return sql
 	})
-	return mentions.Replace(remedy)
+	return remedyMentions.Replace(remedy)
 }
 
 var (
@@ -214,12 +214,12 @@ var (
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 
-// revealInSQL is reveal for a string literal from quote_literal. The literal keeps its value.
-func revealInSQL(literal string) string {
-	if !disguises.MatchString(literal) {
+// escapeUnsafeInSQL is reveal for a string literal from quote_literal. The literal keeps its value.
+func escapeUnsafeInSQL(literal string) string {
+	if !unsafeRunes.MatchString(literal) {
 		return literal
 	}
-	return "E" + reveal(strings.TrimPrefix(literal, "E"))
+	return "E" + escapeUnsafe(strings.TrimPrefix(literal, "E"))
 }
 
 func summary(counts map[pgqueue.Severity]int64) string {
@@ -236,8 +236,8 @@ func summary(counts map[pgqueue.Severity]int64) string {
 	return text + "."
 }
 
-// colour wraps text in the ANSI color of a severity, if the output is a terminal that supports it.
-func (a *app) colour(severity pgqueue.Severity, text string) string {
+// colorize wraps text in the ANSI color of a severity, if the output is a terminal that supports it.
+func (a *app) colorize(severity pgqueue.Severity, text string) string {
 	colours := map[pgqueue.Severity]int{pgqueue.SeverityOK: 32, pgqueue.SeverityUnknown: 36, pgqueue.SeverityWarning: 33, pgqueue.SeverityCritical: 31}
 	if !isTerminal(a.out) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
 		return text
@@ -251,14 +251,14 @@ func (a *app) readingWidth() int {
 	return min(max(cmp.Or(terminalWidth(a.out), usual), narrowest), widest)
 }
 
-// wrapped matches the units of line wrapping: words, and commands in backticks, which stay on one line so that they can be copied.
-var wrapped = regexp.MustCompile(parse.CodeSpan.String() + `\S*|\S+`)
+// wrapUnit matches the units of line wrapping: words, and commands in backticks, which stay on one line so that they can be copied.
+var wrapUnit = regexp.MustCompile(parse.CodeSpan.String() + `\S*|\S+`)
 
 // wrap word-wraps text that starts at the given column, and indents the following lines to that column.
 func wrap(text string, width, column int) string {
 	var b strings.Builder
 	at := column
-	for i, word := range wrapped.FindAllString(text, -1) {
+	for i, word := range wrapUnit.FindAllString(text, -1) {
 		length := runewidth.StringWidth(word)
 		switch {
 		case i == 0:

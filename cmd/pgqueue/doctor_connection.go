@@ -15,23 +15,25 @@ import (
 
 const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 
-// throughPoolers disables named prepared statements, which a transaction pooler would leave in a session that other clients use.
-func throughPoolers(config *pgx.ConnConfig) { config.DefaultQueryExecMode = pgx.QueryExecModeExec }
+// disablePreparedStatements disables named prepared statements, which a transaction pooler would leave in a session that other clients use.
+func disablePreparedStatements(config *pgx.ConnConfig) {
+	config.DefaultQueryExecMode = pgx.QueryExecModeExec
+}
 
 // session is one measurement of a connection: its backend process, round-trip time and clock offset.
 type session struct {
 	process uint32
 	took    time.Duration
-	// ahead is how far the server's clock is ahead of ours, accurate to half of took.
-	ahead time.Duration
+	// clockOffset is how far the server's clock is ahead of ours, accurate to half of took.
+	clockOffset time.Duration
 }
 
-func lookAtSession(ctx context.Context, conn *pgx.Conn) (s session, err error) {
+func sampleSession(ctx context.Context, conn *pgx.Conn) (s session, err error) {
 	var seconds float64
-	begun := time.Now()
+	start := time.Now()
 	err = conn.QueryRow(ctx, sessionState).Scan(&s.process, &seconds)
-	s.took = time.Since(begun)
-	s.ahead = time.UnixMicro(int64(seconds * 1e6)).Sub(begun.Add(s.took / 2))
+	s.took = time.Since(start)
+	s.clockOffset = time.UnixMicro(int64(seconds * 1e6)).Sub(start.Add(s.took / 2))
 	return s, err
 }
 
@@ -60,7 +62,7 @@ func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue
 	const looks = 5
 	var nearest session
 	for i := range looks {
-		s, err := lookAtSession(ctx, conn)
+		s, err := sampleSession(ctx, conn)
 		if err != nil {
 			return nil, err
 		}
@@ -70,42 +72,42 @@ func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue
 	}
 	between, err := checkPooler(ctx, url, conn)
 	return []pgqueue.Finding{
-		{CheckName: "connection", Severity: pgqueue.SeverityOK, Description: fmt.Sprintf("%s; a round trip takes %s.", between, short(nearest.took))},
+		{CheckName: "connection", Severity: pgqueue.SeverityOK, Description: fmt.Sprintf("%s; a round trip takes %s.", between, formatShortDuration(nearest.took))},
 		{CheckName: "clock", Severity: pgqueue.SeverityOK, Description: clockDifference(nearest)},
 	}, err
 }
 
 func clockDifference(s session) string {
-	switch difference := s.ahead.Abs(); {
+	switch difference := s.clockOffset.Abs(); {
 	case difference <= max(s.took, 10*time.Millisecond):
 		return "The local and server clocks agree."
-	case s.ahead < 0:
-		return fmt.Sprintf("The server's clock is %s behind this machine's. The queue uses only the server's.", short(difference))
+	case s.clockOffset < 0:
+		return fmt.Sprintf("The server's clock is %s behind this machine's. The queue uses only the server's.", formatShortDuration(difference))
 	default:
-		return fmt.Sprintf("The server's clock is %s ahead of this machine's. The queue uses only the server's.", short(difference))
+		return fmt.Sprintf("The server's clock is %s ahead of this machine's. The queue uses only the server's.", formatShortDuration(difference))
 	}
 }
 
 // checkPooler detects a pooler by the process ID in the connection handshake, which then differs from the backend's. A transaction pooler
 // also gives a second connection the first one's idle backend.
 func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
-	first, err := lookAtSession(ctx, conn)
+	first, err := sampleSession(ctx, conn)
 	if err != nil || first.process == conn.PgConn().PID() {
 		return "Direct", err
 	}
 	between := "Through a session pooler"
 	err = withConn(ctx, url, func(other *pgx.Conn) error {
-		second, err := lookAtSession(ctx, other)
+		second, err := sampleSession(ctx, other)
 		if err == nil && second.process == first.process {
 			between = "Through a transaction pooler (see docs/pooler.md)"
 		}
 		return err
-	}, throughPoolers)
+	}, disablePreparedStatements)
 	return between, err
 }
 
-// short formats a duration in milliseconds, or in seconds from one second up.
-func short(d time.Duration) string {
+// formatShortDuration formats a duration in milliseconds, or in seconds from one second up.
+func formatShortDuration(d time.Duration) string {
 	if d >= time.Second {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}

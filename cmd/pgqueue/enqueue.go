@@ -92,7 +92,7 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 				}
 				given["payload"] = payload
 			}
-			for _, m := range members {
+			for _, m := range requestFields {
 				if value := given[m.name]; value != nil && !json.Valid(value) {
 					return usagef("--%s: %v", m.flag(), syntaxError(value))
 				}
@@ -119,11 +119,11 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	for _, m := range members {
+	for _, m := range requestFields {
 		if m.usage == "" {
 			continue
 		}
-		f := flags.VarPF(&memberFlag{member: m, request: given}, m.flag(), "", m.usage)
+		f := flags.VarPF(&fieldFlag{member: m, request: given}, m.flag(), "", m.usage)
 		if m.kind == kindBool {
 			f.NoOptDefVal = "true"
 		}
@@ -135,25 +135,25 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 	return cmd
 }
 
-// memberFlag is a flag that sets one field of a request.
-type memberFlag struct {
-	member  member
+// fieldFlag is a flag that sets one field of a request.
+type fieldFlag struct {
+	member  requestField
 	request request
 	text    string
 }
 
-var _ pflag.Value = (*memberFlag)(nil)
+var _ pflag.Value = (*fieldFlag)(nil)
 
-func (f *memberFlag) String() string { return f.text }
+func (f *fieldFlag) String() string { return f.text }
 
-func (f *memberFlag) Type() string {
+func (f *fieldFlag) Type() string {
 	if f.member.kind == kindBool {
 		return "bool"
 	}
 	return f.member.kind
 }
 
-func (f *memberFlag) Set(text string) error {
+func (f *fieldFlag) Set(text string) error {
 	f.text = text
 	if !utf8.ValidString(text) {
 		return errors.New("it is not valid UTF-8")
@@ -170,8 +170,8 @@ func (f *memberFlag) Set(text string) error {
 	return f.member.set(&pgqueue.Request{}, value)
 }
 
-// enqueued is the JSON form of an enqueue's result.
-type enqueued struct {
+// enqueueOut is the JSON form of an enqueue's result.
+type enqueueOut struct {
 	Line        int                    `json:"line,omitempty"`
 	Disposition pgqueue.Disposition    `json:"disposition,omitempty"`
 	TaskID      *pgqueue.TaskID        `json:"task_id,omitempty"`
@@ -214,7 +214,7 @@ func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request) (pgqueue
 
 func (a *app) printReceipt(line int, r pgqueue.Receipt) error {
 	if a.json {
-		out := enqueued{
+		out := enqueueOut{
 			Line: line, Disposition: r.Disposition, TaskID: &r.TaskID, Match: r.DuplicateMatch, PolicyDrift: r.PolicyDrift,
 			Status: r.Status, Queue: r.Queue,
 		}

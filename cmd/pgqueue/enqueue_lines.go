@@ -56,15 +56,15 @@ func (a *app) enqueueLines(ctx context.Context, file string, defaults request, f
 	})
 }
 
-// stopped is an error that aborted a batch, with a summary of the lines before it.
-type stopped struct {
+// abortedBatch is an error that aborted a batch, with a summary of the lines before it.
+type abortedBatch struct {
 	line    int
 	summary string
 	err     error
 }
 
-func (s stopped) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.err) }
-func (s stopped) Unwrap() error { return s.err }
+func (s abortedBatch) Error() string { return fmt.Sprintf("line %d: %v", s.line, s.err) }
+func (s abortedBatch) Unwrap() error { return s.err }
 
 func (b *batch) summary() string {
 	noun := "line"
@@ -92,11 +92,11 @@ func (b *batch) run(ctx context.Context, in io.Reader, failFast bool) error {
 			return err
 		}
 		b.lines++
-		refused, err := b.enqueue(ctx, record.JSON)
+		rejected, err := b.enqueue(ctx, record.JSON)
 		if err != nil {
 			return err
 		}
-		if refused && failFast {
+		if rejected && failFast {
 			return nil
 		}
 		if record.Item > 0 {
@@ -119,14 +119,14 @@ func (r *countingReader) Read(p []byte) (int, error) {
 }
 
 // enqueue handles one line. It returns an error only if later lines would fail too, as in an outage.
-func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err error) {
+func (b *batch) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
 	parsed, err := parseLine(line)
 	if err != nil {
-		return true, b.refuse(err)
+		return true, b.reject(err)
 	}
-	r, err := parsed.over(b.defaults).build()
+	r, err := parsed.withDefaults(b.defaults).build()
 	if err != nil {
-		return true, b.refuse(err)
+		return true, b.reject(err)
 	}
 	receipt, err := enqueue(ctx, b.client, r)
 	switch {
@@ -135,22 +135,22 @@ func (b *batch) enqueue(ctx context.Context, line []byte) (refused bool, err err
 	case err == nil:
 		b.reused++
 	case bulk.IsRejection(err):
-		return true, b.refuse(err)
+		return true, b.reject(err)
 	default:
 		b.lines--
-		return true, stopped{b.record.Line, b.summary(), err}
+		return true, abortedBatch{b.record.Line, b.summary(), err}
 	}
 	return false, b.app.printReceipt(b.record.Line, receipt)
 }
 
-// refuse counts a rejected line and prints its error.
-func (b *batch) refuse(err error) error {
+// reject counts a rejected line and prints its error.
+func (b *batch) reject(err error) error {
 	b.failed++
 	p := explain(err)
 	if b.record.Item > 0 { // in a JSON array, the line number may not identify the item
 		p.Message = fmt.Sprintf("item %d: %s", b.record.Item, p.Message)
 	}
-	out := enqueued{Line: b.record.Line, Error: &p}
+	out := enqueueOut{Line: b.record.Line, Error: &p}
 	var queue *pgqueue.Error
 	if errors.As(err, &queue) && (errors.Is(err, pgqueue.ErrConflict) || errors.Is(err, pgqueue.ErrCompositionConflict)) {
 		out.ConflictID, out.HolderID = queue.TaskID, queue.HolderID

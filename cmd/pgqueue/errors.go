@@ -27,12 +27,12 @@ var errSilent = errors.New("reported already")
 // report writes the error on stderr and returns the exit code.
 func (a *app) report(command string, err error) int {
 	var usage usageError
-	if !errors.As(err, &usage) && !a.checked {
+	if !errors.As(err, &usage) && !a.argsValidated {
 		usage = usageError{err.Error()} // it failed before prepare ran, so this is one of cobra's untyped argument errors
 		err = usage
 	}
 	if !errors.Is(err, errSilent) {
-		a.tell(err)
+		a.printError(err)
 	}
 	if usage.text == "" {
 		return exitError
@@ -43,8 +43,8 @@ func (a *app) report(command string, err error) int {
 	return exitUsage
 }
 
-// tell prints an error to stderr, as text or JSON.
-func (a *app) tell(err error) {
+// printError prints an error to stderr, as text or JSON.
+func (a *app) printError(err error) {
 	p := explain(err)
 	if !a.json {
 		writeProblem(a.errOut, p)
@@ -85,7 +85,7 @@ func explain(err error) problem {
 	var queue *pgqueue.Error
 	var server *pgconn.PgError
 	var connect *pgconn.ConnectError
-	var batch stopped
+	var batch abortedBatch
 	isServer := errors.As(err, &server)
 	switch {
 	case errors.As(err, &batch):

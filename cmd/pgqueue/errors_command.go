@@ -13,8 +13,8 @@ import (
 )
 
 func newErrorsCommand(a *app) *cobra.Command {
-	var name, queue filled
-	var since moment
+	var name, queue nonEmptyFlag
+	var since momentFlag
 	var byCause bool
 	var options pgqueue.CausesOptions
 	cmd := &cobra.Command{
@@ -57,7 +57,7 @@ takes. For compatibility, that is the default with --json.`,
 				if implied {
 					a.note("add --causes to group by cause and include retrying tasks")
 				}
-				return a.listErrors(cmd.Context(), c, pgqueue.ErrorsOptions{Since: given(filter.CreatedFrom), TaskName: given(string(name)), Queue: given(string(queue))})
+				return a.listErrors(cmd.Context(), c, pgqueue.ErrorsOptions{Since: optional(filter.CreatedFrom), TaskName: optional(string(name)), Queue: optional(string(queue))})
 			})
 		},
 	}
@@ -74,8 +74,8 @@ takes. For compatibility, that is the default with --json.`,
 	return cmd
 }
 
-// given returns a pointer to v, or nil for the zero value.
-func given[T comparable](v T) *T {
+// optional returns a pointer to v, or nil for the zero value.
+func optional[T comparable](v T) *T {
 	if v == *new(T) {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (a *app) listCauses(ctx context.Context, c *pgqueue.Client, options pgqueue
 	for _, g := range page.Causes {
 		if !a.json {
 			rows = append(rows, []string{
-				g.ID, strconv.FormatInt(g.Retrying, 10), strconv.FormatInt(g.Failed, 10), age(time.Since(g.FirstAt)), age(time.Since(g.LastAt)),
+				g.ID, strconv.FormatInt(g.Retrying, 10), strconv.FormatInt(g.Failed, 10), formatAge(time.Since(g.FirstAt)), formatAge(time.Since(g.LastAt)),
 				strings.Join(g.TaskNames, " "), g.Example,
 			})
 		} else if err := a.printJSON(causeOut(g)); err != nil {
@@ -157,7 +157,7 @@ func (a *app) listErrors(ctx context.Context, c *pgqueue.Client, options pgqueue
 			}
 			continue
 		}
-		rows[i] = []string{strconv.FormatInt(g.Tasks, 10), age(time.Since(g.FirstAt)), age(time.Since(g.LastAt)), strings.Join(g.TaskNames, " "), g.Error}
+		rows[i] = []string{strconv.FormatInt(g.Tasks, 10), formatAge(time.Since(g.FirstAt)), formatAge(time.Since(g.LastAt)), strings.Join(g.TaskNames, " "), g.Error}
 	}
 	switch {
 	case a.json:

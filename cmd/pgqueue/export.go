@@ -44,7 +44,7 @@ results, steps, signals, dependencies and window keys are not exported.`,
 }
 
 func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flags *filterFlags) error {
-	ids, err := wholeIDs(ctx, c, args)
+	ids, err := expandIDs(ctx, c, args)
 	if err == nil && len(args) == 0 {
 		var filter pgqueue.TaskFilter
 		if filter, err = a.taskFilter(ctx, flags); err == nil {
@@ -59,7 +59,7 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 		distinct[id] = true
 	}
 	total := cmp.Or(len(distinct), len(ids))
-	out, p := io.Writer(revealing{a.out}), &progress{}
+	out, p := io.Writer(escapingWriter{a.out}), &progress{}
 	if !isTerminal(a.out) {
 		out, p = a.out, a.newProgress(int64(total))
 	}
@@ -78,11 +78,11 @@ func (a *app) export(ctx context.Context, c *pgqueue.Client, args []string, flag
 	return err
 }
 
-// revealing escapes the characters in lines of JSON that could control a terminal. The values stay the same.
-type revealing struct{ w io.Writer }
+// escapingWriter escapes the characters in lines of JSON that could control a terminal. The values stay the same.
+type escapingWriter struct{ w io.Writer }
 
-func (r revealing) Write(lines []byte) (int, error) {
-	if _, err := io.WriteString(r.w, reveal(string(lines))); err != nil {
+func (r escapingWriter) Write(lines []byte) (int, error) {
+	if _, err := io.WriteString(r.w, escapeUnsafe(string(lines))); err != nil {
 		return 0, err
 	}
 	return len(lines), nil

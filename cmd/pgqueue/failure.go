@@ -43,11 +43,11 @@ func (a *app) printFailureLinks(t taskOut) {
 		if t.FailureTaskStatus != nil {
 			status = string(*t.FailureTaskStatus)
 		}
-		a.fact("failure task", "%s, %s", t.FailureTaskID, status)
+		a.printField("failure task", "%s, %s", t.FailureTaskID, status)
 	}
 	if t.FailedTaskID != nil && t.FailedTaskRetried {
-		a.sentences("failure of", t.FailedTaskID.String()+", which has been retried. This task cannot run again.")
+		a.printWrappedField("failure of", t.FailedTaskID.String()+", which has been retried. This task cannot run again.")
 	} else if t.FailedTaskID != nil {
-		a.fact("failure of", "%s", t.FailedTaskID)
+		a.printField("failure of", "%s", t.FailedTaskID)
 	}
 }

@@ -67,7 +67,7 @@ func (a *app) listFairness(ctx context.Context, c *pgqueue.Client, filter pgqueu
 			key = *s.Key
 		}
 		if s.LongestWait != nil {
-			wait, out.LongestWaitSeconds = age(*s.LongestWait), new(s.LongestWait.Seconds())
+			wait, out.LongestWaitSeconds = formatAge(*s.LongestWait), new(s.LongestWait.Seconds())
 		}
 		rows[i] = []string{key, s.Queue, fmt.Sprint(s.Weight), fmt.Sprint(s.Ready), fmt.Sprint(s.Blocked), fmt.Sprint(s.Scheduled), fmt.Sprint(s.Running), wait}
 		if a.json {

@@ -20,15 +20,15 @@ import (
 // filterFlags select the tasks that a command applies to.
 type filterFlags struct {
 	statuses               statuses
-	name, queue, activeKey filled
-	lastError, payload     filled
-	since, before          moment
+	name, queue, activeKey nonEmptyFlag
+	lastError, payload     nonEmptyFlag
+	since, before          momentFlag
 	limit                  int
 
-	errorContains, cause              filled
-	resourceKey, fairnessKey          filled
-	discardReason                     filled
-	awaitedSignal, sequenceKey        filled
+	errorContains, cause              nonEmptyFlag
+	resourceKey, fairnessKey          nonEmptyFlag
+	discardReason                     nonEmptyFlag
+	awaitedSignal, sequenceKey        nonEmptyFlag
 	payloadContains, metadataContains jsonFilter
 
 	flags *pflag.FlagSet
@@ -74,7 +74,7 @@ func flagsOnly(cmd *cobra.Command, args []string) error {
 
 // given reports whether any filter criterion is set. --limit does not count.
 func (f *filterFlags) given() bool {
-	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != moment{} || f.before != moment{} ||
+	return len(f.statuses) > 0 || f.name+f.queue+f.activeKey+f.lastError+f.payload != "" || f.since != momentFlag{} || f.before != momentFlag{} ||
 		f.errorContains+f.cause+f.resourceKey+f.fairnessKey+f.discardReason+f.awaitedSignal+f.sequenceKey != "" ||
 		f.payloadContains != nil || f.metadataContains != nil
 }
@@ -164,29 +164,29 @@ func (j *jsonFilter) Set(text string) error {
 	return nil
 }
 
-// filled is a flag whose value must not be empty: a script's unset variable would otherwise mean all tasks.
-type filled string
+// nonEmptyFlag is a flag whose value must not be empty: a script's unset variable would otherwise mean all tasks.
+type nonEmptyFlag string
 
-func (f *filled) String() string { return string(*f) }
-func (f *filled) Type() string   { return "text" }
+func (f *nonEmptyFlag) String() string { return string(*f) }
+func (f *nonEmptyFlag) Type() string   { return "text" }
 
-func (f *filled) Set(text string) error {
+func (f *nonEmptyFlag) Set(text string) error {
 	switch {
 	case text == "":
 		return errors.New("it is empty")
 	case !utf8.ValidString(text):
 		return errors.New("it is not valid UTF-8")
 	}
-	*f = filled(text)
+	*f = nonEmptyFlag(text)
 	return nil
 }
 
-// moment is a flag for a time or an age.
-type moment struct{ parse.Moment }
+// momentFlag is a flag for a time or an age.
+type momentFlag struct{ parse.Moment }
 
-func (m *moment) Type() string { return "time" }
+func (m *momentFlag) Type() string { return "time" }
 
-func (m *moment) String() string {
+func (m *momentFlag) String() string {
 	switch {
 	case m.Age > 0:
 		return m.Age.String()
@@ -196,7 +196,7 @@ func (m *moment) String() string {
 	return ""
 }
 
-func (m *moment) Set(text string) (err error) {
+func (m *momentFlag) Set(text string) (err error) {
 	m.Moment, err = parse.TimeOrAge(text, time.Local)
 	return err
 }

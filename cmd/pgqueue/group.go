@@ -29,7 +29,7 @@ pending. ID is the ID of the waiting task, or a suffix of it.`,
 				return err
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
-				ids, err := wholeIDs(cmd.Context(), c, args)
+				ids, err := expandIDs(cmd.Context(), c, args)
 				if err != nil {
 					return err
 				}
@@ -85,7 +85,7 @@ func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskI
 			return out, nil
 		}
 		bar.setTotal(int64(len(g.Members)))
-		bar.show(counts(g), int64(g.Ended()))
+		bar.show(formatMemberCounts(g), int64(g.Ended()))
 		select {
 		case <-ctx.Done():
 			return out, ctx.Err()
@@ -94,8 +94,8 @@ func (a *app) readGroup(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskI
 	}
 }
 
-// counts formats the number of members in each state.
-func counts(g group.Group) string {
+// formatMemberCounts formats the number of members in each state.
+func formatMemberCounts(g group.Group) string {
 	var parts []string
 	for _, c := range g.Counts() {
 		parts = append(parts, fmt.Sprintf("%d %s", c.Number, c.Status))
@@ -103,22 +103,22 @@ func counts(g group.Group) string {
 	return strings.Join(parts, ", ")
 }
 
-// mostMembers limits how many unsuccessful members the text output lists.
-const mostMembers = 20
+// maxMembersShown limits how many unsuccessful members the text output lists.
+const maxMembersShown = 20
 
 func (a *app) printGroup(g groupOut) error {
 	if a.json {
 		return a.printJSON(g)
 	}
-	a.fact("task", "%s", g.Name)
-	a.sentences("status", taskState(g.Status, g.Waits))
+	a.printField("task", "%s", g.Name)
+	a.printWrappedField("status", taskState(g.Status, g.Waits))
 	if len(g.Members) == 0 {
-		a.fact("members", "none")
+		a.printField("members", "none")
 		return nil
 	}
-	a.fact("members", "%d: %s", len(g.Members), counts(g.group))
+	a.printField("members", "%d: %s", len(g.Members), formatMemberCounts(g.group))
 	var rows [][]string
-	for _, m := range g.group.Unsuccessful(mostMembers) {
+	for _, m := range g.group.Unsuccessful(maxMembersShown) {
 		rows = append(rows, []string{m.TaskID.String(), value(m.Name), string(m.Status), value(m.Error)})
 	}
 	if len(rows) > 0 {

@@ -112,7 +112,7 @@ func (a *app) forgetWindow(ctx context.Context, c *pgqueue.Client, task, key str
 }
 
 func newWindowsCommand(a *app) *cobra.Command {
-	var name filled
+	var name nonEmptyFlag
 	limit := 100
 	cmd := &cobra.Command{
 		Use:   "windows",
@@ -161,7 +161,7 @@ func (a *app) printWindows(windows []pgqueue.OpenWindow, limit int) error {
 		if status == "" {
 			status = "PRUNED"
 		}
-		rows[i] = []string{w.TaskID.String(), status, age(time.Until(w.ExpiresAt)), w.TaskName, w.WindowKey}
+		rows[i] = []string{w.TaskID.String(), status, formatAge(time.Until(w.ExpiresAt)), w.TaskName, w.WindowKey}
 	}
 	switch {
 	case a.json:

@@ -19,7 +19,7 @@ const (
 )
 
 func run(args []string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
 	// Restore the default handling after the first signal, so that a second one kills a command that hangs. pgqueue work handles further
 	// signals itself.
@@ -38,8 +38,8 @@ func run(args []string) int {
 	return a.report(command.CommandPath(), err)
 }
 
-// endings returns the signals that stop a command. It omits SIGHUP if that is ignored, as under nohup.
-func endings() []os.Signal {
+// stopSignals returns the signals that stop a command. It omits SIGHUP if that is ignored, as under nohup.
+func stopSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
 		signals = append(signals, syscall.SIGHUP)

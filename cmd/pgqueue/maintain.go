@@ -12,7 +12,7 @@ import (
 )
 
 func newPruneCommand(a *app) *cobra.Command {
-	var p pruning
+	var p pruneOptions
 	cmd := &cobra.Command{
 		Use:   "prune",
 		Short: "Delete finished tasks past their retention",
@@ -52,15 +52,15 @@ SQL function pgqueue.set_retention() changes them. --retention and
 	return cmd
 }
 
-// pruning holds the flags of pgqueue prune.
-type pruning struct {
+// pruneOptions holds the flags of pgqueue prune.
+type pruneOptions struct {
 	retention, failedRetention duration
 	options                    pgqueue.PruneOptions
 	dryRun, yes                bool
 }
 
-func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruning) error {
-	begun := time.Now()
+func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) error {
+	start := time.Now()
 	if !p.yes {
 		if err := a.previewPrune(ctx, c, p); err != nil || p.dryRun {
 			return err
@@ -73,7 +73,7 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruning) error {
 		var part pgqueue.Pruned
 		var err error
 		options := p.options
-		options.Retention, options.FailedRetention = endedBefore(begun, options.Retention), endedBefore(begun, options.FailedRetention)
+		options.Retention, options.FailedRetention = fixCutoff(start, options.Retention), fixCutoff(start, options.FailedRetention)
 		if part, more, err = c.PruneBatch(ctx, options); err != nil {
 			bar.end()
 			if total.Tasks > 0 {
@@ -94,17 +94,17 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruning) error {
 	return nil
 }
 
-// endedBefore extends a retention by the time since begun. That fixes the cutoff, so that no task is deleted that the user did not confirm.
-func endedBefore(begun time.Time, retention *time.Duration) *time.Duration {
+// fixCutoff extends a retention by the time since begun. That fixes the cutoff, so that no task is deleted that the user did not confirm.
+func fixCutoff(start time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil
 	}
-	longer := *retention + time.Since(begun)
+	longer := *retention + time.Since(start)
 	return &longer
 }
 
 // previewPrune shows what prune would delete, and asks for confirmation.
-func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruning) error {
+func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruneOptions) error {
 	found, err := c.PreviewPrune(ctx, p.options)
 	if err != nil {
 		return err
@@ -138,8 +138,8 @@ func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruning) er
 	return a.confirm(ctx, fmt.Sprintf("\nDelete %s?", plural(total, "task")))
 }
 
-// forGood is the retention above which tasks are shown as kept forever.
-const forGood = 50 * 365 * 24 * time.Hour
+// foreverRetention is the retention above which tasks are shown as kept forever.
+const foreverRetention = 50 * 365 * 24 * time.Hour
 
 // printRetention prints how long finished tasks are kept.
 func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
@@ -161,10 +161,10 @@ func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
 			case k.long == nil:
 			case *k.long == 0:
 				kept = append(kept, k.which+" not at all")
-			case *k.long > forGood:
+			case *k.long > foreverRetention:
 				kept = append(kept, k.which+" forever")
 			default:
-				kept = append(kept, k.which+" "+age(*k.long))
+				kept = append(kept, k.which+" "+formatAge(*k.long))
 			}
 		}
 		where := "kept after finishing"

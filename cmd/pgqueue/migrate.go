@@ -31,7 +31,7 @@ Requires PostgreSQL 14 or newer. Through a pooler, it uses two connections.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withURL(cmd.Context(), false, func(url string) error {
-				return withConn(cmd.Context(), url, func(conn *pgx.Conn) error { return a.migrate(cmd.Context(), conn) }, throughPoolers)
+				return withConn(cmd.Context(), url, func(conn *pgx.Conn) error { return a.migrate(cmd.Context(), conn) }, disablePreparedStatements)
 			})
 		},
 	}

@@ -87,7 +87,7 @@ Use pgqueue retry to run the task again.`,
 		operation{
 			name: "cancel", done: "DISCARDED", warn: a.warnOfFailureTasks,
 			action: func(*cobra.Command, string) (bulk.Action, error) { return bulk.Cancel(force), nil },
-			describe: func(o *operated) {
+			describe: func(o *operationResult) {
 				if o.Status == pgqueue.Running {
 					o.Done, o.extra = "STOPPING", "still running; its worker will be notified"
 				}

@@ -31,7 +31,7 @@ type operation struct {
 	// The hooks are optional. warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched
 	// sees the filter before the action narrows it.
 	warn     func(w bulk.Warnings, tasks int)
-	describe func(*operated)
+	describe func(*operationResult)
 	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error
 }
 
@@ -115,13 +115,13 @@ func (s *selection) check(action bulk.Action, byID bool) error {
 	}
 	for _, status := range s.filter.statuses {
 		if !states.Within(status, action.From...) {
-			return usagef("--status: %s applies to %s tasks, not %s", s.name, either(action.From), status)
+			return usagef("--status: %s applies to %s tasks, not %s", s.name, joinWithOr(action.From), status)
 		}
 	}
 	return nil
 }
 
-func either(all []pgqueue.TaskStatus) string {
+func joinWithOr(all []pgqueue.TaskStatus) string {
 	last := len(all) - 1
 	if last == 0 {
 		return string(all[0])
@@ -141,7 +141,7 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 		}
 		var ids []pgqueue.TaskID
 		if byID {
-			ids, err = wholeIDs(ctx, c, args)
+			ids, err = expandIDs(ctx, c, args)
 		} else {
 			ids, err = s.find(ctx, c, action)
 		}
@@ -155,7 +155,7 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 		if err != nil {
 			return err
 		}
-		if err := s.review(ctx, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
+		if err := s.previewAndConfirm(ctx, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
 			return err
 		}
 		if byID {
@@ -187,11 +187,11 @@ func describeDefault(action bulk.Action) string {
 	if action.Narrow(pgqueue.TaskFilter{}).AwaitedSignal != "" {
 		return "tasks that wait for the signal"
 	}
-	return either(action.Default) + " tasks"
+	return joinWithOr(action.Default) + " tasks"
 }
 
-// review prints the preview and the warnings as far as the flags call for them, and with ask prompts for confirmation.
-func (s *selection) review(ctx context.Context, plan *bulk.Plan, tasks int, ask bool) (err error) {
+// previewAndConfirm prints the preview and the warnings as far as the flags call for them, and with ask prompts for confirmation.
+func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
 			return err
@@ -221,7 +221,7 @@ func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 		case o.Error != nil:
 			writeProblem(s.app.errOut, *o.Error)
 		default:
-			s.app.printf("%s\n", indent(s.app.fit(fmt.Sprintf("%s %s%s", o.Done, o.ID, o.remark()), 2), 2))
+			s.app.printf("%s\n", indent(s.app.wrapAt(fmt.Sprintf("%s %s%s", o.Done, o.ID, o.remark()), 2), 2))
 		}
 		return nil
 	}})

@@ -48,8 +48,8 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// age formats a duration in its two largest units.
-func age(d time.Duration) string {
+// formatAge formats a duration in its two largest units.
+func formatAge(d time.Duration) string {
 	d = max(d, 0)
 	units := []struct {
 		name string
@@ -70,13 +70,13 @@ func age(d time.Duration) string {
 	return fmt.Sprintf("%dms", d/time.Millisecond)
 }
 
-// when formats a time in the local zone, followed by its distance from now.
-func when(t time.Time) string {
+// formatTime formats a time in the local zone, followed by its distance from now.
+func formatTime(t time.Time) string {
 	text := parse.FormatTime(t.Local())
 	if d := time.Since(t); d >= 0 {
-		return text + " (" + age(d) + " ago)"
+		return text + " (" + formatAge(d) + " ago)"
 	} else if d < -time.Second {
-		return text + " (in " + age(-d) + ")"
+		return text + " (in " + formatAge(-d) + ")"
 	}
 	return text
 }

@@ -227,7 +227,7 @@ func (a *app) listPauses(ctx context.Context, c *pgqueue.Client) error {
 		if p.Queue == "" {
 			out.Waiting, waiting = &p.Waiting, strconv.FormatInt(p.Waiting, 10)
 		}
-		rows[i] = []string{name, kind, age(time.Since(p.PausedAt)), waiting}
+		rows[i] = []string{name, kind, formatAge(time.Since(p.PausedAt)), waiting}
 		if a.json {
 			if err := a.printJSON(out); err != nil {
 				return err

@@ -54,16 +54,16 @@ func (a *app) printCounts(counts map[string]map[pgqueue.TaskStatus]int64) {
 	names := slices.SortedFunc(maps.Keys(counts), func(x, y string) int {
 		return cmp.Or(cmp.Compare(sum(counts[y]), sum(counts[x])), cmp.Compare(x, y))
 	})
-	const most = 10
-	if len(names) > most {
-		rest := fmt.Sprintf("(%d other types)", len(names)-most+1)
+	const limit = 10
+	if len(names) > limit {
+		rest := fmt.Sprintf("(%d other types)", len(names)-limit+1)
 		others := map[pgqueue.TaskStatus]int64{}
-		for _, name := range names[most-1:] {
+		for _, name := range names[limit-1:] {
 			for status, n := range counts[name] {
 				others[status] += n
 			}
 		}
-		names = append(names[:most-1], rest)
+		names = append(names[:limit-1], rest)
 		counts[rest] = others
 	}
 	head, rows := []string{"TASK"}, make([][]string, len(names))

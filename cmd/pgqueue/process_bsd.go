@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// groupOfItsOwn starts the command in a new process group, so that Ctrl-C in the terminal does not reach it.
-func groupOfItsOwn() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it.
+func newProcessGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func groupAlive(p *os.Process) bool { return syscall.Kill(-p.Pid, 0) == nil }

@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// groupOfItsOwn starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel kill
+// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel kill
 // the command if the worker dies.
-func groupOfItsOwn() *syscall.SysProcAttr {
+func newProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-func groupOfItsOwn() *syscall.SysProcAttr { return nil }
+func newProcessGroup() *syscall.SysProcAttr { return nil }
 
 // signalGroup kills only the process itself, because this platform has neither signals nor process groups.
 func signalGroup(p *os.Process, _ syscall.Signal) error { return p.Kill() }

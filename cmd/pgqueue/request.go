@@ -18,8 +18,8 @@ import (
 // request holds the unparsed fields of an enqueue by name, from a JSON line or from flags.
 type request map[string]json.RawMessage
 
-// member describes one field of a request. Its name is the key in a JSON line and, with dashes, the flag.
-type member struct {
+// requestField describes one field of a request. Its name is the key in a JSON line and, with dashes, the flag.
+type requestField struct {
 	name, kind string
 	field      func(r *pgqueue.Request) any
 	zero       string // error text for an explicit zero, which the client would treat as "not set"
@@ -27,22 +27,22 @@ type member struct {
 }
 
 const (
-	kindText = "text"
-	kindKey  = "key"
-	kindJSON = "JSON"
-	kindInt  = "number"
-	kindSpan = "duration"
-	kindTime = "time"
-	kindBool = ""
+	kindText     = "text"
+	kindKey      = "key"
+	kindJSON     = "JSON"
+	kindInt      = "number"
+	kindDuration = "duration"
+	kindTime     = "time"
+	kindBool     = ""
 )
 
-var members = []member{
+var requestFields = []requestField{
 	{"task", kindText, func(r *pgqueue.Request) any { return &r.TaskName }, "", ""},
 	{"payload", kindJSON, func(r *pgqueue.Request) any { return &r.Payload }, "", "any JSON value, or - to read it from stdin (default null)"},
 	{"unique", kindBool, func(r *pgqueue.Request) any { return &r.Unique }, "", "deduplicate against pending tasks with the same name, queue and payload"},
 	{"active_key", kindKey, func(r *pgqueue.Request) any { return &r.ActiveKey }, "it is empty, a key is 1 to 512 bytes", "deduplicate against pending tasks with this key"},
 	{"window_key", kindKey, func(r *pgqueue.Request) any { return &r.WindowKey }, "it is empty, a key is 1 to 512 bytes", "idempotency key: deduplicate requests for the duration of --window"},
-	{"window", kindSpan, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
+	{"window", kindDuration, func(r *pgqueue.Request) any { return &r.Window }, "it must be positive", "how long --window-key lasts"},
 	{"window_key_only", kindBool, func(r *pgqueue.Request) any { return &r.WindowKeyOnly }, "", "treat any request with the same --window-key as a duplicate, even if it differs"},
 	{"latest", kindBool, func(r *pgqueue.Request) any { return &r.Latest }, "", "replace the payload of the key's waiting task, or enqueue a successor if it is running"},
 	{"queue", kindText, func(r *pgqueue.Request) any { return &r.Queue }, "it is empty", `(default "default")`},
@@ -50,23 +50,23 @@ var members = []member{
 	{"fairness_key", kindKey, func(r *pgqueue.Request) any { return &r.FairnessKey }, "it is empty, a key is 1 to 512 bytes", "take turns with the other keys of the queue, such as tenant:42"},
 	{"sequence_key", kindKey, func(r *pgqueue.Request) any { return &r.SequenceKey }, "it is empty, a key is 1 to 512 bytes", "run after the earlier tasks with this key, such as customer:42"},
 	{"continue_sequence", kindBool, func(r *pgqueue.Request) any { return &r.ContinueSequence }, "", "do not halt the sequence if this task ends unsuccessfully"},
-	{"delay", kindSpan, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
-	{"delay_at_most", kindSpan, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
+	{"delay", kindDuration, func(r *pgqueue.Request) any { return &r.Delay }, "", "minimum delay before the task starts"},
+	{"delay_at_most", kindDuration, func(r *pgqueue.Request) any { return &r.DelayAtMost }, "it must be positive", "with --latest, the longest a task can be postponed after its creation"},
 	{"run_after", kindTime, func(r *pgqueue.Request) any { return &r.RunAfter }, "", "earliest start time, such as 2030-01-31T09:00:00Z"},
 	{"scheduled_at", kindTime, func(r *pgqueue.Request) any { return &r.ScheduledAt }, "", "logical time of the task (default: its start time)"},
-	{"expires_after", kindSpan, func(r *pgqueue.Request) any { return &r.ExpiresAfter }, "it must be positive", "start no attempt later than this after the task is first due (default never)"},
+	{"expires_after", kindDuration, func(r *pgqueue.Request) any { return &r.ExpiresAfter }, "it must be positive", "start no attempt later than this after the task is first due (default never)"},
 	{"expires_at", kindTime, func(r *pgqueue.Request) any { return &r.ExpiresAt }, "it must be after the year 1", "start no attempt at or after this time"},
 	{"max_attempts", kindInt, func(r *pgqueue.Request) any { return &r.MaxAttempts }, "it is 0, it must be from 1 to 10000", "1 to 10000 (default 10)"},
-	{"backoff", kindSpan, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before the first retry, doubled for each later one (default 5s)"},
-	{"max_backoff", kindSpan, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h)"},
-	{"timeout", kindSpan, func(r *pgqueue.Request) any { return &r.Timeout }, "it must be positive", "time limit per attempt (default none)"},
-	{"lease", kindSpan, func(r *pgqueue.Request) any { return &r.Lease }, "it must be positive", ""},
+	{"backoff", kindDuration, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before the first retry, doubled for each later one (default 5s)"},
+	{"max_backoff", kindDuration, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h)"},
+	{"timeout", kindDuration, func(r *pgqueue.Request) any { return &r.Timeout }, "it must be positive", "time limit per attempt (default none)"},
+	{"lease", kindDuration, func(r *pgqueue.Request) any { return &r.Lease }, "it must be positive", ""},
 	{"metadata", kindJSON, func(r *pgqueue.Request) any { return &r.Metadata }, "", "a JSON value to store with the task"},
 	{"resource_keys", "", func(r *pgqueue.Request) any { return &r.ResourceKeys }, "", ""},
 	{"no_wait", kindBool, func(r *pgqueue.Request) any { return &r.NoWait }, "", "do not wait for another transaction that holds the key"},
 }
 
-func (m member) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
+func (m requestField) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
 
 // fromSQL translates a field of an enqueue_many item to a member. Other fields pass unchanged.
 func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error) {
@@ -120,20 +120,20 @@ func parseLine(line []byte) (request, error) {
 			return nil, fmt.Errorf("duplicate field %q", name)
 		}
 		seen[name] = true
-		i := slices.IndexFunc(members, func(m member) bool { return m.name == name })
+		i := slices.IndexFunc(requestFields, func(m requestField) bool { return m.name == name })
 		if i < 0 {
-			return nil, unknownMember(name)
+			return nil, unknownField(name)
 		}
-		if string(value) != "null" || members[i].kind == kindJSON {
+		if string(value) != "null" || requestFields[i].kind == kindJSON {
 			r[name] = value
 		}
 	}
 	return r, nil
 }
 
-func unknownMember(name string) error {
-	known := make([]string, len(members))
-	for i, m := range members {
+func unknownField(name string) error {
+	known := make([]string, len(requestFields))
+	for i, m := range requestFields {
 		known[i] = m.name
 	}
 	return fmt.Errorf("unknown field %q; valid fields are %s", name, strings.Join(known, ", "))
@@ -147,8 +147,8 @@ func syntaxError(text []byte) error {
 	return fmt.Errorf("it is not valid JSON: %s, at byte %d", cause, offset+1)
 }
 
-// over returns the defaults, overridden by the fields of r.
-func (r request) over(defaults request) request {
+// withDefaults returns the defaults, overridden by the fields of r.
+func (r request) withDefaults(defaults request) request {
 	merged := maps.Clone(defaults)
 	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
 		if r[pair[0]] != nil || r[pair[1]] != nil { // they exclude each other, so a line replaces both
@@ -162,7 +162,7 @@ func (r request) over(defaults request) request {
 
 // build converts the fields to a pgqueue.Request. It reports a value that does not parse before one that is an invalid zero.
 func (r request) build() (built pgqueue.Request, zero error) {
-	for _, m := range members {
+	for _, m := range requestFields {
 		value, given := r[m.name]
 		if !given {
 			continue

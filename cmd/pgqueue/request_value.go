@@ -13,7 +13,7 @@ import (
 )
 
 // set reads a JSON value into the member's field. A flag's text arrives as a JSON string, so flags and files accept the same spellings.
-func (m member) set(r *pgqueue.Request, value json.RawMessage) (err error) {
+func (m requestField) set(r *pgqueue.Request, value json.RawMessage) (err error) {
 	switch field := m.field(r).(type) {
 	case *json.RawMessage:
 		*field = value // keep the raw text, so that large numbers lose no digits

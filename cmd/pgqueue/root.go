@@ -26,16 +26,16 @@ type app struct {
 	pool *pgxpool.Pool
 	// concurrency is how many tasks the command runs concurrently. The pool needs at least as many connections.
 	concurrency int
-	// checked is set once cobra has validated the arguments. Earlier errors are usage errors.
-	checked bool
+	// argsValidated is set once cobra has validated the arguments. Earlier errors are usage errors.
+	argsValidated bool
 }
 
 const (
-	groupSetup  = "setup"
-	groupTasks  = "tasks"
-	groupLook   = "look"
-	groupRepair = "repair"
-	groupCare   = "care"
+	groupSetup    = "setup"
+	groupTasks    = "tasks"
+	groupInspect  = "look"
+	groupRepair   = "repair"
+	groupMaintain = "care"
 )
 
 func newRootCommand(a *app) *cobra.Command {
@@ -86,10 +86,10 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 
 	root.AddGroup(
 		&cobra.Group{ID: groupTasks, Title: "Enqueue and run:"},
-		&cobra.Group{ID: groupLook, Title: "Inspect:"},
+		&cobra.Group{ID: groupInspect, Title: "Inspect:"},
 		&cobra.Group{ID: groupRepair, Title: "Manage:"},
 		&cobra.Group{ID: groupSetup, Title: "Set up:"},
-		&cobra.Group{ID: groupCare, Title: "Maintain:"},
+		&cobra.Group{ID: groupMaintain, Title: "Maintain:"},
 	)
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
@@ -98,10 +98,10 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		}
 	}
 	add(groupTasks, newEnqueueCommand(a), newExportCommand(a), audited(newSignalCommand(a)), newWorkCommand(a))
-	add(groupLook, newUICommand(a), newDoctorCommand(a), newAuditCommand(a), newStatsCommand(a), newTasksCommand(a), newTaskCommand(a),
+	add(groupInspect, newUICommand(a), newDoctorCommand(a), newAuditCommand(a), newStatsCommand(a), newTasksCommand(a), newTaskCommand(a),
 		newErrorsCommand(a), newGroupCommand(a), newWindowsCommand(a), newFairnessCommand(a), newPausesCommand(a), newWorkersCommand(a))
 	for _, c := range []*cobra.Command{newKeyCommand(a), newScopesCommand(a), newWeightsCommand(a), newSchedulesCommand(a)} {
-		add(groupLook, audited(c))
+		add(groupInspect, audited(c))
 	}
 	for _, c := range []*cobra.Command{
 		newRetryCommand(a), newRunNowCommand(a), newDiscardCommand(a), newCancelCommand(a), newChangeCommand(a), newCopyCommand(a),
@@ -110,7 +110,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		add(groupRepair, audited(c))
 	}
 	add(groupSetup, newDemoCommand(), newMigrateCommand(a), withExtensionFlag(a, newSQLCommand(a)), newUninstallCommand(a), newDevCommand(a), newVersionCommand(a))
-	add(groupCare, newMaintainCommand(a), audited(newPruneCommand(a)), newReapCommand(a), newHammerCommand())
+	add(groupMaintain, newMaintainCommand(a), audited(newPruneCommand(a)), newReapCommand(a), newHammerCommand())
 	root.SetHelpCommandGroupID(groupSetup)
 	addCompletion(root, groupSetup)
 	return root
@@ -136,7 +136,7 @@ func (a *app) prepare() error {
 	} else {
 		a.log = slog.New(slog.NewTextHandler(a.errOut, options))
 	}
-	a.checked = true
+	a.argsValidated = true
 	return nil
 }
 

@@ -26,7 +26,7 @@ recovering service is not flooded. This can delay a task that was due sooner.`,
 				}
 				return bulk.RunNow(time.Duration(spread)), nil
 			},
-			describe: func(o *operated) {
+			describe: func(o *operationResult) {
 				if spread > 0 {
 					o.extra = "within " + spread.String()
 				}

@@ -38,27 +38,27 @@ type runner struct {
 	// environment is the base environment of the commands, without the task's variables.
 	environment []string
 
-	completed, failed, discarded, brokenOff atomic.Int64
+	completed, failed, discarded, interrupted atomic.Int64
 }
 
 func (r *runner) summary() workSummary {
 	return workSummary{
-		Completed: r.completed.Load(), Failed: r.failed.Load(), Discarded: r.discarded.Load(), BrokenOff: r.brokenOff.Load(),
+		Completed: r.completed.Load(), Failed: r.failed.Load(), Discarded: r.discarded.Load(), BrokenOff: r.interrupted.Load(),
 	}
 }
 
 func (r *runner) run(ctx context.Context, t *task) error {
-	began := time.Now()
+	start := time.Now()
 	var stdout capture
 	stderr := tail{next: r.app.errOut}
 	state, err := r.command(ctx, t, &stdout, &stderr)
-	out := worked{TaskID: t.ID, Name: t.Name, Queue: t.Queue, Attempt: t.Attempt, Seconds: time.Since(began).Seconds()}
+	out := commandOutcome{TaskID: t.ID, Name: t.Name, Queue: t.Queue, Attempt: t.Attempt, Seconds: time.Since(start).Seconds()}
 	if state != nil && state.ExitCode() >= 0 {
 		code := state.ExitCode()
 		out.ExitCode = &code
 	}
 	cause := context.Cause(ctx)
-	log := r.app.log.With("task", t.ID, "name", t.Name, "attempt", t.Attempt, "took", time.Since(began).Round(time.Millisecond).String())
+	log := r.app.log.With("task", t.ID, "name", t.Name, "attempt", t.Attempt, "took", time.Since(start).Round(time.Millisecond).String())
 	switch {
 	case err == nil:
 		out.Outcome = "completed"
@@ -67,7 +67,7 @@ func (r *runner) run(ctx context.Context, t *task) error {
 		log.Info("task completed")
 	case errors.Is(cause, pgqueue.ErrShutdown) || errors.Is(cause, pgqueue.ErrLeaseLost):
 		out.Outcome = "broken_off"
-		r.brokenOff.Add(1)
+		r.interrupted.Add(1)
 	default:
 		if text := stderr.text(); text != "" {
 			err = fmt.Errorf("%w: %s", err, text)
@@ -113,7 +113,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	default:
 		cmd.Stdout = os.Stdout
 	}
-	cmd.SysProcAttr = groupOfItsOwn()
+	cmd.SysProcAttr = newProcessGroup()
 	stopped := make(chan time.Time, 1)
 	cmd.Cancel = func() error {
 		stopped <- time.Now()

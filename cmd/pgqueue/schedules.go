@@ -117,12 +117,12 @@ func (a *app) listSchedules(ctx context.Context, c *pgqueue.Client) error {
 			}
 			continue
 		}
-		next := age(time.Until(s.NextAt))
+		next := formatAge(time.Until(s.NextAt))
 		if s.Paused {
 			next = "paused"
 		}
 		state := schedule.State{ScheduleState: s}
-		rows[i] = []string{s.Name, next, state.Times(), cmp.Or(state.Last(age), "-")}
+		rows[i] = []string{s.Name, next, state.Times(), cmp.Or(state.Last(formatAge), "-")}
 	}
 	switch {
 	case a.json:
@@ -147,32 +147,32 @@ func (a *app) printSchedule(ctx context.Context, c *pgqueue.Client, name string)
 	if a.json {
 		return a.printScheduleJSON(s)
 	}
-	a.fact("schedule", "%s", s.Name)
+	a.printField("schedule", "%s", s.Name)
 	if s.Owner != nil {
-		a.fact("owner", "%s", *s.Owner)
+		a.printField("owner", "%s", *s.Owner)
 	}
-	a.fact("times", "%s", schedule.State{ScheduleState: s}.Times())
+	a.printField("times", "%s", schedule.State{ScheduleState: s}.Times())
 	warning, err := gen.CronWarning(ctx, a.pool, gen.CronWarningParams{Cron: s.Cron, Zone: s.Zone})
 	if err != nil {
 		return err
 	}
 	if warning != nil {
-		a.sentences("warning", *warning)
+		a.printWrappedField("warning", *warning)
 	}
 	if s.CatchUp != nil {
-		a.fact("catch up", "runs missed within %s", s.CatchUp)
+		a.printField("catch up", "runs missed within %s", s.CatchUp)
 	}
-	a.fact("task", "%s", s.Task)
+	a.printField("task", "%s", s.Task)
 	if s.Paused {
-		a.fact("next", "paused")
+		a.printField("next", "paused")
 	} else {
-		a.fact("next", "%s", when(s.NextAt))
+		a.printField("next", "%s", formatTime(s.NextAt))
 	}
 	if s.LastAt != nil {
-		a.fact("last", "%s, %s %s", when(*s.LastAt), cmp.Or(s.LastDisposition, "task"), s.LastTaskID)
+		a.printField("last", "%s, %s %s", formatTime(*s.LastAt), cmp.Or(s.LastDisposition, "task"), s.LastTaskID)
 	}
 	if s.Error != nil {
-		a.sentences("error", fmt.Sprintf("%s (try %d)", *s.Error, s.Errors))
+		a.printWrappedField("error", fmt.Sprintf("%s (try %d)", *s.Error, s.Errors))
 	}
 	return nil
 }

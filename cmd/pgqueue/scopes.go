@@ -98,8 +98,8 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	}
 	declare := options != pgqueue.ScopeOptions{}
 	changes := 0
-	for _, asked := range []bool{declare, f.forget, given("close"), f.open} {
-		if asked {
+	for _, sentAt := range []bool{declare, f.forget, given("close"), f.open} {
+		if sentAt {
 			changes++
 		}
 	}
@@ -196,7 +196,7 @@ func (a *app) listScopes(ctx context.Context, c *pgqueue.Client, limit int) erro
 			running = strconv.Itoa(*s.Running)
 		}
 		if s.OpensAt != nil {
-			opens = age(time.Until(*s.OpensAt))
+			opens = formatAge(time.Until(*s.OpensAt))
 		}
 		key := resource.Key{ScopeState: s}
 		rows[i] = []string{s.Key, strconv.FormatInt(s.Waiting, 10), running, cmp.Or(key.Places(), "-"), cmp.Or(key.Starts(), "-"), opens}
@@ -222,23 +222,23 @@ func (a *app) printScope(ctx context.Context, c *pgqueue.Client, name string) er
 	if a.json {
 		return a.printScopeJSON(key.ScopeState)
 	}
-	a.fact("key", "%s", key.Key)
+	a.printField("key", "%s", key.Key)
 	if places := key.Places(); places != "" {
-		a.fact("capacity", "%s", places)
+		a.printField("capacity", "%s", places)
 	}
 	if starts := key.Starts(); starts != "" {
-		a.fact("rate", "%s", starts)
+		a.printField("rate", "%s", starts)
 	}
-	a.sentences("state", key.State(age))
+	a.printWrappedField("state", key.State(formatAge))
 	waiting := plural(key.Waiting, "task")
 	if key.Waiting > 0 {
 		waiting += " or more"
 	}
-	a.fact("waiting", "%s", waiting)
+	a.printField("waiting", "%s", waiting)
 	if len(key.Tasks) > 1 {
 		rows := make([][]string, len(key.Tasks))
 		for i, t := range key.Tasks {
-			rows[i] = []string{t.ID.String(), age(time.Since(t.StartedAt)), t.Name, t.Worker}
+			rows[i] = []string{t.ID.String(), formatAge(time.Since(t.StartedAt)), t.Name, t.Worker}
 		}
 		a.printf("\n")
 		listing(a.out, []string{"ID", "RUNS FOR", "TASK", "WORKER"}, rows)

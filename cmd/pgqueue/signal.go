@@ -18,7 +18,7 @@ func newSignalCommand(a *app) *cobra.Command {
 	var signal pgqueue.Signal
 	var id string
 	var options bulk.SignalOptions
-	s := a.newSelection(operation{name: "signal", done: "SENT", describe: func(o *operated) {
+	s := a.newSelection(operation{name: "signal", done: "SENT", describe: func(o *operationResult) {
 		if o.Replaced {
 			o.Done = "REPLACED"
 		}
@@ -69,7 +69,7 @@ without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
 			if oneTask && !s.dryRun && options == (bulk.SignalOptions{}) {
 				return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.sendSignal(cmd.Context(), c, ids, signal) })
 			}
-			s.filter.name, s.filter.activeKey = filled(signal.TaskName), filled(signal.ActiveKey)
+			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
 			if oneTask && byKey && !options.Replace {
 				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // the key's holder, whether or not it waits yet
 			}
@@ -122,7 +122,7 @@ type signalOut struct {
 
 // sendSignal signals one task: the one in args, or else the holder of the signal's key.
 func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, signal pgqueue.Signal) error {
-	ids, err := wholeIDs(ctx, c, args)
+	ids, err := expandIDs(ctx, c, args)
 	if err != nil {
 		return err
 	}

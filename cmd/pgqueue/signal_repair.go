@@ -46,7 +46,7 @@ func (a *app) deletion(noun, example, short, long string, action func(name strin
 	cmd := a.operation(short, long+"\nWithout --status, a filter selects FAILED, LOST and RETRYING tasks.", operation{
 		name: name, verb: "change", done: "CHANGED", operand: strings.ToUpper(noun),
 		action:   func(_ *cobra.Command, operand string) (bulk.Action, error) { return action(operand, retry), nil },
-		describe: func(o *operated) { o.extra = noun + " deleted" },
+		describe: func(o *operationResult) { o.extra = noun + " deleted" },
 	})
 	cmd.Example = "  pgqueue " + name + " " + example + " 1b2c3d4e\n  pgqueue " + name + " " + example + " --name order --retry"
 	cmd.Flags().BoolVar(&retry, "retry", false, retryUsage)

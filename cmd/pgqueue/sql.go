@@ -60,10 +60,10 @@ func (a *app) printSQL(upgrade bool, from int) error {
 	if err != nil {
 		return err
 	}
-	answer := map[string]any{"version": version}
+	result := map[string]any{"version": version}
 	var script string
 	if upgrade {
-		answer["from"] = from
+		result["from"] = from
 		if script, err = sql.UpgradeScript(from); err != nil {
 			return usagef("--from: %v", err)
 		}
@@ -71,8 +71,8 @@ func (a *app) printSQL(upgrade bool, from int) error {
 		return err
 	}
 	if a.json {
-		answer["sql"] = script
-		return a.printJSON(answer)
+		result["sql"] = script
+		return a.printJSON(result)
 	}
 	a.printf("%s", script)
 	return nil

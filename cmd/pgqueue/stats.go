@@ -78,7 +78,7 @@ func (a *app) stats(ctx context.Context, c *pgqueue.Client, watch time.Duration)
 	}
 	for first := true; ; first = false {
 		if err != nil {
-			a.tell(err) // keep watching while the server restarts
+			a.printError(err) // keep watching while the server restarts
 		} else if err := a.printFrame(stats, c.Namespace(), watch, first); err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func (a *app) printStats(stats []queueCounts, namespace string) error {
 			name += " (paused)"
 		}
 		if s.OldestReadyAt != nil {
-			oldest = age(now.Sub(*s.OldestReadyAt))
+			oldest = formatAge(now.Sub(*s.OldestReadyAt))
 		}
 		rows[i] = []string{name}
 		for _, n := range []int64{s.Ready, s.waiting.Scheduled, s.Running, s.Successful, s.Failed, s.Lost, s.Discarded} {

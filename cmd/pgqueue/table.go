@@ -14,8 +14,8 @@ import (
 
 const (
 	gap = "  "
-	// narrowest is the minimum width of a truncated column.
-	narrowest = 10
+	// minColumnWidth is the minimum width of a truncated column.
+	minColumnWidth = 10
 )
 
 // table prints rows that have a name in the first column and right-aligned numbers in the others.
@@ -44,7 +44,7 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 		}
 	}
 	if terminal > 0 {
-		fit(rows, widths, long, terminal)
+		fitColumns(rows, widths, long, terminal)
 	}
 	for _, row := range rows {
 		var line []string
@@ -65,9 +65,9 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 		switch {
 		case alone == "":
 		case long == 0:
-			text = lines(alone, terminal, 0) + "\n" + text
+			text = wrapHard(alone, terminal, 0) + "\n" + text
 		default:
-			text += "\n" + gap + gap + lines(alone, terminal, 2*len(gap))
+			text += "\n" + gap + gap + wrapHard(alone, terminal, 2*len(gap))
 		}
 		fmt.Fprintln(w, text)
 	}
@@ -78,8 +78,8 @@ func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
 
-// fit hides columns without an informative cell, narrows the widest until a line fits, and gives column long the remaining width.
-func fit(rows [][]string, widths []int, long, terminal int) {
+// fitColumns hides columns without an informative cell, narrows the widest until a line fits, and gives column long the remaining width.
+func fitColumns(rows [][]string, widths []int, long, terminal int) {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {
 			widths[i] = 0
@@ -91,7 +91,7 @@ func fit(rows [][]string, widths []int, long, terminal int) {
 			rest -= width + len(gap)
 		}
 	}
-	for ; rest < -len(gap) && slices.Max(widths) > narrowest; rest++ {
+	for ; rest < -len(gap) && slices.Max(widths) > minColumnWidth; rest++ {
 		widths[slices.Index(widths, slices.Max(widths))]--
 	}
 	for _, row := range rows {
@@ -101,8 +101,8 @@ func fit(rows [][]string, widths []int, long, terminal int) {
 	}
 }
 
-// lines wraps text and indents it to a column. Unlike wrap, it also breaks words that are too long for a line.
-func lines(text string, width, column int) string {
+// wrapHard wraps text and indents it to a column. Unlike wrap, it also breaks words that are too long for a line.
+func wrapHard(text string, width, column int) string {
 	return indent(runewidth.Wrap(wrap(text, width-column, 0), width-column), column)
 }
 

@@ -14,17 +14,17 @@ type tally struct {
 	outcomes     map[string]int
 }
 
-// particulars matches the IDs and times that would give each task a line of its own.
-var particulars = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?[+-]\d\d(:\d\d)?`)
+// idOrTime matches the IDs and times that would give each task a line of its own.
+var idOrTime = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?[+-]\d\d(:\d\d)?`)
 
-func (t *tally) add(o operated) {
+func (t *tally) add(o operationResult) {
 	t.tried++
 	o.CopyID = nil
 	text := o.Done + o.remark()
 	if o.Error != nil {
 		text = "REFUSED: " + o.Error.Message
 	}
-	t.outcomes[particulars.ReplaceAllLiteralString(text, "…")]++
+	t.outcomes[idOrTime.ReplaceAllLiteralString(text, "…")]++
 }
 
 func (t *tally) print(a *app) {
@@ -35,6 +35,6 @@ func (t *tally) print(a *app) {
 	for _, text := range slices.SortedFunc(maps.Keys(t.outcomes), func(x, y string) int {
 		return cmp.Or(cmp.Compare(t.outcomes[y], t.outcomes[x]), cmp.Compare(x, y))
 	}) {
-		a.printf("%*d %s\n", width, t.outcomes[text], indent(a.fit(text, width+1), width+1))
+		a.printf("%*d %s\n", width, t.outcomes[text], indent(a.wrapAt(text, width+1), width+1))
 	}
 }

@@ -32,7 +32,7 @@ such as the eight digits that pgqueue tasks shows in a terminal.`,
 				return err
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
-				ids, err := wholeIDs(cmd.Context(), c, args)
+				ids, err := expandIDs(cmd.Context(), c, args)
 				if err != nil {
 					return err
 				}
@@ -49,20 +49,20 @@ func oneID(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// endOfID matches an ID suffix.
-var endOfID = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
+// idSuffix matches an ID suffix.
+var idSuffix = regexp.MustCompile(`^[0-9a-fA-F-]{4,36}$`)
 
 func checkIDs(args []string) error {
 	for _, arg := range args {
-		if _, err := parse.ID(arg); err != nil && !endOfID.MatchString(strings.TrimSpace(arg)) {
+		if _, err := parse.ID(arg); err != nil && !idSuffix.MatchString(strings.TrimSpace(arg)) {
 			return usagef("%q is not a task ID (0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e) or ID suffix (1b2c3d4e)", arg)
 		}
 	}
 	return nil
 }
 
-// wholeIDs expands all ID suffixes up front, so that an unknown one fails the command before it changes anything.
-func wholeIDs(ctx context.Context, c *pgqueue.Client, args []string) ([]pgqueue.TaskID, error) {
+// expandIDs expands all ID suffixes up front, so that an unknown one fails the command before it changes anything.
+func expandIDs(ctx context.Context, c *pgqueue.Client, args []string) ([]pgqueue.TaskID, error) {
 	ids := make([]pgqueue.TaskID, len(args))
 	for i, arg := range args {
 		var err error
@@ -211,7 +211,7 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		return err
 	}
 	for _, l := range links {
-		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, given(l.FailureTaskStatus)
+		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, optional(l.FailureTaskStatus)
 		out.FailedTaskID, out.FailedTaskRetried = l.FailedTaskID, l.Outdated
 	}
 	sequence, err := c.ExplainSequence(ctx, id)
@@ -258,7 +258,7 @@ func describeWaits(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []s
 			if err != nil {
 				return nil, err
 			}
-			text += ". " + key.State(age)
+			text += ". " + key.State(formatAge)
 		}
 		if reason.Kind == waits.Member {
 			text += ", which did not succeed. To run without it, discard this task and retry it with --ignore-members."

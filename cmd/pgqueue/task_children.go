@@ -37,20 +37,20 @@ func (a *app) printChildren(steps []children.Step) {
 		for _, count := range step.Counts() {
 			counts = append(counts, fmt.Sprint(count.Number, " ", count.Status))
 		}
-		a.fact(label, "%q: %s", step.Name, strings.Join(counts, ", "))
+		a.printField(label, "%q: %s", step.Name, strings.Join(counts, ", "))
 		label = ""
 		for _, m := range step.Shown() {
 			name := ""
 			if m.Name != nil {
 				name = " " + printable(*m.Name)
 			}
-			a.fact("", "  %s %s%s", m.TaskID, m.Status, name)
+			a.printField("", "  %s %s%s", m.TaskID, m.Status, name)
 			if m.Error != nil {
-				a.fact("", "    %s", indent(a.fit(*m.Error, factColumn+4), 4))
+				a.printField("", "    %s", indent(a.wrapAt(*m.Error, fieldColumn+4), 4))
 			}
 		}
 		if hidden := step.Hidden(); hidden > 0 {
-			a.fact("", "  and %d more; --json lists all", hidden)
+			a.printField("", "  and %d more; --json lists all", hidden)
 		}
 	}
 }

@@ -13,21 +13,21 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fact prints a line with a label and a value.
-func (a *app) fact(name, format string, args ...any) {
-	a.printf("%-13s %s\n", name, indent(printable(fmt.Sprintf(format, args...)), factColumn))
+// printField prints a line with a label and a value.
+func (a *app) printField(name, format string, args ...any) {
+	a.printf("%-13s %s\n", name, indent(printable(fmt.Sprintf(format, args...)), fieldColumn))
 }
 
-// sentences is like fact, but wraps long text on a terminal.
-func (a *app) sentences(name, text string) {
+// printWrappedField is like fact, but wraps long text on a terminal.
+func (a *app) printWrappedField(name, text string) {
 	if isTerminal(a.out) {
-		text = wrap(printable(text), a.readingWidth()-factColumn, 0)
+		text = wrap(printable(text), a.readingWidth()-fieldColumn, 0)
 	}
-	a.fact(name, "%s", text)
+	a.printField(name, "%s", text)
 }
 
-// fit prepares text that starts at a column. On a terminal, it wraps the lines that are too long and leaves the others as they are.
-func (a *app) fit(text string, column int) string {
+// wrapAt prepares text that starts at a column. On a terminal, it wraps the lines that are too long and leaves the others as they are.
+func (a *app) wrapAt(text string, column int) string {
 	lines := strings.Split(printable(text), "\n")
 	width := a.readingWidth() - column
 	for i, line := range lines {
@@ -38,15 +38,15 @@ func (a *app) fit(text string, column int) string {
 	return strings.Join(lines, "\n")
 }
 
-// factColumn is the column at which fact's values start.
-const factColumn = 14
+// fieldColumn is the column at which fact's values start.
+const fieldColumn = 14
 
 // printTask prints a task as text. reasons describe what it waits for.
 func (a *app) printTask(t taskOut, reasons []string) {
-	line := a.fact
+	line := a.printField
 	moment := func(name string, at *time.Time) {
 		if at != nil {
-			line(name, "%s", when(*at))
+			line(name, "%s", formatTime(*at))
 		}
 	}
 	document := func(name string, text json.RawMessage) {
@@ -66,17 +66,17 @@ func (a *app) printTask(t taskOut, reasons []string) {
 		status, reasons = taskState(t.Status, t.WaitsFor), nil
 	}
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
-		status += ", due " + when(t.RunAfter)
+		status += ", due " + formatTime(t.RunAfter)
 	}
 	if t.Expired {
 		status = string(t.Status) + ", expired: no attempt could start any more"
 	}
-	a.sentences("status", status)
+	a.printWrappedField("status", status)
 	for _, reason := range reasons {
-		a.sentences("waits for", reason)
+		a.printWrappedField("waits for", reason)
 	}
 	if t.SupersededBy != nil {
-		a.sentences("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
+		a.printWrappedField("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
 	a.printFailureLinks(t)
 	a.printCopies(t)
@@ -89,10 +89,10 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	}
 	a.printSequence(t.Sequence)
 	if t.ActiveKey != nil {
-		line("active key", "%s, %s", *t.ActiveKey, holder(t))
+		line("active key", "%s, %s", *t.ActiveKey, describeHolder(t))
 	}
 	for _, w := range t.Windows {
-		line("window key", "%s, for this task until %s", w.WindowKey, when(w.ExpiresAt))
+		line("window key", "%s, for this task until %s", w.WindowKey, formatTime(w.ExpiresAt))
 	}
 	moment("created", &t.CreatedAt)
 	moment("expiry", t.ExpiresAt)
@@ -116,7 +116,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	document("payload", t.Payload)
 	document("metadata", t.Metadata)
 	if t.Policy != nil {
-		a.sentences("policy", describeFields(t.Policy, policyValue))
+		a.printWrappedField("policy", describeFields(t.Policy, policyValue))
 	}
 	document("progress", t.Progress)
 	document("result", t.Result)
@@ -153,12 +153,12 @@ func (a *app) printSequence(s *sequenceOut) {
 	if ahead {
 		place += " " + s.FirstTaskID.String() + "."
 	}
-	a.fact("sequence key", "%s", s.SequenceKey)
-	a.sentences("sequence", place)
+	a.printField("sequence key", "%s", s.SequenceKey)
+	a.printWrappedField("sequence", place)
 }
 
-// holder describes which task currently holds this task's active key.
-func holder(t taskOut) string {
+// describeHolder describes which task currently holds this task's active key.
+func describeHolder(t taskOut) string {
 	switch {
 	case t.KeyHolderID == nil:
 		return "free now"
@@ -169,9 +169,9 @@ func holder(t taskOut) string {
 }
 
 func (a *app) printAttempt(at attemptOut) {
-	a.printf("\nattempt %d    %s %s\n", at.Attempt, at.Outcome, when(at.FinishedAt))
+	a.printf("\nattempt %d    %s %s\n", at.Attempt, at.Outcome, formatTime(at.FinishedAt))
 	if at.StartedAt != nil {
-		a.printf("  took %s", age(at.FinishedAt.Sub(*at.StartedAt)))
+		a.printf("  took %s", formatAge(at.FinishedAt.Sub(*at.StartedAt)))
 		if at.Worker != nil {
 			a.printf(" on %s", printable(*at.Worker))
 		}
@@ -179,7 +179,7 @@ func (a *app) printAttempt(at attemptOut) {
 	}
 	for _, text := range []*string{at.ErrorType, at.Error} {
 		if text != nil {
-			a.printf("  %s\n", indent(a.fit(*text, 2), 2))
+			a.printf("  %s\n", indent(a.wrapAt(*text, 2), 2))
 		}
 	}
 	if at.ErrorTrace != nil {

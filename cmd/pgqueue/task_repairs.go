@@ -42,9 +42,9 @@ func describePauses(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []
 
 func (a *app) printCopies(t taskOut) {
 	for _, id := range t.CopyOf {
-		a.fact("copy of", "%s", id)
+		a.printField("copy of", "%s", id)
 	}
 	for _, id := range t.CopyIDs {
-		a.fact("copied to", "%s", id)
+		a.printField("copied to", "%s", id)
 	}
 }

@@ -36,12 +36,12 @@ func listSteps(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) (steps
 func (a *app) printSteps(label string, steps []stepOut) {
 	for _, s := range steps {
 		text, at := waits.DescribeStep(pgqueue.StepInfo(s))
-		a.fact(label, "%s", a.fit(text+" "+when(at), factColumn))
+		a.printField(label, "%s", a.wrapAt(text+" "+formatTime(at), fieldColumn))
 		label = ""
 		if message, failed := waits.StepError(pgqueue.StepInfo(s)); failed {
-			a.fact(label, "  %s", indent(a.fit(message, factColumn+2), 2))
+			a.printField(label, "  %s", indent(a.wrapAt(message, fieldColumn+2), 2))
 		} else if value := waits.StepValue(pgqueue.StepInfo(s)); value != nil {
-			a.fact(label, "  %s", indent(pretty(value), 2))
+			a.printField(label, "  %s", indent(pretty(value), 2))
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (a *app) printTasks(tasks []pgqueue.TaskSummary) {
 	rows := make([][]string, len(tasks))
 	for i, t := range tasks {
 		rows[i] = []string{
-			t.ID.String(), string(t.Status), age(time.Since(t.CreatedAt)), fmt.Sprintf("%d/%d", t.Attempt, t.MaxAttempts), t.Name, t.Queue, a.details(t),
+			t.ID.String(), string(t.Status), formatAge(time.Since(t.CreatedAt)), fmt.Sprintf("%d/%d", t.Attempt, t.MaxAttempts), t.Name, t.Queue, a.details(t),
 		}
 	}
 	listing(a.out, []string{"ID", "STATUS", "AGE", "TRY", "TASK", "QUEUE", "DETAILS"}, rows)
@@ -190,7 +190,7 @@ func (a *app) details(t pgqueue.TaskSummary) string {
 	const recognizable = 70
 	due := "due"
 	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
-		due += " in " + age(time.Until(t.RunAfter))
+		due += " in " + formatAge(time.Until(t.RunAfter))
 	}
 	if reason := waits.Parse(t.WaitsFor); reason.Kind == waits.Key {
 		due = "waits for key " + reason.Key

@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// disguises matches DEL, C1 controls and bidirectional text controls. Most programs pass them through, but they can control a terminal or
+// unsafeRunes matches DEL, C1 controls and bidirectional text controls. Most programs pass them through, but they can control a terminal or
 // reorder the displayed text.
-var disguises = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
+var unsafeRunes = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
-// reveal replaces the characters that disguises matches with JSON escapes.
-func reveal(text string) string {
-	return disguises.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
+// escapeUnsafe replaces the characters that disguises matches with JSON escapes.
+func escapeUnsafe(text string) string {
+	return unsafeRunes.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
 }
 
 // printable removes or escapes the control sequences in untrusted text, so that it is safe to print to a terminal.
 func printable(text string) string {
-	return reveal(controls.ReplaceAllString(escapes.ReplaceAllString(text, ""), ""))
+	return escapeUnsafe(controls.ReplaceAllString(escapes.ReplaceAllString(text, ""), ""))
 }
 
 // oneLine is like printable, and also collapses whitespace for a table cell.

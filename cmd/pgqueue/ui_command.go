@@ -16,8 +16,8 @@ import (
 
 const (
 	tokenEnv = "PGQUEUE_UI_TOKEN"
-	// shortestToken is the minimum token length, which makes guessing impractical.
-	shortestToken = 16
+	// minTokenLength is the minimum token length, which makes guessing impractical.
+	minTokenLength = 16
 )
 
 func newUICommand(a *app) *cobra.Command {
@@ -48,8 +48,8 @@ alone, which sends it as a bearer token, and have it overwrite both headers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			token := os.Getenv(tokenEnv)
-			if token != "" && len(token) < shortestToken {
-				return usagef("%s has %d characters, it must have at least %d", tokenEnv, len(token), shortestToken)
+			if token != "" && len(token) < minTokenLength {
+				return usagef("%s has %d characters, it must have at least %d", tokenEnv, len(token), minTokenLength)
 			}
 			identify, err := proxy.identify(cmd, allowWrite)
 			if err != nil {

@@ -142,7 +142,7 @@ func (o workOptions) listenConfig() (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, usagef("--listen-url: %v", err)
 	}
-	tune(config.ConnConfig)
+	applyConnDefaults(config.ConnConfig)
 	return config.ConnConfig, nil
 }
 
@@ -159,13 +159,13 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	r := &runner{app: a, options: o, guard: g, environment: a.commandEnvironment(o.env)}
 	pgqueue.HandleOther(w, r.run)
 
-	began := time.Now()
+	start := time.Now()
 	done := make(chan struct{})
 	defer close(done)
-	go a.obey(done, w)
+	go a.handleSignals(done, w)
 	err = errors.Join(w.Run(ctx), g.close())
 	s := r.summary()
-	s.Seconds = time.Since(began).Seconds()
+	s.Seconds = time.Since(start).Seconds()
 	if a.json {
 		err = errors.Join(err, a.printJSON(map[string]any{"summary": s}))
 	}
@@ -175,11 +175,11 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	return err
 }
 
-// obey handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the second
+// handleSignals handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the second
 // interrupts the running tasks.
-func (a *app) obey(done <-chan struct{}, w *pgqueue.Worker) {
+func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, endings()...)
+	signal.Notify(signals, stopSignals()...)
 	defer signal.Stop(signals)
 	for count := 1; ; count++ {
 		select {
@@ -200,8 +200,8 @@ func (a *app) obey(done <-chan struct{}, w *pgqueue.Worker) {
 	}
 }
 
-// worked is the JSON form of one command's outcome.
-type worked struct {
+// commandOutcome is the JSON form of one command's outcome.
+type commandOutcome struct {
 	TaskID   pgqueue.TaskID `json:"task_id"`
 	Name     string         `json:"name"`
 	Queue    string         `json:"queue"`

@@ -58,14 +58,14 @@ func (a *app) listWorkers(ctx context.Context, c *pgqueue.Client) error {
 			}
 			continue
 		}
-		lease := age(time.Until(w.ExpiresAt))
+		lease := formatAge(time.Until(w.ExpiresAt))
 		if w.Expired {
 			lease = "EXPIRED"
 		}
 		if w.LostAt != nil {
 			lease = "LOST"
 		}
-		rows[i] = []string{w.Worker, strconv.FormatInt(w.Running, 10), lease, age(time.Since(w.OpenedAt)), strings.Join(w.Queues, " ")}
+		rows[i] = []string{w.Worker, strconv.FormatInt(w.Running, 10), lease, formatAge(time.Since(w.OpenedAt)), strings.Join(w.Queues, " ")}
 	}
 	switch {
 	case a.json:

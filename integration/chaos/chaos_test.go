@@ -34,11 +34,11 @@ func newScene() *scene {
 	s.run = &execution{task: id, lease: 1, process: "w1.1", begin: at.Add(100 * time.Millisecond), end: at.Add(900 * time.Millisecond), how: endedOK}
 	l := newLedger()
 	l.offer(1)
-	l.answer(&request{work: s.task.work}, pgqueue.Outcome{Receipt: pgqueue.Receipt{TaskID: id, Disposition: pgqueue.Created}})
+	l.recordOutcome(&request{work: s.task.work}, pgqueue.Outcome{Receipt: pgqueue.Receipt{TaskID: id, Disposition: pgqueue.Created}})
 	s.evidence = &evidence{
 		tasks:    map[uuid.UUID]*task{id: s.task},
-		settled:  map[uuid.UUID][]settling{id: {{TaskID: id, FromStatus: "RUNNING", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: at.Add(time.Second)}}},
-		attempts: map[execKey]string{}, windows: map[string]uuid.UUID{"w": id}, notes: notes{executions: []*execution{s.run}}, ledger: l,
+		settled:  map[uuid.UUID][]finishRecord{id: {{TaskID: id, FromStatus: "RUNNING", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: at.Add(time.Second)}}},
+		attempts: map[execKey]string{}, windows: map[string]uuid.UUID{"w": id}, notes: journals{executions: []*execution{s.run}}, ledger: l,
 	}
 	return s
 }
@@ -96,13 +96,13 @@ func TestJudge(t *testing.T) {
 		}, "twice under one lease number"},
 		{"settled twice", func(s *scene) { s.settled[s.id] = append(s.settled[s.id], s.settled[s.id][0]) }, "settled twice"},
 		{"reported after LOST", func(s *scene) {
-			s.settled[s.id] = []settling{
+			s.settled[s.id] = []finishRecord{
 				{FromStatus: "RUNNING", ToStatus: "LOST", LeaseNumber: 1, At: s.at.Add(time.Second)},
 				{FromStatus: "LOST", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: s.at.Add(2 * time.Second)},
 			}
 		}, ""},
 		{"another reported after LOST", func(s *scene) {
-			s.settled[s.id] = []settling{
+			s.settled[s.id] = []finishRecord{
 				{FromStatus: "RUNNING", ToStatus: "LOST", LeaseNumber: 0, At: s.at.Add(time.Second)},
 				{FromStatus: "LOST", ToStatus: "SUCCESSFUL", LeaseNumber: 1, At: s.at.Add(2 * time.Second)},
 			}
@@ -120,7 +120,7 @@ func TestJudge(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScene()
 			c.do(s)
-			v := s.judge()
+			v := s.checkAll()
 			switch {
 			case c.want == "" && len(v.problems) > 0:
 				t.Errorf("found %q", v.problems)

@@ -33,8 +33,8 @@ type taskRow struct {
 	FinishedAt   time.Time
 }
 
-// settling is an audit record of a write that finished a task, or that changed a finished one.
-type settling struct {
+// finishRecord is an audit record of a write that finished a task, or that changed a finished one.
+type finishRecord struct {
 	TaskID      uuid.UUID
 	FromStatus  string
 	ToStatus    string
@@ -56,10 +56,10 @@ type windowRow struct {
 // evidence holds everything that a check compares: the database's rows, the producers' ledger and the workers' journals.
 type evidence struct {
 	tasks    map[uuid.UUID]*task
-	settled  map[uuid.UUID][]settling
+	settled  map[uuid.UUID][]finishRecord
 	attempts map[execKey]string
 	windows  map[string]uuid.UUID
-	notes    notes
+	notes    journals
 	faults   []fault
 	ledger   *ledger
 
@@ -86,7 +86,7 @@ func (e *evidence) problem(format string, args ...any) {
 }
 
 // check compares all evidence. No producer may be running and no task pending.
-func (c *conductor) check(ctx context.Context) error {
+func (c *orchestrator) check(ctx context.Context) error {
 	e, err := c.collect(ctx)
 	if err != nil {
 		return fmt.Errorf("collect what there is to compare: %w", err)
@@ -105,7 +105,7 @@ func (c *conductor) check(ctx context.Context) error {
 	for _, text := range logs {
 		e.readServerLog(text)
 	}
-	c.last = e.judge()
+	c.last = e.checkAll()
 	c.last.lockWaits = e.lockWaits
 	c.checks++
 	c.mu.Lock()
@@ -121,9 +121,9 @@ func (c *conductor) check(ctx context.Context) error {
 	return nil
 }
 
-func (c *conductor) collect(ctx context.Context) (*evidence, error) {
+func (c *orchestrator) collect(ctx context.Context) (*evidence, error) {
 	e := &evidence{
-		tasks: make(map[uuid.UUID]*task), settled: make(map[uuid.UUID][]settling), attempts: make(map[execKey]string),
+		tasks: make(map[uuid.UUID]*task), settled: make(map[uuid.UUID][]finishRecord), attempts: make(map[execKey]string),
 		windows: make(map[string]uuid.UUID), ledger: c.ledger,
 	}
 	admin := c.cluster.admin()
@@ -138,7 +138,7 @@ func (c *conductor) collect(ctx context.Context) (*evidence, error) {
 		}
 		e.tasks[t.ID] = t
 	}
-	settled, err := structs[settling](ctx, admin, settledSQL)
+	settled, err := structs[finishRecord](ctx, admin, settledSQL)
 	if err != nil {
 		return nil, err
 	}
@@ -164,27 +164,27 @@ func (c *conductor) collect(ctx context.Context) (*evidence, error) {
 	return e, err
 }
 
-// judge runs all comparisons.
-func (e *evidence) judge() verdict {
+// checkAll runs all comparisons.
+func (e *evidence) checkAll() verdict {
 	e.ledger.mu.Lock()
 	defer e.ledger.mu.Unlock()
 	v := verdict{counts: e.ledger.counts, tasks: len(e.tasks), explained: make(map[string]int)}
 	e.problems = append(e.problems, e.ledger.problems...)
 	e.problems = append(e.problems, e.notes.problems...)
-	e.judgeBooks(&v)
+	e.checkLedger(&v)
 	executions := e.byTask()
 	for _, t := range e.tasks {
-		e.judgeSettled(t, &v)
-		e.judgeOutcome(t, executions[t.ID])
+		e.checkSettled(t, &v)
+		e.checkOutcome(t, executions[t.ID])
 	}
-	e.judgeActiveKeys()
-	e.judgeExecutions(executions, &v)
+	e.checkActiveKeys()
+	e.checkExecutions(executions, &v)
 	v.problems = e.problems
 	return v
 }
 
-// judgeBooks compares the producers' ledger with the tasks.
-func (e *evidence) judgeBooks(v *verdict) {
+// checkLedger compares the producers' ledger with the tasks.
+func (e *evidence) checkLedger(v *verdict) {
 	l := e.ledger
 	if l.offered != l.counts.created+l.reused+l.refused {
 		e.problem("offered %d is not created %d + reused %d + refused %d", l.offered, l.counts.created, l.reused, l.refused)
@@ -214,14 +214,14 @@ func (e *evidence) judgeBooks(v *verdict) {
 			}
 			continue
 		}
-		answer, sent := l.tries[tryKey{t.work.Request, t.work.Try}]
+		result, sent := l.tries[tryKey{t.work.Request, t.work.Try}]
 		switch {
 		case !sent:
 			e.problem("task %s was made by no call: request %d, try %d", id, t.work.Request, t.work.Try)
-		case answer == uuid.Nil:
+		case result == uuid.Nil:
 			v.unseen++
-		case answer != id:
-			e.problem("request %d, try %d made task %s and was answered %s", t.work.Request, t.work.Try, id, answer)
+		case result != id:
+			e.problem("request %d, try %d made task %s and was answered %s", t.work.Request, t.work.Try, id, result)
 		}
 	}
 	for w, n := range l.windows {
@@ -239,9 +239,9 @@ func (e *evidence) judgeBooks(v *verdict) {
 	}
 }
 
-// judgeSettled checks that a task finished exactly once. The only write allowed afterwards is the late outcome of a LOST task's own
+// checkSettled checks that a task finished exactly once. The only write allowed afterwards is the late outcome of a LOST task's own
 // execution.
-func (e *evidence) judgeSettled(t *task, v *verdict) {
+func (e *evidence) checkSettled(t *task, v *verdict) {
 	log := e.settled[t.ID]
 	switch t.Status {
 	case "SUCCESSFUL":
@@ -273,8 +273,8 @@ func (e *evidence) judgeSettled(t *task, v *verdict) {
 	}
 }
 
-// judgeOutcome compares the outcome in the row with the journal of the execution that wrote it.
-func (e *evidence) judgeOutcome(t *task, executions []*execution) {
+// checkOutcome compares the outcome in the row with the journal of the execution that wrote it.
+func (e *evidence) checkOutcome(t *task, executions []*execution) {
 	i := slices.IndexFunc(executions, func(x *execution) bool { return x.lease == t.LeaseNumber })
 	var x *execution
 	if i >= 0 {
@@ -300,8 +300,8 @@ func (e *evidence) judgeOutcome(t *task, executions []*execution) {
 	}
 }
 
-// judgeActiveKeys checks that no two tasks with the same active key were pending at the same time.
-func (e *evidence) judgeActiveKeys() {
+// checkActiveKeys checks that no two tasks with the same active key were pending at the same time.
+func (e *evidence) checkActiveKeys() {
 	byKey := make(map[string][]*task)
 	for _, t := range e.tasks {
 		if t.ActiveKey != "" {

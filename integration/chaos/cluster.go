@@ -161,7 +161,7 @@ func (c *cluster) baseBackup(ctx context.Context, data string) error {
 }
 
 func (c *cluster) await(ctx context.Context, what, count string) error {
-	for waiting := time.Now(); time.Since(waiting) < patience; {
+	for waiting := time.Now(); time.Since(waiting) < progressTimeout; {
 		n, err := one[int](ctx, c.admin(), count)
 		if err == nil && n > 0 {
 			return nil
@@ -170,7 +170,7 @@ func (c *cluster) await(ctx context.Context, what, count string) error {
 			return context.Cause(ctx)
 		}
 	}
-	return fmt.Errorf("waited %s for %s", patience, what)
+	return fmt.Errorf("waited %s for %s", progressTimeout, what)
 }
 
 // failOver stops the primary without a checkpoint and promotes the standby. The caller must repoint the proxies.

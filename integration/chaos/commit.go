@@ -22,7 +22,7 @@ type cutter struct {
 const commitTimeout = 300 * time.Millisecond
 
 func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
-	for ph.goesOn(ctx) {
+	for ph.active(ctx) {
 		r := k.source.fresh(k.random)
 		r.work.Window = "commit-" + k.name + "-" + uuid.NewString()
 		if k.random.IntN(2) == 0 {
@@ -34,14 +34,14 @@ func (k *cutter) cutCommits(ctx context.Context, ph *phase) error {
 			return err
 		}
 		if sent {
-			k.ledger.noAnswer([]*request{r}, true)
+			k.ledger.recordNoReply([]*request{r}, true)
 		}
-		answers, err := k.deliver(ctx, []*request{r})
+		outcomes, err := k.deliver(ctx, []*request{r})
 		if err != nil {
 			return err
 		}
-		if lost && len(answers) == 1 {
-			k.judge(r, side, first, answers[0])
+		if lost && len(outcomes) == 1 {
+			k.checkRetry(r, side, first, outcomes[0])
 		}
 		sleep(ctx, time.Duration(k.random.IntN(100))*time.Millisecond)
 	}
@@ -76,7 +76,7 @@ func (k *cutter) loseCommit(ctx context.Context, r *request, side string) (first
 	return receipt.TaskID, true, failed != nil, remove()
 }
 
-func (k *cutter) judge(r *request, side string, first uuid.UUID, o pgqueue.Outcome) {
+func (k *cutter) checkRetry(r *request, side string, first uuid.UUID, o pgqueue.Outcome) {
 	k.ledger.mu.Lock()
 	defer k.ledger.mu.Unlock()
 	switch {

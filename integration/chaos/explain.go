@@ -33,9 +33,9 @@ func (e *evidence) byTask() map[uuid.UUID][]*execution {
 	return all
 }
 
-// judgeExecutions checks that no lease number ran twice, and that a fault explains every execution that neither finished its task nor ended
+// checkExecutions checks that no lease number ran twice, and that a fault explains every execution that neither finished its task nor ended
 // as its handler intended.
-func (e *evidence) judgeExecutions(all map[uuid.UUID][]*execution, v *verdict) {
+func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	for id, executions := range all {
 		t := e.tasks[id]
 		if t == nil {
@@ -56,14 +56,14 @@ func (e *evidence) judgeExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 			if x.lease > t.LeaseNumber {
 				e.problem("task %s is at lease number %d, yet it ran under %d: %s", id, t.LeaseNumber, x.lease, x)
 			}
-			if e.regular(t, x) {
+			if e.isExpected(t, x) {
 				continue
 			}
 			v.doubles++
 			if next != nil && (x.end.IsZero() || x.end.After(next.begin)) && e.livedUntil(x).After(next.begin) {
 				v.atOnce++
 			}
-			if kind := e.behind(x, until); kind != "" {
+			if kind := e.explainingFault(x, until); kind != "" {
 				v.explained[kind]++
 			} else {
 				e.problem("task %s was executed once more without a fault: %s; then %s; %s", id, x, next, t.Status)
@@ -72,8 +72,8 @@ func (e *evidence) judgeExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 	}
 }
 
-// regular reports whether an execution needs no fault to explain it: it finished the task, or its intended failure or snooze was stored.
-func (e *evidence) regular(t *task, x *execution) bool {
+// isExpected reports whether an execution needs no fault to explain it: it finished the task, or its intended failure or snooze was stored.
+func (e *evidence) isExpected(t *task, x *execution) bool {
 	switch {
 	case x.lease == t.LeaseNumber && (t.Status == "SUCCESSFUL" || t.Status == "FAILED"):
 		return true
@@ -105,25 +105,25 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 	return x.begin
 }
 
-// byWeight ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops and
+// faultPriority ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops and
 // CPU overload explain nothing, unless they cause a measured stall.
-var byWeight = []string{
+var faultPriority = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
 
-// behind returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease length
+// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease length
 // before the execution began and until.
-func (e *evidence) behind(x *execution, until time.Time) string {
-	best := len(byWeight)
+func (e *evidence) explainingFault(x *execution, until time.Time) string {
+	best := len(faultPriority)
 	for _, f := range e.faults {
-		if weight := slices.Index(byWeight, f.kind); weight >= 0 && f.hits(x.process) && f.overlaps(x.begin.Add(-lease), until) {
+		if weight := slices.Index(faultPriority, f.kind); weight >= 0 && f.hits(x.process) && f.overlaps(x.begin.Add(-lease), until) {
 			best = min(best, weight)
 		}
 	}
-	if best == len(byWeight) {
+	if best == len(faultPriority) {
 		return ""
 	}
-	return byWeight[best]
+	return faultPriority[best]
 }
 
 func latest(a, b time.Time) time.Time {

@@ -151,7 +151,7 @@ func (p *pair) awaitListener(server *devserver.Server) {
 
 func retry(t *testing.T, f func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), progressTimeout)
 	defer cancel()
 	for err := f(ctx); err != nil; err = f(ctx) {
 		if !sleep(ctx, 50*time.Millisecond) {
@@ -164,7 +164,7 @@ func receive[T any](t *testing.T, from <-chan T, what string) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(patience):
+	case <-time.After(progressTimeout):
 		t.Fatalf("timed out waiting for %s", what)
 	}
 	return value

@@ -54,7 +54,7 @@ func startHolding(t *testing.T, client *pgqueue.Client, payloads ...string) map[
 
 func (p *pair) client(pool *pgxpool.Pool) *pgqueue.Client {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), progressTimeout)
 	defer cancel()
 	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(p.t.Output(), nil))})
 	noError(p.t, err)
@@ -137,7 +137,7 @@ func (c failoverCase) run(t *testing.T) {
 			t.Errorf("%s was cancelled with %v", lost.Args, cause)
 		}
 	}
-	committing, cancel := context.WithTimeout(ctx, patience)
+	committing, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	if err := guarded.Commit(committing); err == nil || committing.Err() != nil {
 		t.Errorf("the guarded transaction on the old primary was still open: commit returned %v", err)
@@ -154,7 +154,7 @@ func (c failoverCase) run(t *testing.T) {
 		case again = <-runs["lost outcome"]:
 		case again = <-runs["lost claim"]:
 			wantFenced(t, db, lostClaim)
-		case <-time.After(patience):
+		case <-time.After(progressTimeout):
 			t.Fatal("a task whose outcome or claim was lost did not run again")
 		}
 		t.Logf("%q restarted %s after the promotion", again.Args, again.started.Sub(promoted))
@@ -192,7 +192,7 @@ func (c failoverCase) run(t *testing.T) {
 // wantFenced checks that a run whose claim was lost cannot act for the task's current run.
 func wantFenced(t *testing.T, db *pgxpool.Pool, lost heldRun) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), progressTimeout)
 	defer cancel()
 	if err := lost.Guard(ctx, db); !errors.Is(err, pgqueue.ErrLeaseLost) {
 		t.Errorf("guard of the lost claim: %v", err)

@@ -78,7 +78,7 @@ func schedule(ctx context.Context, random *rand.Rand, begin time.Time, length ti
 }
 
 // pick waits for a slot without an active fault, and reserves it.
-func (c *conductor) pick(random *rand.Rand) *slot {
+func (c *orchestrator) pick(random *rand.Rand) *slot {
 	for {
 		if s := c.slots[random.IntN(len(c.slots))]; s.take() {
 			return s
@@ -88,7 +88,7 @@ func (c *conductor) pick(random *rand.Rand) *slot {
 }
 
 // killWorker kills a worker process with SIGKILL and starts its successor.
-func (c *conductor) killWorker(random *rand.Rand) error {
+func (c *orchestrator) killWorker(random *rand.Rand) error {
 	s := c.pick(random)
 	defer s.free()
 	f := fault{kind: faultKill, scope: s.process.name, from: time.Now()}
@@ -101,7 +101,7 @@ func (c *conductor) killWorker(random *rand.Rand) error {
 }
 
 // suspend stops a worker process with SIGSTOP while meanwhile runs.
-func (c *conductor) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
+func (c *orchestrator) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
 	s := c.pick(random)
 	defer s.free()
 	f := fault{kind: kind, scope: s.process.name, from: time.Now()}
@@ -118,7 +118,7 @@ func (c *conductor) suspend(random *rand.Rand, kind string, meanwhile func(proce
 }
 
 // stopWorker suspends a worker process until its lease has expired and all its tasks have been reclaimed.
-func (c *conductor) stopWorker(ctx context.Context, random *rand.Rand) error {
+func (c *orchestrator) stopWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultStop, func(process string) {
 		sleep(ctx, lease+time.Duration(500+random.IntN(1500))*time.Millisecond)
 		for waiting := time.Now(); ; {
@@ -126,8 +126,8 @@ func (c *conductor) stopWorker(ctx context.Context, random *rand.Rand) error {
 			if err == nil && len(held) == 0 || !sleep(ctx, 100*time.Millisecond) {
 				return
 			}
-			if time.Since(waiting) > patience {
-				c.find("stopped worker %s still holds %q, %s after its lease (%v)", process, held, patience, err)
+			if time.Since(waiting) > progressTimeout {
+				c.find("stopped worker %s still holds %q, %s after its lease (%v)", process, held, progressTimeout, err)
 				return
 			}
 		}
@@ -135,12 +135,12 @@ func (c *conductor) stopWorker(ctx context.Context, random *rand.Rand) error {
 }
 
 // pauseWorker stops a worker process for a small part of its lease, which must cost no task an execution.
-func (c *conductor) pauseWorker(ctx context.Context, random *rand.Rand) error {
+func (c *orchestrator) pauseWorker(ctx context.Context, random *rand.Rand) error {
 	return c.suspend(random, faultPause, func(string) { sleep(ctx, time.Duration(20+random.IntN(200))*time.Millisecond) })
 }
 
 // overload keeps every core busy with several processes, so that processes are descheduled at arbitrary instructions.
-func (c *conductor) overload(ctx context.Context, random *rand.Rand) error {
+func (c *orchestrator) overload(ctx context.Context, random *rand.Rand) error {
 	f := fault{kind: faultOverload, from: time.Now()}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(2000+random.IntN(2000))*time.Millisecond)
 	defer cancel()
@@ -167,7 +167,7 @@ type backend struct {
 }
 
 // terminate terminates a random backend of a worker or producer.
-func (c *conductor) terminate(ctx context.Context, random *rand.Rand) error {
+func (c *orchestrator) terminate(ctx context.Context, random *rand.Rand) error {
 	for ctx.Err() == nil {
 		admin := c.cluster.admin()
 		backends, err := structs[backend](ctx, admin, backendsSQL)

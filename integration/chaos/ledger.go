@@ -18,8 +18,8 @@ type counts struct {
 	unanswered, maybe, races, recovered int
 }
 
-// windowNote holds the results that producers saw for one window key.
-type windowNote struct {
+// windowRecord holds the results that producers saw for one window key.
+type windowRecord struct {
 	task    uuid.UUID // the task that all replies must name
 	created int
 	maybe   int // calls that got no reply but may have committed
@@ -32,7 +32,7 @@ type tryKey struct{ request, try int }
 type ledger struct {
 	mu sync.Mutex
 	counts
-	windows  map[string]*windowNote
+	windows  map[string]*windowRecord
 	tries    map[tryKey]uuid.UUID // uuid.Nil if the call got no reply
 	created  map[uuid.UUID]int
 	answered map[uuid.UUID]struct{}
@@ -42,7 +42,7 @@ type ledger struct {
 
 func newLedger() *ledger {
 	return &ledger{
-		windows: make(map[string]*windowNote), tries: make(map[tryKey]uuid.UUID), created: make(map[uuid.UUID]int),
+		windows: make(map[string]*windowRecord), tries: make(map[tryKey]uuid.UUID), created: make(map[uuid.UUID]int),
 		answered: make(map[uuid.UUID]struct{}), holders: make(map[uuid.UUID]string),
 	}
 }
@@ -66,10 +66,10 @@ func (l *ledger) tasks() int {
 	return l.counts.created
 }
 
-func (l *ledger) note(window string) *windowNote {
+func (l *ledger) note(window string) *windowRecord {
 	n := l.windows[window]
 	if n == nil {
-		n = &windowNote{}
+		n = &windowRecord{}
 		l.windows[window] = n
 	}
 	return n
@@ -79,8 +79,8 @@ func (l *ledger) problem(format string, args ...any) {
 	l.problems = append(l.problems, fmt.Sprintf(format, args...))
 }
 
-// noAnswer records calls that got no reply. maybe means that they may have committed.
-func (l *ledger) noAnswer(requests []*request, maybe bool) {
+// recordNoReply records calls that got no reply. maybe means that they may have committed.
+func (l *ledger) recordNoReply(requests []*request, maybe bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range requests {
@@ -97,11 +97,11 @@ func (l *ledger) noAnswer(requests []*request, maybe bool) {
 	}
 }
 
-// answer records a request's outcome. It returns false if the request must be sent again.
-func (l *ledger) answer(r *request, o pgqueue.Outcome) bool {
+// recordOutcome records a request's outcome. It returns false if the request must be sent again.
+func (l *ledger) recordOutcome(r *request, o pgqueue.Outcome) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var refused *pgqueue.Error
+	var rejected *pgqueue.Error
 	switch {
 	case o.Err == nil:
 	case errors.Is(o.Err, pgqueue.ErrRace), errors.Is(o.Err, pgqueue.ErrStandby):
@@ -114,8 +114,8 @@ func (l *ledger) answer(r *request, o pgqueue.Outcome) bool {
 		} else {
 			l.composition++
 		}
-		if errors.As(o.Err, &refused) && refused.TaskID != nil {
-			l.seen(r, *refused.TaskID)
+		if errors.As(o.Err, &rejected) && rejected.TaskID != nil {
+			l.seen(r, *rejected.TaskID)
 		}
 		return true
 	default:

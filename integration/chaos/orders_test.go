@@ -42,7 +42,7 @@ func TestH4_OrdersUnderFaults(t *testing.T) {
 	noError(t, client.Register(ctx, orderType))
 	workers := []*slot{{name: "w1"}, {name: "w2"}}
 	for _, w := range workers {
-		w.url, w.dir, w.orders, w.unasked = c.primary.TCPURL, dir, true, func(err error) { t.Error(err) }
+		w.url, w.dir, w.orders, w.onUnexpectedExit = c.primary.TCPURL, dir, true, func(err error) { t.Error(err) }
 		noError(t, w.start())
 		defer func() { noError(t, w.process.kill()) }()
 	}

@@ -44,8 +44,8 @@ type phase struct {
 	faulted chan struct{} // closed when all faults have been injected
 }
 
-// goesOn reports whether the phase still has faults to inject or tasks to create.
-func (ph *phase) goesOn(ctx context.Context) bool {
+// active reports whether the phase still has faults to inject or tasks to create.
+func (ph *phase) active(ctx context.Context) bool {
 	select {
 	case <-ph.faulted:
 		return ctx.Err() == nil && ph.tasks()-ph.before < ph.plan.tasks
@@ -56,7 +56,7 @@ func (ph *phase) goesOn(ctx context.Context) bool {
 
 // allow blocks until a producer may enqueue again, which spreads the tasks over the phase. It returns false when the phase is over.
 func (ph *phase) allow(ctx context.Context) bool {
-	for ph.goesOn(ctx) {
+	for ph.active(ctx) {
 		due := float64(ph.plan.tasks) * float64(time.Since(ph.begin)) / float64(ph.length)
 		if over := float64(ph.plan.tasks); due > over {
 			due = over + (due-over)/4 // past the planned end, continue at 25% of the rate for the remaining faults
@@ -71,7 +71,7 @@ func (ph *phase) allow(ctx context.Context) bool {
 }
 
 // runPhase runs the producers while it injects the plan's faults, waits until all tasks have finished, and checks the result.
-func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
+func (c *orchestrator) runPhase(ctx context.Context, number int, p plan) error {
 	fmt.Fprintf(c.out, "%s  phase %d: %s\n", c.elapsed(), number+1, p.name)
 	ph := &phase{
 		plan: p, begin: time.Now(), before: c.ledger.tasks(), tasks: c.ledger.tasks,
@@ -133,7 +133,7 @@ func (c *conductor) runPhase(ctx context.Context, number int, p plan) error {
 
 // restart restarts the server under load. Every third restart is a clean shutdown. The others skip the checkpoint, and the even-numbered
 // ones among them stay down until all leases have expired.
-func (c *conductor) restart(ctx context.Context, number int) error {
+func (c *orchestrator) restart(ctx context.Context, number int) error {
 	mode, down := devserver.Immediate, time.Duration(0)
 	if number%3 == 0 {
 		mode = devserver.Fast
@@ -155,13 +155,13 @@ func (c *conductor) restart(ctx context.Context, number int) error {
 }
 
 // failOver adds a synchronous standby, lets it replicate for a while, and then stops the primary and promotes the standby.
-func (c *conductor) failOver(ctx context.Context) error {
+func (c *orchestrator) failOver(ctx context.Context) error {
 	if err := c.cluster.makeStandby(ctx); err != nil {
 		return fmt.Errorf("make a standby: %w", err)
 	}
 	before := c.ledger.tasks()
 	sleep(ctx, 5*time.Second)
-	for waiting := time.Now(); c.ledger.tasks()-before < 200 && time.Since(waiting) < patience; {
+	for waiting := time.Now(); c.ledger.tasks()-before < 200 && time.Since(waiting) < progressTimeout; {
 		sleep(ctx, 50*time.Millisecond)
 	}
 	c.synchronous = c.ledger.tasks() - before
@@ -179,7 +179,7 @@ func (c *conductor) failOver(ctx context.Context) error {
 }
 
 // drain waits until no task is pending. It gives up after patience without progress.
-func (c *conductor) drain(ctx context.Context) error {
+func (c *orchestrator) drain(ctx context.Context) error {
 	last, moved := -1, time.Now()
 	for quiet := 0; quiet < 3; {
 		n, err := one[int](ctx, c.cluster.admin(), pendingSQL)
@@ -189,12 +189,12 @@ func (c *conductor) drain(ctx context.Context) error {
 		if n != last {
 			last, moved = n, time.Now()
 		}
-		if time.Since(moved) > patience && n > 0 {
+		if time.Since(moved) > progressTimeout && n > 0 {
 			stuck, err := list[string](ctx, c.cluster.admin(), stuckSQL)
 			for _, s := range stuck {
 				c.find("pending and nothing moves: %s", s)
 			}
-			return errors.Join(fmt.Errorf("%d tasks are pending, and for %s none was settled", n, patience), err)
+			return errors.Join(fmt.Errorf("%d tasks are pending, and for %s none was settled", n, progressTimeout), err)
 		}
 		if quiet++; n > 0 {
 			quiet = 0

@@ -21,8 +21,8 @@ type slot struct {
 	dir  string
 	// orders is as in workerSpec.
 	orders bool
-	// unasked is called if a process exits unexpectedly.
-	unasked func(error)
+	// onUnexpectedExit is called if a process exits unexpectedly.
+	onUnexpectedExit func(error)
 
 	mu         sync.Mutex
 	busy       bool // a fault is in progress
@@ -59,7 +59,7 @@ func (s *slot) start() error {
 	p := &process{name: name, cmd: exec.Command(self), ended: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), workerEnv+"="+string(spec))
 	p.cmd.Stdout, p.cmd.Stderr = log, log
-	p.cmd.SysProcAttr = dieWithUs()
+	p.cmd.SysProcAttr = workerProcAttr()
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
 		return errors.Join(err, log.Close())
 	}
@@ -76,7 +76,7 @@ func (s *slot) start() error {
 		}
 		p.err = p.cmd.Wait()
 		if !p.isExpected() {
-			s.unasked(fmt.Errorf("worker %s ended unasked: %w\n%s", name, p.err, tailOf(log.Name())))
+			s.onUnexpectedExit(fmt.Errorf("worker %s ended unasked: %w\n%s", name, p.err, tailOf(log.Name())))
 		}
 	}()
 	if err := <-started; err != nil {
@@ -108,7 +108,7 @@ func (p *process) kill() error {
 }
 
 // drain sends SIGTERM and waits for the process to exit. If it does not exit in time, drain kills it and returns an error.
-func (p *process) drain(patience time.Duration) error {
+func (p *process) drain(timeout time.Duration) error {
 	p.expect()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return errors.Join(fmt.Errorf("worker %s: %w", p.name, err), p.kill())
@@ -119,8 +119,8 @@ func (p *process) drain(patience time.Duration) error {
 			return fmt.Errorf("worker %s did not end well when asked to: %w", p.name, p.err)
 		}
 		return nil
-	case <-time.After(patience):
-		return errors.Join(fmt.Errorf("worker %s did not end in %s", p.name, patience), p.kill())
+	case <-time.After(timeout):
+		return errors.Join(fmt.Errorf("worker %s did not end in %s", p.name, timeout), p.kill())
 	}
 }
 

@@ -2,7 +2,7 @@ package main
 
 import "syscall"
 
-// dieWithUs puts a worker in its own process group, and makes the kernel kill it when the suite exits, even if it is suspended.
-func dieWithUs() *syscall.SysProcAttr {
+// workerProcAttr puts a worker in its own process group, and makes the kernel kill it when the suite exits, even if it is suspended.
+func workerProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

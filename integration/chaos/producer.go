@@ -53,7 +53,7 @@ const recent = 2000
 
 func (q *requests) next(random *rand.Rand) *request {
 	if random.IntN(100) < 12 {
-		if old := q.again(random); old != nil {
+		if old := q.redelivery(random); old != nil {
 			return old
 		}
 	}
@@ -108,8 +108,8 @@ func (q *requests) remember(r *request) {
 	}
 }
 
-// again returns a copy of a recent request, in 10% of cases with a changed payload.
-func (q *requests) again(random *rand.Rand) *request {
+// redelivery returns a copy of a recent request, in 10% of cases with a changed payload.
+func (q *requests) redelivery(random *rand.Rand) *request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.recent) == 0 {
@@ -149,32 +149,32 @@ func (p *producer) produce(ctx context.Context, ph *phase) error {
 }
 
 // deliver retries requests until each has a reply, and returns the outcomes of the last call. An error ends the run.
-func (p *producer) deliver(ctx context.Context, open []*request) (answers []pgqueue.Outcome, err error) {
+func (p *producer) deliver(ctx context.Context, open []*request) (outcomes []pgqueue.Outcome, err error) {
 	p.ledger.offer(len(open))
 	for len(open) > 0 {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
 		var maybe bool
-		answers, maybe, err = p.send(ctx, open)
+		outcomes, maybe, err = p.send(ctx, open)
 		if err != nil {
-			p.ledger.noAnswer(open, maybe)
+			p.ledger.recordNoReply(open, maybe)
 			sleep(ctx, time.Duration(30+p.random.IntN(100))*time.Millisecond)
 		}
 		var left []*request
 		for i, r := range open {
-			if err != nil || !p.ledger.answer(r, answers[i]) {
-				left = append(left, p.later(r))
+			if err != nil || !p.ledger.recordOutcome(r, outcomes[i]) {
+				left = append(left, p.nextTry(r))
 			}
 		}
 		open = left
 	}
-	return answers, nil
+	return outcomes, nil
 }
 
-// later returns the request for its next try. With a window key it is unchanged. Otherwise each try may create a task, so the payload
+// nextTry returns the request for its next try. With a window key it is unchanged. Otherwise each try may create a task, so the payload
 // numbers the tries.
-func (p *producer) later(r *request) *request {
+func (p *producer) nextTry(r *request) *request {
 	if r.work.Window != "" {
 		return r
 	}
@@ -184,7 +184,7 @@ func (p *producer) later(r *request) *request {
 }
 
 // send makes one call. An error means that it got no reply, and maybe then reports whether it may have committed.
-func (p *producer) send(ctx context.Context, batch []*request) (answers []pgqueue.Outcome, maybe bool, err error) {
+func (p *producer) send(ctx context.Context, batch []*request) (outcomes []pgqueue.Outcome, maybe bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	calls := make([]pgqueue.Request, len(batch))
@@ -194,8 +194,8 @@ func (p *producer) send(ctx context.Context, batch []*request) (answers []pgqueu
 		}
 	}
 	if len(batch) > 1 {
-		answers, err = p.client.EnqueueMany(ctx, calls, pgqueue.BatchOptions{ContinueOnConflict: true})
-		return answers, mayHaveBeenCommitted(err), err
+		outcomes, err = p.client.EnqueueMany(ctx, calls, pgqueue.BatchOptions{ContinueOnConflict: true})
+		return outcomes, mayHaveBeenCommitted(err), err
 	}
 	var receipt pgqueue.Receipt
 	if p.random.IntN(3) == 0 {
@@ -204,8 +204,8 @@ func (p *producer) send(ctx context.Context, batch []*request) (answers []pgqueu
 		receipt, err = p.client.Enqueue(ctx, calls[0])
 		maybe = mayHaveBeenCommitted(err)
 	}
-	var refused *pgqueue.Error
-	if err != nil && !errors.As(err, &refused) {
+	var rejected *pgqueue.Error
+	if err != nil && !errors.As(err, &rejected) {
 		return nil, maybe, err
 	}
 	return []pgqueue.Outcome{{Receipt: receipt, Err: err}}, false, nil

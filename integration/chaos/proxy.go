@@ -97,8 +97,8 @@ const (
 	downstream = "downstream" // from the server to the client
 )
 
-// trouble adds a fault to a proxy. Toxiproxy calls it a toxic.
-func trouble(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove func() error, err error) {
+// addToxic adds a fault to a proxy. Toxiproxy calls it a toxic.
+func addToxic(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove func() error, err error) {
 	toxic, err := proxy.Toxics.AddToxicJson(strings.NewReader(fmt.Sprintf(
 		`{"type": %q, "name": "%s_%s", "stream": %q, "attributes": {%s}}`, kind, kind, direction, direction, attributes)))
 	if err != nil {
@@ -110,19 +110,19 @@ func trouble(proxy *toxiproxy.Proxy, kind, direction, attributes string) (remove
 // blackhole drops all data in one direction. Upstream, a call is lost before its COMMIT; downstream, its reply is lost after the COMMIT.
 // Removing it closes the connections.
 func blackhole(proxy *toxiproxy.Proxy, direction string) (remove func() error, err error) {
-	return trouble(proxy, "timeout", direction, `"timeout": 0`)
+	return addToxic(proxy, "timeout", direction, `"timeout": 0`)
 }
 
 func cut(proxy *toxiproxy.Proxy, direction string) (remove func() error, err error) {
-	return trouble(proxy, "timeout", direction, `"timeout": 1`)
+	return addToxic(proxy, "timeout", direction, `"timeout": 1`)
 }
 
 func delay(proxy *toxiproxy.Proxy, direction string, milliseconds int) (remove func() error, err error) {
-	return trouble(proxy, "latency", direction, fmt.Sprintf(`"latency": %d, "jitter": %d`, milliseconds, milliseconds/2))
+	return addToxic(proxy, "latency", direction, fmt.Sprintf(`"latency": %d, "jitter": %d`, milliseconds, milliseconds/2))
 }
 
 // networkFault cuts, delays or blackholes the connections of one producer or worker slot.
-func (c *conductor) networkFault(random *rand.Rand) error {
+func (c *orchestrator) networkFault(random *rand.Rand) error {
 	proxy := c.proxies.take(random, c.victims)
 	defer c.proxies.free(proxy.Name)
 	direction := [...]string{upstream, downstream}[random.IntN(2)]

@@ -16,10 +16,10 @@ import (
 
 // How an execution ended, as recorded in its worker's journal.
 const (
-	endedOK     = "ok"
-	endedFail   = "fail"
-	endedSnooze = "snooze"
-	endedBroken = "broken" // its context ended
+	endedOK          = "ok"
+	endedFail        = "fail"
+	endedSnooze      = "snooze"
+	endedInterrupted = "broken" // its context ended
 )
 
 // journal is a worker process's log of its executions, kept outside the database. Each line is one write(2), so none is lost if the process
@@ -72,15 +72,15 @@ type execKey struct {
 	lease int
 }
 
-// notes holds the parsed journals of all workers.
-type notes struct {
+// journals holds the parsed journals of all workers.
+type journals struct {
 	executions []*execution
 	stalls     []fault
 	problems   []string
 }
 
-func readJournals(dir string) (notes, error) {
-	var n notes
+func readJournals(dir string) (journals, error) {
+	var n journals
 	files, err := filepath.Glob(filepath.Join(dir, "*"+journalSuffix))
 	if err != nil {
 		return n, err
@@ -97,7 +97,7 @@ func readJournals(dir string) (notes, error) {
 	return n, nil
 }
 
-func (n *notes) read(process string, text []byte) error {
+func (n *journals) read(process string, text []byte) error {
 	open := make(map[execKey]*execution)
 	for len(text) > 0 {
 		line, rest, whole := bytes.Cut(text, []byte("\n"))

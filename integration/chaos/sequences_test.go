@@ -63,7 +63,7 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 	}
 	workers, dir := []*slot{{name: "w1"}, {name: "w2"}, {name: "w3"}, {name: "w4"}}, t.TempDir()
 	for _, w := range workers {
-		w.url, w.dir, w.unasked = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
+		w.url, w.dir, w.onUnexpectedExit = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
 		noError(t, w.start())
 		defer func() { noError(t, w.process.kill()) }()
 	}
@@ -87,7 +87,7 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 		}
 		if n := count("select count(*) from chaos.ran"); n > ran {
 			ran, progressAt = n, time.Now()
-		} else if time.Since(progressAt) > patience {
+		} else if time.Since(progressAt) > progressTimeout {
 			t.Fatalf("stuck after %d of %d tasks", ran, *sequencedTasks)
 		}
 		if faults < 9 && ran > (faults+1)**sequencedTasks/10 {

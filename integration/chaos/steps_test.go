@@ -30,7 +30,7 @@ func TestE2_StepsUnderFaults(t *testing.T) {
 	}
 	workers := []*slot{{name: "w1"}, {name: "w2"}}
 	for _, w := range workers {
-		w.url, w.dir, w.unasked = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
+		w.url, w.dir, w.onUnexpectedExit = c.primary.TCPURL, dir, func(err error) { t.Error(err) }
 		noError(t, w.start())
 		defer func() { noError(t, w.process.kill()) }()
 	}

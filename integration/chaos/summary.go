@@ -26,7 +26,7 @@ type summary struct {
 	workers             int
 }
 
-func (c *conductor) summarize() summary {
+func (c *orchestrator) summarize() summary {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := summary{
@@ -83,8 +83,8 @@ func (s *summary) add(o summary) {
 	}
 }
 
-// mostShown is how many findings are printed.
-const mostShown = 40
+// maxShown is how many findings are printed.
+const maxShown = 40
 
 // write prints the table, the findings and a one-line summary.
 func (s summary) write(out io.Writer) {
@@ -116,7 +116,7 @@ func (s summary) write(out io.Writer) {
 		s.successful, s.failed, s.lost, s.ownOutcomeOnLost)
 	row("executions", s.executions, "by the journals of the workers")
 	row("doubled", s.doubles, "%d of them while the next one ran", s.atOnce)
-	for _, kind := range byWeight {
+	for _, kind := range faultPriority {
 		if n := s.explained[kind]; n > 0 {
 			row("  traced to", n, "%s", kind)
 		}
@@ -126,7 +126,7 @@ func (s summary) write(out io.Writer) {
 	row("findings", len(s.findings), "")
 	_ = t.Flush() // a failed write to the output cannot be reported
 	for i, f := range s.findings {
-		if i == mostShown {
+		if i == maxShown {
 			fmt.Fprintf(out, "  and %d more\n", len(s.findings)-i)
 			break
 		}

@@ -133,7 +133,7 @@ func do(ctx context.Context, t *pgqueue.Task[work]) (string, error) {
 	if t.Args.Deaf {
 		time.Sleep(time.Duration(t.Args.Milliseconds) * time.Millisecond)
 	} else if !sleep(ctx, time.Duration(t.Args.Milliseconds)*time.Millisecond) {
-		return endedBroken, context.Cause(ctx)
+		return endedInterrupted, context.Cause(ctx)
 	}
 	switch {
 	case t.Attempt <= t.Args.Failures:

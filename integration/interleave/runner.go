@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-const lookEvery = 2 * time.Millisecond
+const pollInterval = 2 * time.Millisecond
 
 // runner executes one order.
 type runner struct {
@@ -108,7 +108,7 @@ func (r *runner) step(at At) {
 	}
 	for _, name := range at.Unblocks {
 		i := slices.IndexFunc(r.pending, func(p *pending) bool { return p.at.Step == name })
-		r.awaitFreed(r.pending[i], at.Step)
+		r.awaitUnblocked(r.pending[i], at.Step)
 	}
 	// The other steps must still be blocked. A released lock wakes its waiter immediately, so this check is not premature.
 	for _, other := range slices.Clone(r.pending) {
@@ -174,9 +174,9 @@ func (r *runner) awaitBlocked(p *pending) {
 		case result := <-p.result:
 			r.forget(p)
 			r.t.Fatalf("interleave: step %s ended instead of being blocked: %s\n%s", p.at.Step, result, r.activity())
-		case <-time.After(lookEvery):
+		case <-time.After(pollInterval):
 		}
-		if r.look(p).Blocked {
+		if r.inspect(p).Blocked {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -200,10 +200,10 @@ func (r *runner) awaitDone(p *pending) {
 		case result := <-p.result:
 			r.finish(p, result)
 			return
-		case <-time.After(lookEvery):
+		case <-time.After(pollInterval):
 		}
 		switch {
-		case !r.look(p).Blocked:
+		case !r.inspect(p).Blocked:
 			blockedSince = time.Time{}
 		case blockedSince.IsZero():
 			blockedSince = time.Now()
@@ -216,8 +216,8 @@ func (r *runner) awaitDone(p *pending) {
 	}
 }
 
-// awaitFreed waits for a blocked step to finish after the step named by has unblocked it.
-func (r *runner) awaitFreed(p *pending, by string) {
+// awaitUnblocked waits for a blocked step to finish after the step named by has unblocked it.
+func (r *runner) awaitUnblocked(p *pending, by string) {
 	r.t.Helper()
 	timer := time.NewTimer(pgtest.Patience)
 	defer timer.Stop()
@@ -229,7 +229,7 @@ func (r *runner) awaitFreed(p *pending, by string) {
 	}
 }
 
-func (r *runner) look(p *pending) pgtest.Backend {
+func (r *runner) inspect(p *pending) pgtest.Backend {
 	r.t.Helper()
 	found, err := pgtest.Look(r.ctx, r.state.Conn, p.conn.PgConn().PID())
 	if err != nil {

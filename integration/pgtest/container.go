@@ -29,9 +29,9 @@ const (
 	dataMount = "/pgqueue-test"
 	port      = "5432/tcp"
 
-	// answerTimeout limits the wait for a daemon or a published port that accepts connections but does not respond.
-	answerTimeout = 5 * time.Second
-	startTimeout  = 5 * time.Minute // an image that ImageEnv names may have to be pulled
+	// responseTimeout limits the wait for a daemon or a published port that accepts connections but does not respond.
+	responseTimeout = 5 * time.Second
+	startTimeout    = 5 * time.Minute // an image that ImageEnv names may have to be pulled
 
 	ryukEnv = "TESTCONTAINERS_RYUK_DISABLED"
 )
@@ -61,7 +61,7 @@ func connectDocker(ctx context.Context) (d docker, err error) {
 
 // startIfPresent is startContainer for an image that the daemon already has. It never contacts a registry.
 func startIfPresent(ctx context.Context, image string) (_ server, err error) {
-	quick, cancel := context.WithTimeout(ctx, answerTimeout)
+	quick, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	d, err := connectDocker(quick)
 	if err != nil {
@@ -172,7 +172,7 @@ func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult,
 
 // reachable fails if the daemon publishes ports where this process cannot connect, as it may when the tests themselves run in a container.
 func reachable(ctx context.Context, url string) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, url)
 	if err != nil {

@@ -30,16 +30,16 @@ func WithIsolation(level string) Option { return Option{isolation: level} }
 // New creates a database with the schema of Options.Migrate.
 func New(t testing.TB, options ...Option) *DB {
 	t.Helper()
-	return tune(t, pgqueuetest.URL(t), options)
+	return configureDB(t, pgqueuetest.URL(t), options)
 }
 
 // Empty creates an empty database, for tests of the migrations themselves.
 func Empty(t testing.TB) *DB {
 	t.Helper()
-	return tune(t, pgqueuetest.EmptyURL(t), nil)
+	return configureDB(t, pgqueuetest.EmptyURL(t), nil)
 }
 
-func tune(t testing.TB, address string, options []Option) *DB {
+func configureDB(t testing.TB, address string, options []Option) *DB {
 	t.Helper()
 	watch(t)
 	db := &DB{address: parse(t, address)}

@@ -19,11 +19,13 @@ const (
 
 func statuses(all ...pgqueue.TaskStatus) []pgqueue.TaskStatus { return all }
 
-// failing are the states of tasks whose last attempt went wrong.
-func failing() []pgqueue.TaskStatus { return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying) }
+// failingStates are the states of tasks whose last attempt went wrong.
+func failingStates() []pgqueue.TaskStatus {
+	return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying)
+}
 
-// idle are the statuses of tasks that are not running, but still can.
-func idle() []pgqueue.TaskStatus {
+// idleStatuses are the statuses of tasks that are not running, but still can.
+func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }
 
@@ -134,7 +136,7 @@ func (p *Plan) countFailureTasks(ctx context.Context) (err error) {
 
 // Change sets the queue, priority, start time or attempt limit of tasks.
 func Change(change pgqueue.TaskChange) Action {
-	from := idle()
+	from := idleStatuses()
 	if change.Delay != nil || !change.RunAfter.IsZero() {
 		from = statuses(pgqueue.Ready)
 	}
@@ -184,7 +186,7 @@ func repairResult(row pgqueue.RepairResult) Result {
 
 // Copy enqueues an edited copy of each task. It starts with the oldest, so that the copies keep their order in a queue or sequence.
 func Copy(options pgqueue.CopyOptions) Action {
-	return Action{From: append(idle(), pgqueue.Successful), Default: failing(), plan: func(_ context.Context, p *Plan) error {
+	return Action{From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(), plan: func(_ context.Context, p *Plan) error {
 		p.rounds, p.ordered = [][]pgqueue.TaskID{oldestFirst(p.ids)}, true
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			receipt, err := p.client.CopyTask(ctx, id, options)

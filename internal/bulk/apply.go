@@ -108,7 +108,7 @@ func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 			result.ID = ids[0]
 			return []Result{result}, nil
 		case IsRejection(err):
-			return []Result{failed(ids[0], err)}, nil
+			return []Result{rejectedResult(ids[0], err)}, nil
 		}
 		return nil, err
 	}

@@ -102,8 +102,8 @@ func wrongStatus(err error) pgqueue.TaskStatus {
 	return detail.Status
 }
 
-// failed returns the result for a task whose call was rejected.
-func failed(id pgqueue.TaskID, err error) Result {
+// rejectedResult returns the result for a task whose call was rejected.
+func rejectedResult(id pgqueue.TaskID, err error) Result {
 	r := Result{ID: id, Outcome: Rejected, Err: err, Status: wrongStatus(err)}
 	if r.Status != "" || errors.Is(err, pgqueue.ErrUnknownTask) {
 		r.Outcome, r.Reason = Skipped, statusReason(r.Status)

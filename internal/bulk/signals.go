@@ -21,10 +21,10 @@ type SignalOptions struct {
 
 // Signal sends a signal. By default a filter selects the tasks that wait for it, or with Replace those that are failing.
 func Signal(name string, value json.RawMessage, options SignalOptions) Action {
-	a := Action{From: append(idle(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
+	a := Action{From: append(idleStatuses(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
 	send := sendSignal
 	if options.Replace {
-		a, send = Action{From: idle(), Default: failing()}, replaceSignal
+		a, send = Action{From: idleStatuses(), Default: failingStates()}, replaceSignal
 	}
 	a.plan = func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
@@ -96,7 +96,7 @@ func DeleteStep(name string, retry bool) Action {
 }
 
 func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, context.Context, pgqueue.TaskID, string) (bool, error)) Action {
-	return Action{From: idle(), Default: failing(), plan: func(_ context.Context, p *Plan) error {
+	return Action{From: idleStatuses(), Default: failingStates(), plan: func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			switch deleted, err := remove(p.client, ctx, id, name); {
 			case err != nil:

@@ -45,9 +45,9 @@ type Server struct {
 type DB struct {
 	Server
 
-	route   *route
-	link    *link    // nil unless it comes from ForWorker
-	locator *locator // nil without a Router
+	route   *failoverRoute
+	pools   *workerPools // nil unless it comes from ForWorker
+	locator *locator     // nil without a Router
 }
 
 // Open checks the server of a pool.
@@ -57,7 +57,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool) (*DB, error) {
 	return &DB{Server: server, route: route}, err
 }
 
-func (r *route) checkServer(ctx context.Context, pool *pgxpool.Pool) (s Server, err error) {
+func (r *failoverRoute) checkServer(ctx context.Context, pool *pgxpool.Pool) (s Server, err error) {
 	const query = "select pg_catalog.current_setting('default_transaction_isolation'), pg_catalog.pg_is_in_recovery(), current_user::text" //sql:connection
 	var isolation string
 	err = r.use(ctx, pool, func(conn *pgxpool.Conn) error { return conn.QueryRow(ctx, query).Scan(&isolation, &s.Standby, &s.Role) })
@@ -91,17 +91,17 @@ func (d *DB) Unrouted() *DB {
 // ForWorker returns a DB that also has the workers' own connections, until release is called.
 func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) {
 	own := *d
-	if own.link, err = connect(ctx, d.route.pool); err != nil {
+	if own.pools, err = connect(ctx, d.route.pool); err != nil {
 		return nil, nil, err
 	}
-	return &own, own.link.disconnect, nil
+	return &own, own.pools.disconnect, nil
 }
 
 // Do runs f on the primary: on the namespace's node if there is one, and otherwise on the pool's server. It repeats f only if nothing was
 // written.
 func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
 	if at := d.locator.current(); at != nil {
-		begun, sent := time.Now(), false
+		start, sent := time.Now(), false
 		err := at.route.use(ctx, at.poolFor(purpose), func(conn *pgxpool.Conn) error {
 			sent = true
 			return at.server.run(ctx, conn, purpose, f)
@@ -109,12 +109,12 @@ func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) erro
 		if sent || ctx.Err() != nil {
 			return err
 		}
-		d.locator.outage.Fail(begun, err)
+		d.locator.outage.Fail(start, err)
 		d.locator.set(nil)
 	}
 	pool := d.route.pool
-	if d.link != nil {
-		pool = d.link.poolFor(purpose)
+	if d.pools != nil {
+		pool = d.pools.poolFor(purpose)
 	}
 	return d.route.use(ctx, pool, func(conn *pgxpool.Conn) error { return d.run(ctx, conn, purpose, f) })
 }
@@ -139,10 +139,10 @@ func (d *DB) Transact(ctx context.Context, options pgx.TxOptions, f func(pgx.Tx)
 func (d *DB) Backoff(ctx context.Context, failures int) bool { return d.route.backoff(ctx, failures) }
 
 // NextFailover returns a context that ends when the primary changes or restarts.
-func (d *DB) NextFailover() context.Context { return d.route.moved.next() }
+func (d *DB) NextFailover() context.Context { return d.route.failover.next() }
 
 // SuspectFailover probes for a new primary in the background.
-func (d *DB) SuspectFailover(ctx context.Context) { d.route.suspect(ctx) }
+func (d *DB) SuspectFailover(ctx context.Context) { d.route.startProbe(ctx) }
 
 // Track makes a failover close one of the application's connections.
 func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
@@ -150,20 +150,20 @@ func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// pingLimit is how long a server may take to return a constant before it counts as unavailable.
-const pingLimit = 3 * time.Second
+// pingTimeout is how long a server may take to return a constant before it counts as unavailable.
+const pingTimeout = 3 * time.Second
 
 // Ping returns an error if a worker cannot reach a writable server. It takes no lock, so a busy or blocked queue does not fail it. Nor does
 // a connection limit, or the loss of existing connections.
 func (d *DB) Ping(ctx context.Context) error {
-	if d.ping(ctx, pingLimit) == nil {
+	if d.ping(ctx, pingTimeout) == nil {
 		return nil
 	}
-	d.link.pool.Reset()
+	d.pools.pool.Reset()
 	if at := d.locator.current(); at != nil {
 		at.pool.Reset()
 	}
-	return d.ping(ctx, max(pingLimit, d.route.pool.Config().ConnConfig.ConnectTimeout))
+	return d.ping(ctx, max(pingTimeout, d.route.pool.Config().ConnConfig.ConnectTimeout))
 }
 
 func (d *DB) ping(ctx context.Context, limit time.Duration) error {

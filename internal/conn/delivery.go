@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// deliveryLimit is how long a committed notification may take to arrive.
-const deliveryLimit = 2 * time.Second
+// deliveryTimeout is how long a committed notification may take to arrive.
+const deliveryTimeout = 2 * time.Second
 
 var errSharedSession = errors.New("the connection shares its server session")
 
@@ -48,7 +48,7 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 // that shares sessions either gives that session to a second connection, or gives this connection a different one.
 func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
-	limited, cancel := context.WithTimeout(ctx, listenCheck)
+	limited, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	token := rand.Text()
 	if _, err := conn.Exec(limited, "set pgqueue.listener = '"+token+"'"); err != nil { //sql:connection
@@ -71,7 +71,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	// A session pooler may have no second session available. That is fine as long as this connection has kept its own.
-	limited, cancel = context.WithTimeout(ctx, listenCheck)
+	limited, cancel = context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	return expect(limited, conn, true)
 }
@@ -79,7 +79,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 // notifySelf reports whether a notification from the workers' pool reaches conn. If sending fails, it returns true, because that is no
 // evidence against conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, listenCheck)
+	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	channel := "pgqueue_check_" + strings.ToLower(rand.Text())
 	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
@@ -93,7 +93,7 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if err := conn.Ping(ctx); err != nil {
 		return false, err
 	}
-	waiting, stop := context.WithTimeout(ctx, deliveryLimit)
+	waiting, stop := context.WithTimeout(ctx, deliveryTimeout)
 	defer stop()
 	_, err = conn.WaitForNotification(waiting)
 	if err != nil && (waiting.Err() == nil || ctx.Err() != nil) {

@@ -19,8 +19,8 @@ const hostTimeout = 3 * time.Second
 // trackTimeout bounds the first query of a connection, for which the pool sets no deadline. It may have to queue at a pooler.
 const trackTimeout = 30 * time.Second
 
-// connectLimit bounds a connection attempt whose hooks or DNS lookups hang.
-const connectLimit = 10 * time.Second
+// connectTimeout bounds a connection attempt whose hooks or DNS lookups hang.
+const connectTimeout = 10 * time.Second
 
 const stopDialingKey = "pgqueue.stopDialing"
 
@@ -138,13 +138,13 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 }
 
 // withConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
-// connectLimit bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
+// connectTimeout bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
 // Its sockets are closed when it returns, even if the server is silent: pgx alone would keep them for 15 seconds.
 func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
 	t.configure(config)
 	hosts := time.Duration(1 + len(config.ConnConfig.Fallbacks))
-	connecting, cancel := context.WithTimeout(ctx, max(connectLimit, hosts*config.ConnConfig.ConnectTimeout))
+	connecting, cancel := context.WithTimeout(ctx, max(connectTimeout, hosts*config.ConnConfig.ConnectTimeout))
 	defer cancel()
 	if err := config.BeforeConnect(connecting, config.ConnConfig); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// listenCheck is how often an idle listener checks that its connection still leads to a primary.
-const listenCheck = 10 * time.Second
+// listenCheckInterval is how often an idle listener checks that its connection still leads to a primary.
+const listenCheckInterval = 10 * time.Second
 
 // Subscription is a worker's interest in notifications.
 type Subscription struct {
@@ -34,7 +34,7 @@ func (d *DB) Listen(ctx context.Context, s *Subscription) {
 	if d.locator != nil {
 		node.Go(func() { d.locator.listen(ctx, s) })
 	}
-	d.link.listen(ctx, s, s.Direct)
+	d.pools.listen(ctx, s, s.Direct)
 }
 
 // listen follows the namespace from node to node, until ctx ends or the router is closed.
@@ -56,19 +56,19 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 }
 
 // listen adds s to the link's listener until ctx ends. The listener starts with its first subscription and ends with its last.
-func (l *link) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
-	links.Lock()
+func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
+	sharedWorkerPools.Lock()
 	shared := l.listeners[s.Direct]
 	if shared == nil {
 		shared = l.startListener(s.Log, direct)
 		l.listeners[s.Direct] = shared
 	}
 	shared.change(func() { shared.subscriptions = append(shared.subscriptions, s) })
-	links.Unlock()
+	sharedWorkerPools.Unlock()
 
 	<-ctx.Done()
 
-	links.Lock()
+	sharedWorkerPools.Lock()
 	shared.change(func() {
 		shared.subscriptions = slices.DeleteFunc(shared.subscriptions, func(other *Subscription) bool { return other == s })
 	})
@@ -76,7 +76,7 @@ func (l *link) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConf
 	if last {
 		delete(l.listeners, s.Direct)
 	}
-	links.Unlock()
+	sharedWorkerPools.Unlock()
 	if last {
 		shared.stop()
 		shared.ended.Wait()
@@ -85,7 +85,7 @@ func (l *link) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConf
 
 // listener is one connection that receives notifications.
 type listener struct {
-	link   *link
+	link   *workerPools
 	config *pgxpool.Config
 	outage *Outage
 	stop   context.CancelFunc
@@ -98,8 +98,8 @@ type listener struct {
 	interrupt     context.CancelFunc // ends a wait, because the subscriptions have changed
 }
 
-func (l *link) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
-	started := &listener{link: l, config: l.clients.Config(), interrupt: func() {}, outage: &Outage{
+func (l *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
+	started := &listener{link: l, config: l.application.Config(), interrupt: func() {}, outage: &Outage{
 		Log: log, Lost: "notification connection unavailable, falling back to polling", Back: "notifications restored",
 	}}
 	if direct != nil {
@@ -121,7 +121,7 @@ func (l *listener) change(do func()) {
 // run listens until ctx ends, and reconnects after any error. Workers keep polling, so a missed notification costs at most one poll
 // interval.
 func (l *listener) run(ctx context.Context) {
-	alone := 0 // consecutive failures while the database was reachable
+	listenerFailures := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {
 		var connected time.Time
 		err := l.link.route.tracker.withConn(ctx, l.config, func(conn *pgx.Conn) error {
@@ -134,13 +134,13 @@ func (l *listener) run(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(err, errSharedSession) {
 			return
 		}
-		if !connected.IsZero() && time.Since(connected) > listenCheck && !errors.Is(err, errReadOnly) {
-			failures, alone = 1, 0
+		if !connected.IsZero() && time.Since(connected) > listenCheckInterval && !errors.Is(err, errReadOnly) {
+			failures, listenerFailures = 1, 0
 		}
-		if alone++; !l.link.reachable(ctx) {
-			alone = 0
+		if listenerFailures++; !l.link.reachable(ctx) {
+			listenerFailures = 0
 		}
-		if alone > 1 {
+		if listenerFailures > 1 {
 			l.outage.Fail(time.Now(), err)
 		}
 		if !l.link.route.backoff(ctx, failures) {
@@ -164,14 +164,14 @@ func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// next waits for a notification. It returns none if the subscriptions change, or after listenCheck.
+// next waits for a notification. It returns none if the subscriptions change, or after listenCheckInterval.
 func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
-	waiting, cancel := context.WithTimeout(ctx, listenCheck)
+	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()
 	l.mu.Lock()
 	l.interrupt, subscriptions = cancel, slices.Clone(l.subscriptions)
 	l.mu.Unlock()
-	checking, cancelCheck := context.WithTimeout(ctx, listenCheck)
+	checking, cancelCheck := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancelCheck()
 	for _, s := range subscriptions {
 		if channels[s.Channel] {
@@ -190,7 +190,7 @@ func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string
 	}
 	n, err = conn.WaitForNotification(waiting)
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil && !conn.IsClosed() {
-		checking, cancel := context.WithTimeout(ctx, listenCheck)
+		checking, cancel := context.WithTimeout(ctx, listenCheckInterval)
 		defer cancel()
 		var writable bool
 		if writable, err = l.link.route.tracker.check(checking, conn.PgConn()); err == nil && !writable {

@@ -11,12 +11,12 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// lookupLimit bounds the search for a namespace's node.
-const lookupLimit = 10 * time.Second
+// lookupTimeout bounds the search for a namespace's node.
+const lookupTimeout = 10 * time.Second
 
 // location is a reachable Citus node.
 type location struct {
-	*link
+	*workerPools
 
 	address gen.NodeAddress
 	server  Server
@@ -39,7 +39,7 @@ func (l *locator) current() *location {
 		return nil
 	}
 	if due := l.due.Load(); due != nil && time.Now().After(*due) && l.due.CompareAndSwap(due, nil) {
-		if time.Since(*due) > l.router.refresh+lookupLimit {
+		if time.Since(*due) > l.router.refresh+lookupTimeout {
 			l.set(nil) // the client was idle, and the node may have left the cluster since
 		}
 		l.router.background(func() { l.refresh(l.router.alive) })
@@ -49,11 +49,11 @@ func (l *locator) current() *location {
 
 // refresh looks the namespace up. A failure only costs speed, so it is logged.
 func (l *locator) refresh(ctx context.Context) {
-	begun := time.Now()
+	start := time.Now()
 	if err := l.lookUp(ctx); err == nil {
-		l.outage.Succeed(begun)
+		l.outage.Succeed(start)
 	} else if ctx.Err() == nil {
-		l.outage.Fail(begun, err)
+		l.outage.Fail(start, err)
 	}
 	l.due.Store(new(time.Now().Add(l.router.refresh)))
 }
@@ -61,7 +61,7 @@ func (l *locator) refresh(ctx context.Context) {
 // lookUp queries the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location is
 // kept.
 func (l *locator) lookUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	var addresses []gen.NodeAddress
 	coordinator := l.router.coordinator
@@ -93,11 +93,11 @@ func (l *locator) reach(ctx context.Context, address gen.NodeAddress) (*location
 	if err != nil {
 		return nil, fmt.Errorf("node %s:%d: %w", address.Host, address.Port, err)
 	}
-	return &location{link: node, address: address, server: server}, nil
+	return &location{workerPools: node, address: address, server: server}, nil
 }
 
 func (l *locator) set(at *location) {
-	if old := l.at.Swap(at); (old == nil) != (at == nil) || old != nil && old.link != at.link {
+	if old := l.at.Swap(at); (old == nil) != (at == nil) || old != nil && old.workerPools != at.workerPools {
 		l.moved.send()
 	}
 }

@@ -9,9 +9,9 @@ import (
 const (
 	// firstReminder is how long an outage lasts before it is logged again. Each later pause is three times as long.
 	firstReminder = 10 * time.Second
-	// calm is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does not flood
+	// outageQuietPeriod is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does not flood
 	// the log.
-	calm = time.Minute
+	outageQuietPeriod = time.Minute
 )
 
 // Outage logs a recurring failure when it begins, at growing intervals while it lasts, and when it ends, however many calls notice it.
@@ -19,45 +19,45 @@ type Outage struct {
 	Log        *slog.Logger
 	Lost, Back string // log messages for the start and the end
 
-	mu     sync.Mutex
-	since  time.Time // when the first failed call began; zero if there is no outage
-	failed time.Time // when the latest call failed
-	over   time.Time // when the previous outage ended
-	told   bool      // this outage has been logged
-	next   time.Time // when to log it again
-	pause  time.Duration
+	mu      sync.Mutex
+	since   time.Time // when the first failed call began; zero if there is no outage
+	failed  time.Time // when the latest call failed
+	endedAt time.Time // when the previous outage ended
+	logged  bool      // this outage has been logged
+	next    time.Time // when to log it again
+	pause   time.Duration
 }
 
 // Succeed records a successful call that started at begun.
-func (o *Outage) Succeed(begun time.Time) {
+func (o *Outage) Succeed(start time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.since.IsZero() || begun.Before(o.failed) {
+	if o.since.IsZero() || start.Before(o.failed) {
 		return
 	}
-	if o.told {
+	if o.logged {
 		o.Log.Info(o.Back, "away", time.Since(o.since).Round(time.Millisecond).String())
 	}
-	o.since, o.told, o.over = time.Time{}, false, time.Now()
+	o.since, o.logged, o.endedAt = time.Time{}, false, time.Now()
 }
 
 // Fail records a failed call that started at begun.
-func (o *Outage) Fail(begun time.Time, err error) {
+func (o *Outage) Fail(start time.Time, err error) {
 	now := time.Now()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if begun.Before(o.over) {
+	if start.Before(o.endedAt) {
 		return // it began before the previous outage ended, so it is not a new one
 	}
 	if o.since.IsZero() {
-		o.since = begun
-		if now.Sub(o.failed) > calm {
+		o.since = start
+		if now.Sub(o.failed) > outageQuietPeriod {
 			o.next, o.pause = now, firstReminder
 		}
 	}
 	o.failed = now
 	if !now.Before(o.next) {
 		o.Log.Warn(o.Lost, "away", now.Sub(o.since).Round(time.Millisecond).String(), "error", err)
-		o.told, o.next, o.pause = true, now.Add(o.pause), 3*o.pause
+		o.logged, o.next, o.pause = true, now.Add(o.pause), 3*o.pause
 	}
 }

@@ -23,38 +23,38 @@ func ConfigureFailover(config *pgxpool.Config) {
 }
 
 const (
-	// stallTime is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
-	stallTime = time.Second
-	// spareTime is how long calls bypass a pool that is stuck on a silent host.
-	spareTime = 5 * time.Minute
+	// stallTimeout is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
+	stallTimeout = time.Second
+	// sparePoolLifetime is how long calls bypass a pool that is stuck on a silent host.
+	sparePoolLifetime = 5 * time.Minute
 )
 
-// route directs the calls of all clients and workers of one pool to the current primary.
+// failoverRoute directs the calls of all clients and workers of one pool to the current primary.
 //
 // The pool belongs to the application and cannot be reconfigured. If it is stuck on an unresponsive host, calls use a temporary spare pool
 // with the same hooks.
-type route struct {
+type failoverRoute struct {
 	pool    *pgxpool.Pool
 	tracker *tracker
 
-	moved    broadcast // there is a new primary
+	failover broadcast // there is a new primary
 	rerouted broadcast // calls that are waiting for a connection should start over
 
-	spare   atomic.Pointer[pgxpool.Pool]
-	movedAt atomic.Pointer[time.Time]
-	probing atomic.Bool
-	patient atomic.Bool // a probe with the configured connect_timeout is running
-	starved atomic.Bool // a call has waited too long for a connection from pool
-	flushed atomic.Bool // pool was reset within the last stallTime
+	spare       atomic.Pointer[pgxpool.Pool]
+	movedAt     atomic.Pointer[time.Time]
+	probing     atomic.Bool
+	slowProbing atomic.Bool // a probe with the configured connect_timeout is running
+	starved     atomic.Bool // a call has waited too long for a connection from pool
+	flushed     atomic.Bool // pool was reset within the last stallTimeout
 }
 
 // routes holds weak pointers because a Client has no Close method.
 var routes = struct {
 	sync.Mutex
-	of map[weak.Pointer[pgxpool.Pool]]weak.Pointer[route]
-}{of: make(map[weak.Pointer[pgxpool.Pool]]weak.Pointer[route])}
+	of map[weak.Pointer[pgxpool.Pool]]weak.Pointer[failoverRoute]
+}{of: make(map[weak.Pointer[pgxpool.Pool]]weak.Pointer[failoverRoute])}
 
-func routeOf(pool *pgxpool.Pool) *route {
+func routeOf(pool *pgxpool.Pool) *failoverRoute {
 	routes.Lock()
 	defer routes.Unlock()
 	key := weak.Make(pool)
@@ -65,7 +65,7 @@ func routeOf(pool *pgxpool.Pool) *route {
 	if !known {
 		runtime.AddCleanup(pool, forgetRoute, key)
 	}
-	r := &route{pool: pool}
+	r := &failoverRoute{pool: pool}
 	r.tracker = newTracker(r.move)
 	routes.of[key] = weak.Make(r)
 	return r
@@ -77,16 +77,16 @@ func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
 	delete(routes.of, key)
 }
 
-func (r *route) move() {
+func (r *failoverRoute) move() {
 	r.movedAt.Store(new(time.Now()))
 	r.pool.Reset() // for connections that the tracker has never seen
 	r.rerouted.send()
-	r.moved.send()
+	r.failover.send()
 }
 
 // newPool returns a pool with the user's settings and hooks that follows the primary and opens connections on demand. It keeps at
 // least keep of them open.
-func (r *route) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
+func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
 	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to
@@ -99,7 +99,7 @@ func (r *route) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, e
 
 // use runs f on a connection from pool, which is the user's or the workers'. If a read-only server rejects f, nothing was written, so f is
 // retried once on a new connection. It is never retried after a lost reply.
-func (r *route) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) error {
+func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) error {
 	err := r.attempt(ctx, pool, f)
 	if !readOnly(err) {
 		return err
@@ -118,32 +118,32 @@ func (r *route) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Con
 
 // flush replaces the connections of pool. The user's pool also serves reads, so a server that stays read-only must not reset it on every
 // call.
-func (r *route) flush(pool *pgxpool.Pool) {
+func (r *failoverRoute) flush(pool *pgxpool.Pool) {
 	if pool = r.choose(pool); pool != r.pool {
 		pool.Reset()
 	} else if !r.flushed.Swap(true) {
 		pool.Reset()
-		time.AfterFunc(stallTime, func() { r.flushed.Store(false) })
+		time.AfterFunc(stallTimeout, func() { r.flushed.Store(false) })
 	}
 }
 
-func (r *route) attempt(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) (err error) {
+func (r *failoverRoute) attempt(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool.Conn) error) (err error) {
 	var connected, done atomic.Bool
 	stalled := func() {
 		if pool == r.pool && !connected.Load() {
 			r.starved.Store(true)
 		}
-		r.suspect(ctx)
+		r.startProbe(ctx)
 	}
-	watchdog := time.AfterFunc(stallTime, func() {
-		for ; !done.Load(); time.Sleep(stallTime / 4) {
+	watchdog := time.AfterFunc(stallTimeout, func() {
+		for ; !done.Load(); time.Sleep(stallTimeout / 4) {
 			stalled()
 		}
 	})
 	defer func() {
 		done.Store(true)
 		if watchdog.Stop() && err != nil && ctx.Err() != nil && pool == r.pool {
-			stalled() // the caller gave up before stallTime
+			stalled() // the caller gave up before stallTimeout
 		}
 	}()
 	conn, err := r.acquire(ctx, pool)
@@ -155,14 +155,14 @@ func (r *route) attempt(ctx context.Context, pool *pgxpool.Pool, f func(*pgxpool
 	return f(conn)
 }
 
-func (r *route) choose(pool *pgxpool.Pool) *pgxpool.Pool {
+func (r *failoverRoute) choose(pool *pgxpool.Pool) *pgxpool.Pool {
 	if spare := r.spare.Load(); spare != nil && pool == r.pool {
 		return spare
 	}
 	return pool
 }
 
-func (r *route) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+func (r *failoverRoute) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	for {
 		rerouted := r.rerouted.next()
 		from := r.choose(pool)
@@ -181,7 +181,7 @@ func (r *route) acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn,
 	}
 }
 
-func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+func (r *failoverRoute) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	for {
 		conn, err := pool.Acquire(ctx)
 		if err != nil {
@@ -200,11 +200,11 @@ func (r *route) acquireTracked(ctx context.Context, pool *pgxpool.Pool) (*pgxpoo
 	}
 }
 
-// suspect starts a probe, unless one is running or has just finished.
+// startProbe starts a probe, unless one is running or has just finished.
 //
 // The probe skips a silent host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case connecting is
 // slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
-func (r *route) suspect(ctx context.Context) {
+func (r *failoverRoute) startProbe(ctx context.Context) {
 	if r.probing.Swap(true) {
 		return
 	}
@@ -213,9 +213,9 @@ func (r *route) suspect(ctx context.Context) {
 		// Probes fail while there is no primary. Their errors are dropped, because the stalled calls report the outage.
 		configured := cmp.Or(r.pool.Config().ConnConfig.ConnectTimeout, hostTimeout)
 		err := r.probe(ctx, min(configured, hostTimeout))
-		time.AfterFunc(stallTime, func() { r.probing.Store(false) })
-		if err != nil && configured > hostTimeout && !r.patient.Swap(true) {
-			defer r.patient.Store(false)
+		time.AfterFunc(stallTimeout, func() { r.probing.Store(false) })
+		if err != nil && configured > hostTimeout && !r.slowProbing.Swap(true) {
+			defer r.slowProbing.Store(false)
 			_ = r.probe(ctx, configured)
 		}
 	}()
@@ -223,12 +223,12 @@ func (r *route) suspect(ctx context.Context) {
 
 // probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare
 // pool.
-func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
+func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration) error {
 	config := r.pool.Config()
 	config.ConnConfig.ConnectTimeout = connectTimeout
 	return r.tracker.withConn(ctx, config, func(*pgx.Conn) error {
 		movedAt := r.movedAt.Load()
-		stuck := movedAt != nil && time.Since(*movedAt) < spareTime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
+		stuck := movedAt != nil && time.Since(*movedAt) < sparePoolLifetime || multiHost(config.ConnConfig) && r.pool.Stat().ConstructingConns() > 0
 		if !r.starved.Swap(false) || !stuck || r.spare.Load() != nil {
 			return nil
 		}
@@ -238,7 +238,7 @@ func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 		}
 		r.spare.Store(spare)
 		r.rerouted.send()
-		time.AfterFunc(spareTime, func() {
+		time.AfterFunc(sparePoolLifetime, func() {
 			r.spare.Store(nil)
 			r.rerouted.send()
 			spare.Close()
@@ -249,14 +249,14 @@ func (r *route) probe(ctx context.Context, connectTimeout time.Duration) error {
 
 // backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts it short. It reports whether ctx is
 // still alive.
-func (r *route) backoff(ctx context.Context, failures int) bool {
-	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTime {
+func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
+	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
 		failures = 1 // the failover itself may have ended the last attempt
 	}
 	d := min(100*time.Millisecond<<min(failures-1, 10), 10*time.Second)
 	select {
 	case <-time.After(d - d/10 + rand.N(d/5)):
-	case <-r.moved.next().Done():
+	case <-r.failover.next().Done():
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil

@@ -34,9 +34,9 @@ func TestProbesHonorConnectTimeout(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer pool.Close()
-		r := &route{pool: pool, tracker: newTracker(nil)}
+		r := &failoverRoute{pool: pool, tracker: newTracker(nil)}
 		for range 2 {
-			r.suspect(t.Context())
+			r.startProbe(t.Context())
 			time.Sleep(10 * time.Second)
 		}
 		time.Sleep(time.Minute)

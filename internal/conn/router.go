@@ -18,30 +18,30 @@ import (
 type Router struct {
 	configure   func(*pgxpool.Config) // adjusts a node's pool; may be nil
 	refresh     time.Duration         // how often a namespace in use is looked up again
-	coordinator *link
+	coordinator *workerPools
 	alive       context.Context
 	stop        context.CancelFunc
 	lookups     sync.WaitGroup
 
 	mu    sync.Mutex
-	nodes map[gen.NodeAddress]*link
+	nodes map[gen.NodeAddress]*workerPools
 }
 
 var errRouterClosed = errors.New("pgqueue: the router is closed")
 
 // NewRouter creates a router for a pool that connects to the coordinator. It opens connections on demand.
 func NewRouter(pool *pgxpool.Pool, refresh time.Duration, configure func(*pgxpool.Config)) (*Router, error) {
-	coordinator, err := newLink(context.Background(), pool, 0)
+	coordinator, err := newWorkerPools(context.Background(), pool, 0)
 	if err != nil {
 		return nil, err
 	}
-	r := &Router{configure: configure, refresh: refresh, coordinator: coordinator, nodes: map[gen.NodeAddress]*link{}}
+	r := &Router{configure: configure, refresh: refresh, coordinator: coordinator, nodes: map[gen.NodeAddress]*workerPools{}}
 	r.alive, r.stop = context.WithCancel(context.Background())
 	return r, nil
 }
 
 // Serves reports whether the router was created for pool.
-func (r *Router) Serves(pool *pgxpool.Pool) bool { return r.coordinator.clients == pool }
+func (r *Router) Serves(pool *pgxpool.Pool) bool { return r.coordinator.application == pool }
 
 // Close waits for running calls and closes the router's connections, but not the pool that it was given. Later calls use that pool.
 func (r *Router) Close() {
@@ -52,7 +52,7 @@ func (r *Router) Close() {
 	r.coordinator.close()
 	for _, node := range r.nodes {
 		node.close()
-		node.clients.Close()
+		node.application.Close()
 	}
 }
 
@@ -66,7 +66,7 @@ func (r *Router) background(f func()) {
 }
 
 // node returns the pools of a node, which it creates on first use.
-func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*link, error) {
+func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*workerPools, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.alive.Err() != nil {
@@ -75,7 +75,7 @@ func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*link, erro
 	if node := r.nodes[address]; node != nil {
 		return node, nil
 	}
-	config := r.coordinator.clients.Config()
+	config := r.coordinator.application.Config()
 	config.ConnConfig = redirect(config.ConnConfig, address)
 	config.MinConns, config.MinIdleConns = 0, 0
 	config.PingTimeout = cmp.Or(config.PingTimeout, hostTimeout)
@@ -86,7 +86,7 @@ func (r *Router) node(ctx context.Context, address gen.NodeAddress) (*link, erro
 	if err != nil {
 		return nil, err
 	}
-	node, err := newLink(ctx, pool, 0)
+	node, err := newWorkerPools(ctx, pool, 0)
 	if err != nil {
 		pool.Close()
 		return nil, err

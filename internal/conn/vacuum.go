@@ -30,7 +30,7 @@ where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
 // DB from ForWorker. This is not a function of the schema, because functions cannot run VACUUM.
 func (d *DB) Vacuum(ctx context.Context, minRows int) (due bool, err error) {
 	const vacuum = "vacuum (skip_locked, truncate false) pgqueue.task_live" //sql:connection
-	err = d.route.use(ctx, d.link.poolFor(Worker), func(conn *pgxpool.Conn) error {
+	err = d.route.use(ctx, d.pools.poolFor(Worker), func(conn *pgxpool.Conn) error {
 		if err := conn.QueryRow(ctx, vacuumDue, minRows).Scan(&due); err != nil || !due {
 			return err
 		}

@@ -15,20 +15,20 @@ func Place(s *gen.SequenceExplanation) (text string, ahead bool) {
 	case s.TasksAhead == nil:
 		return "This task has left the sequence.", false
 	case *s.TasksAhead == 0 && s.Halts:
-		return fmt.Sprintf("This task halts the sequence, with %s behind it, until it is retried or discarded.", tasks(*s.TasksBehind)), false
+		return fmt.Sprintf("This task halts the sequence, with %s behind it, until it is retried or discarded.", formatTaskCount(*s.TasksBehind)), false
 	case *s.TasksAhead == 0:
-		return fmt.Sprintf("This task is first, with %s behind it.", tasks(*s.TasksBehind)), false
+		return fmt.Sprintf("This task is first, with %s behind it.", formatTaskCount(*s.TasksBehind)), false
 	case s.Halts:
 		text = "This task will halt the sequence unless it is retried or discarded. "
 	}
-	text += fmt.Sprintf("It has %s ahead of it. ", tasks(*s.TasksAhead))
+	text += fmt.Sprintf("It has %s ahead of it. ", formatTaskCount(*s.TasksAhead))
 	if s.Halted {
 		return text + fmt.Sprintf("The sequence is halted until an operator retries or discards %s task", s.FirstStatus), true
 	}
 	return text + fmt.Sprintf("The first is %s task", s.FirstStatus), true
 }
 
-func tasks(n int64) string {
+func formatTaskCount(n int64) string {
 	switch n {
 	case 1:
 		return "1 task"

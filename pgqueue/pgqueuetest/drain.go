@@ -109,7 +109,7 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 	}
 	slices.Reverse(tasks) // oldest first
 	slices.SortStableFunc(tasks, func(a, b gen.TaskSummary) int { return a.RunAfter.Compare(b.RunAfter) })
-	for _, task := range toMakeDue(tasks, w, options) {
+	for _, task := range reschedulable(tasks, w, options) {
 		var err error
 		if waits.Parse(task.WaitsFor).Kind == waits.Sleep { // the task may also wait for a signal, which rescheduling would time out
 			_, err = gen.RunNow(ctx, w.DB, gen.RunNowParams{TaskIDs: []pgqueue.TaskID{task.ID}, Namespace: &w.Namespace})
@@ -125,7 +125,7 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 	return nil
 }
 
-func toMakeDue(tasks []gen.TaskSummary, w observe.Worker, options DrainOptions) (timed []gen.TaskSummary) {
+func reschedulable(tasks []gen.TaskSummary, w observe.Worker, options DrainOptions) (timed []gen.TaskSummary) {
 	var parents []gen.TaskSummary
 	for _, task := range tasks {
 		served := slices.Contains(w.Queues, task.Queue) || slices.Contains(w.Queues, "*")

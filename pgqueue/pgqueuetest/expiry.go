@@ -58,8 +58,8 @@ func (k *Task[T]) expiredOutcome() Outcome {
 	return k.last
 }
 
-// reason is the error with which the task has ended.
-func (k *Task[T]) reason() string {
+// finalError is the error with which the task has ended.
+func (k *Task[T]) finalError() string {
 	if k.expiry.expired {
 		return string(pgqueue.ReasonExpired)
 	}

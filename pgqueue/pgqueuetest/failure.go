@@ -15,11 +15,11 @@ import (
 func (k *Task[T]) Lose() Outcome {
 	k.t.Helper()
 	attempt := k.next.Attempt
-	return k.lost(k.run(k.memory), attempt)
+	return k.lostOutcome(k.run(k.memory), attempt)
 }
 
-// lost turns the outcome of an attempt into that of a dead worker's.
-func (k *Task[T]) lost(o Outcome, attempt int) Outcome {
+// lostOutcome turns the outcome of an attempt into that of a dead worker's.
+func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	k.next.Attempt, k.expiry.expired = attempt+1, false
 	k.last = Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}
 	if attempt >= k.next.MaxAttempts {
@@ -55,7 +55,7 @@ func NewFailureTask[T, F any](
 	task.memory.Pool = failed.memory.Pool
 	task.failure = &gen.TaskFailure{
 		FailedTaskID: last.TaskID, TaskName: last.Name, Queue: failed.next.Queue, Status: last.Status, Attempt: failed.next.Attempt - 1,
-		FailedAt: time.Now(), Error: new(failed.reason()), Progress: last.Progress, Steps: steps, Generation: state.Generation,
+		FailedAt: time.Now(), Error: new(failed.finalError()), Progress: last.Progress, Steps: steps, Generation: state.Generation,
 	}
 	return task
 }

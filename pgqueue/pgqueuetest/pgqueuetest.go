@@ -85,8 +85,8 @@ func report(err error) bool {
 	return err != nil
 }
 
-// toldNoServer is set by the first test that finds no server. That test fails, and the others are skipped.
-var toldNoServer atomic.Bool
+// reportedNoServer is set by the first test that finds no server. That test fails, and the others are skipped.
+var reportedNoServer atomic.Bool
 
 // New creates a migrated database and returns a pool for it. Both are removed when the test ends. On the
 // temporary server, the pool connects as a superuser. If no server is available or TestMain does not call Main,
@@ -117,7 +117,7 @@ func create(t testing.TB, template string) string {
 	t.Helper()
 	s := current
 	if err := s.start(); err != nil {
-		if toldNoServer.Swap(true) {
+		if reportedNoServer.Swap(true) {
 			t.Skip("pgqueuetest: no server is available; see the first failed test")
 		}
 		t.Fatalf("pgqueuetest: %v", err)

@@ -20,8 +20,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// patience is the timeout for each server operation. They take a second or less on an idle machine, but much longer on a busy one.
-const patience = 5 * time.Minute
+// operationTimeout is the timeout for each server operation. They take a second or less on an idle machine, but much longer on a busy one.
+const operationTimeout = 5 * time.Minute
 
 // current is the server of this test binary, set by Main.
 var current *server
@@ -37,7 +37,7 @@ type server struct {
 	nodes    []*pgxpool.Pool // one for each of Options.Nodes
 	prefix   string          // unique prefix of database names, since test binaries may share the server
 	strategy string          // the STRATEGY clause of CREATE DATABASE, if supported
-	made     atomic.Int64
+	created  atomic.Int64
 	creating sync.Mutex
 }
 
@@ -66,14 +66,14 @@ func (s *server) start() error {
 	}
 	s.once.Do(func() {
 		// Not a test's own context: the server outlives the first test.
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 		defer cancel()
-		s.err = s.bringUp(ctx)
+		s.err = s.initialize(ctx)
 	})
 	return s.err
 }
 
-func (s *server) bringUp(ctx context.Context) error {
+func (s *server) initialize(ctx context.Context) error {
 	given := os.Getenv(ServerEnv)
 	if given == "" {
 		var err error
@@ -113,11 +113,11 @@ func adminPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
 // pools returns the admin pools of the server and of all Citus nodes.
 func (s *server) pools() []*pgxpool.Pool { return append([]*pgxpool.Pool{s.admin}, s.nodes...) }
 
-// everywhere runs a database-level statement on the server and all nodes. It retries while the database is in use, for example by an
+// execOnAll runs a database-level statement on the server and all nodes. It retries while the database is in use, for example by an
 // exiting session or autovacuum.
-func (s *server) everywhere(ctx context.Context, statement string) error {
+func (s *server) execOnAll(ctx context.Context, statement string) error {
 	for _, pool := range s.pools() {
-		if err := patiently(ctx, pool, statement); err != nil {
+		if err := retryWhileInUse(ctx, pool, statement); err != nil {
 			return err
 		}
 	}
@@ -127,7 +127,7 @@ func (s *server) everywhere(ctx context.Context, statement string) error {
 func (s *server) template() string { return s.prefix + "_template" }
 
 func (s *server) makeTemplate(ctx context.Context) error {
-	if err := s.everywhere(ctx, "create database "+s.template()+" template template0"); err != nil {
+	if err := s.execOnAll(ctx, "create database "+s.template()+" template template0"); err != nil {
 		return fmt.Errorf("create the template database: %w", err)
 	}
 	// Copying the files takes about 25% of the work of writing their pages to the WAL. Versions before 15 always copy the files.
@@ -148,10 +148,10 @@ func (s *server) makeTemplate(ctx context.Context) error {
 		return fmt.Errorf("migrate the template database: %w", err)
 	}
 	// A session on the template would block every copy.
-	if err := s.everywhere(ctx, "alter database "+s.template()+" allow_connections false"); err != nil {
+	if err := s.execOnAll(ctx, "alter database "+s.template()+" allow_connections false"); err != nil {
 		return err
 	}
-	return s.everywhere(ctx, "select pg_terminate_backend(pid) from pg_catalog.pg_stat_activity where datname = '"+s.template()+"'")
+	return s.execOnAll(ctx, "select pg_terminate_backend(pid) from pg_catalog.pg_stat_activity where datname = '"+s.template()+"'")
 }
 
 func (s *server) url(database string) string {
@@ -167,17 +167,17 @@ func (s *server) create(ctx context.Context, template string) (string, error) {
 	}
 	s.creating.Lock()
 	defer s.creating.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	name := fmt.Sprintf("%s_%d", s.prefix, s.made.Add(1))
-	if err := s.everywhere(ctx, "create database "+name+" template "+template+s.strategy); err != nil {
+	name := fmt.Sprintf("%s_%d", s.prefix, s.created.Add(1))
+	if err := s.execOnAll(ctx, "create database "+name+" template "+template+s.strategy); err != nil {
 		return "", fmt.Errorf("copy %s: %w", template, err)
 	}
 	return name, nil
 }
 
-// patiently retries a statement for as long as it fails with object_in_use (55006).
-func patiently(ctx context.Context, pool *pgxpool.Pool, statement string) error {
+// retryWhileInUse retries a statement for as long as it fails with object_in_use (55006).
+func retryWhileInUse(ctx context.Context, pool *pgxpool.Pool, statement string) error {
 	for {
 		_, err := pool.Exec(ctx, statement)
 		var failed *pgconn.PgError
@@ -193,18 +193,18 @@ func patiently(ctx context.Context, pool *pgxpool.Pool, statement string) error 
 }
 
 func (s *server) drop(name string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	if len(s.nodes) > 0 {
 		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks,
 		// and fails that too.
-		err := s.everywhere(ctx, "alter database "+name+" allow_connections false")
+		err := s.execOnAll(ctx, "alter database "+name+" allow_connections false")
 		// 3D000: the database has already been dropped.
 		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") {
 			return err
 		}
 	}
-	return s.everywhere(ctx, "drop database if exists "+name+" with (force)")
+	return s.execOnAll(ctx, "drop database if exists "+name+" with (force)")
 }
 
 // export creates the database for Options.URLEnv and sets that variable.
@@ -226,7 +226,7 @@ func (s *server) export() error {
 // prevents a later one.
 func (s *server) stop() error {
 	s.once.Do(func() { s.err = errors.New("the tests are over") })
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	if s.local != nil {
 		if s.admin != nil {

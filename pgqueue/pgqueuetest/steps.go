@@ -74,7 +74,7 @@ func (k *Task[T]) Crash(name string) Outcome {
 	if !store.dead.Load() {
 		k.t.Fatalf("pgqueuetest: the handler did not reach %q, or skipped it: %s, %v", name, o.Status, o.Err)
 	}
-	return k.lost(o, before)
+	return k.lostOutcome(o, before)
 }
 
 func (k *Task[T]) run(store checkpoint.Store) Outcome {

@@ -60,7 +60,7 @@ func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskT
 	t.Helper()
 	found, others := find(t, db, taskType, args)
 	if found == nil {
-		t.Fatalf("pgqueuetest: no task %s%s is enqueued%s", taskType.Name(), with(args), others)
+		t.Fatalf("pgqueuetest: no task %s%s is enqueued%s", taskType.Name(), describeArgs(args), others)
 	}
 	return *found
 }
@@ -70,12 +70,12 @@ func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskT
 func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) {
 	t.Helper()
 	if found, _ := find(t, db, taskType, args); found != nil {
-		t.Fatalf("pgqueuetest: task %s%s is enqueued: %s, %s", taskType.Name(), with(args), found.ID, found.Status)
+		t.Fatalf("pgqueuetest: task %s%s is enqueued: %s, %s", taskType.Name(), describeArgs(args), found.ID, found.Status)
 	}
 	for _, namespace := range namespacesInsteadOfDefault(t, db) {
 		if found, _ := find(t, InNamespace(db, namespace), taskType, args); found != nil {
 			t.Fatalf("pgqueuetest: task %s%s is enqueued in namespace %q: %s, %s; to check only one namespace, use InNamespace",
-				taskType.Name(), with(args), namespace, found.ID, found.Status)
+				taskType.Name(), describeArgs(args), namespace, found.ID, found.Status)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func namespacesInsteadOfDefault(t testing.TB, db pgqueue.DB) []string {
 	return namespaces
 }
 
-func with[T any](args []T) string {
+func describeArgs[T any](args []T) string {
 	if len(args) == 0 {
 		return ""
 	}
@@ -137,7 +137,7 @@ func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], arg
 				t.Fatalf("pgqueuetest: %v", err)
 			}
 			for _, task := range tasks { // empty if the task has just been deleted
-				if len(args) == 0 || same(t, task.Payload, args[0]) {
+				if len(args) == 0 || equalJSON(t, task.Payload, args[0]) {
 					return &task, ""
 				}
 				payloads = append(payloads, string(task.Payload))
@@ -150,12 +150,12 @@ func find[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], arg
 	if len(payloads) == 0 {
 		return nil, ""
 	}
-	const most = 5
-	return nil, fmt.Sprintf(", but %d with other arguments, such as %s", len(payloads), strings.Join(payloads[:min(most, len(payloads))], ", "))
+	const limit = 5
+	return nil, fmt.Sprintf(", but %d with other arguments, such as %s", len(payloads), strings.Join(payloads[:min(limit, len(payloads))], ", "))
 }
 
-// same reports whether payload and args are equal as JSON values.
-func same(t testing.TB, payload json.RawMessage, args any) bool {
+// equalJSON reports whether payload and args are equal as JSON values.
+func equalJSON(t testing.TB, payload json.RawMessage, args any) bool {
 	t.Helper()
 	text, err := json.Marshal(args)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 
 // account is the OS user that runs the server binaries. PostgreSQL does not run as root.
 type account struct {
-	uid, gid int
-	other    bool // this process is root and must switch to the account
+	uid, gid   int
+	switchUser bool // this process is root and must switch to the account
 }
 
 func serverAccount() (account, error) {
@@ -35,32 +35,32 @@ func serverAccount() (account, error) {
 		if err := errors.Join(uidErr, gidErr); err != nil {
 			return account{}, fmt.Errorf("account %s: %w", name, err)
 		}
-		return account{uid: uid, gid: gid, other: true}, nil
+		return account{uid: uid, gid: gid, switchUser: true}, nil
 	}
 	return account{}, fmt.Errorf("PostgreSQL does not run as root and there is no account for it: %w", failed)
 }
 
 // accountOf returns the owner of an existing data directory, even if serverAccount would now choose another account.
 func accountOf(data string) (account, error) {
-	who, err := serverAccount()
-	if err != nil || !who.other {
-		return who, err
+	user, err := serverAccount()
+	if err != nil || !user.switchUser {
+		return user, err
 	}
 	info, err := os.Lstat(data)
 	if errors.Is(err, fs.ErrNotExist) {
-		return who, nil
+		return user, nil
 	}
 	if err != nil {
 		return account{}, err
 	}
 	if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
-		who.uid, who.gid = int(owner.Uid), int(owner.Gid)
+		user.uid, user.gid = int(owner.Uid), int(owner.Gid)
 	}
-	return who, nil
+	return user, nil
 }
 
 func (a account) credential() *syscall.Credential {
-	if !a.other {
+	if !a.switchUser {
 		return nil
 	}
 	return &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid)}
@@ -70,7 +70,7 @@ func (a account) credential() *syscall.Credential {
 func (a account) mkdir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if err == nil {
-		if a.other {
+		if a.switchUser {
 			return os.Lchown(dir, a.uid, a.gid)
 		}
 		return nil
@@ -86,7 +86,7 @@ func (a account) mkdir(dir string) error {
 		return fmt.Errorf("%s is not a folder", dir)
 	}
 	if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != a.uid {
-		if owner == 0 && a.other { // an earlier run was killed between mkdir and chown
+		if owner == 0 && a.switchUser { // an earlier run was killed between mkdir and chown
 			return os.Lchown(dir, a.uid, a.gid)
 		}
 		return fmt.Errorf("%s belongs to user %d, not to user %d", dir, owner, a.uid)
@@ -100,7 +100,7 @@ func (a account) mkdir(dir string) error {
 // canEnter checks that the account can traverse the path to dir. For our own account it checks nothing, because the next system call
 // reports the error.
 func (a account) canEnter(dir string) error {
-	if !a.other {
+	if !a.switchUser {
 		return nil
 	}
 	dir, err := filepath.EvalSymlinks(dir)

@@ -17,14 +17,14 @@ import (
 )
 
 // temporaryBase picks a directory that the server's account can enter and whose path is short enough for a socket.
-func temporaryBase(wanted string, who account) (string, error) {
+func temporaryBase(wanted string, user account) (string, error) {
 	candidates := []string{wanted}
 	if wanted == "" {
 		candidates = []string{os.TempDir(), "/tmp", "/var/tmp"}
 	}
 	var failed error
 	for _, base := range candidates {
-		err := usableBase(base, who)
+		err := usableBase(base, user)
 		if err == nil {
 			return filepath.Abs(base)
 		}
@@ -33,7 +33,7 @@ func temporaryBase(wanted string, who account) (string, error) {
 	return "", fmt.Errorf("no folder for a temporary server: %w", failed)
 }
 
-func usableBase(base string, who account) error {
+func usableBase(base string, user account) error {
 	base, err := filepath.Abs(base)
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func usableBase(base string, who account) error {
 	if problem := socketProblem(filepath.Join(base, folderPrefix+"4294967295", "s"), 65535); problem != "" {
 		return fmt.Errorf("%s %s", base, problem)
 	}
-	return who.canEnter(base)
+	return user.canEnter(base)
 }
 
 func socketPath(folder string, port int) string {
@@ -81,8 +81,8 @@ func lockFolder(dir string) (*os.File, error) {
 	return file, nil
 }
 
-// sweep removes this user's temporary directories whose process was killed, which shows in their lock being free.
-func sweep(base string) error {
+// removeStale removes this user's temporary directories whose process was killed, which shows in their lock being free.
+func removeStale(base string) error {
 	dirs, err := filepath.Glob(filepath.Join(base, folderPrefix+"*"))
 	if err != nil {
 		return err
@@ -96,12 +96,12 @@ func sweep(base string) error {
 		if err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
 			continue // already removed, or another user's
 		}
-		failed = errors.Join(failed, sweepOne(dir))
+		failed = errors.Join(failed, removeIfStale(dir))
 	}
 	return failed
 }
 
-func sweepOne(dir string) error {
+func removeIfStale(dir string) error {
 	file, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // still being created, or not one of ours

@@ -46,7 +46,7 @@ type Handle struct {
 //	s, log   the private folders of the socket and of the server's log
 type development struct {
 	programs Programs
-	who      account
+	account  account
 	dir      string
 	socket   string
 }
@@ -74,7 +74,7 @@ func Open(ctx context.Context, options Options) (*Handle, error) {
 		URL: socketURL(d.socket, devPort), DataDir: d.data(), LogFile: d.logFile(),
 		server: d, keepRunning: options.KeepRunning,
 	}
-	err = d.deciding(ctx, func() error {
+	err = d.withStartStopLock(ctx, func() error {
 		var err error
 		if h.users, err = openLock(filepath.Join(d.dir, "users")); err != nil {
 			return err
@@ -113,7 +113,7 @@ func (h *Handle) leave(ctx context.Context) error {
 	if h.keepRunning {
 		return nil
 	}
-	return h.server.deciding(ctx, func() error {
+	return h.server.withStartStopLock(ctx, func() error {
 		last, err := tryLock(h.users, syscall.LOCK_EX)
 		if err != nil || !last {
 			return err
@@ -149,35 +149,35 @@ func prepare(programs Programs, root string) (development, error) {
 		return d, err
 	}
 	d.dir = filepath.Join(root, fmt.Sprintf("pg%d", programs.Major))
-	if d.who, err = accountOf(d.data()); err != nil {
+	if d.account, err = accountOf(d.data()); err != nil {
 		return d, err
 	}
 	for _, dir := range []string{root, d.dir} {
-		if err := makePassage(dir, d.who); err != nil {
+		if err := mkdirTraversable(dir, d.account); err != nil {
 			return d, err
 		}
 	}
 	for _, dir := range []string{programs.Dir, d.dir} {
-		if err := d.who.canEnter(dir); err != nil {
+		if err := d.account.canEnter(dir); err != nil {
 			return d, err
 		}
 	}
 	d.socket = filepath.Join(d.dir, "s")
 	if socketProblem(d.socket, devPort) != "" {
 		sum := sha256.Sum256([]byte(d.dir))
-		d.socket = fmt.Sprintf("/tmp/pgqueue-dev-%d-%x", d.who.uid, sum[:4])
+		d.socket = fmt.Sprintf("/tmp/pgqueue-dev-%d-%x", d.account.uid, sum[:4])
 	}
 	return d, nil
 }
 
-// makePassage creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside it
+// mkdirTraversable creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside it
 // are private. It is renamed into place only once its mode is set, because other processes may be creating it concurrently.
-func makePassage(dir string, who account) error {
+func mkdirTraversable(dir string, user account) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	parent, mode := filepath.Dir(dir), fs.FileMode(0o700)
-	if who.other {
+	if user.switchUser {
 		mode = 0o711
 	}
 	if err := os.MkdirAll(parent, mode); err != nil {
@@ -197,8 +197,8 @@ func makePassage(dir string, who account) error {
 	return err
 }
 
-// deciding runs work under the lock that serializes starting and stopping the server.
-func (d development) deciding(ctx context.Context, work func() error) (err error) {
+// withStartStopLock runs work under the lock that serializes starting and stopping the server.
+func (d development) withStartStopLock(ctx context.Context, work func() error) (err error) {
 	lock, err := openLock(filepath.Join(d.dir, "decide"))
 	if err != nil {
 		return err
@@ -228,12 +228,12 @@ func (d development) ensureData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if d.who.other {
-		if err := os.Lchown(fresh, d.who.uid, d.who.gid); err != nil {
+	if d.account.switchUser {
+		if err := os.Lchown(fresh, d.account.uid, d.account.gid); err != nil {
 			return err
 		}
 	}
-	if err := initdb(ctx, d.programs, d.who, fresh); err != nil {
+	if err := initdb(ctx, d.programs, d.account, fresh); err != nil {
 		return errors.Join(err, os.RemoveAll(fresh))
 	}
 	return os.Rename(fresh, d.data())
@@ -244,15 +244,15 @@ func (d development) ensureRunning(ctx context.Context, settings map[string]stri
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, errors.New("it is not responding and has not exited"))
 	defer cancel()
 	for _, dir := range []string{d.socket, d.logDir()} {
-		if err := d.who.mkdir(dir); err != nil {
+		if err := d.account.mkdir(dir); err != nil {
 			return err
 		}
 	}
-	deaf := time.Now()
+	unreachableSince := time.Now()
 	for {
 		connection, err := net.DialTimeout("unix", socketPath(d.socket, devPort), time.Second)
 		if err == nil {
-			deaf = time.Now()
+			unreachableSince = time.Now()
 			if err := connection.Close(); err != nil {
 				return err
 			}
@@ -266,7 +266,7 @@ func (d development) ensureRunning(ctx context.Context, settings map[string]stri
 		}
 		// If the PID has been reused by another process, the server seems alive but never opens its socket. The server detects a stale PID
 		// file better than pg_ctl status does, so try to start it anyway.
-		if !alive || time.Since(deaf) > 10*time.Second {
+		if !alive || time.Since(unreachableSince) > 10*time.Second {
 			return d.start(ctx, settings)
 		}
 		if err := pause(ctx, 50*time.Millisecond); err != nil {
@@ -325,7 +325,7 @@ func (d development) alive(ctx context.Context) (bool, error) {
 
 func (d development) pgctl(ctx context.Context, action string, args ...string) (string, error) {
 	args = append([]string{action, "-D", "."}, args...)
-	cmd := command(ctx, d.who, d.data(), d.programs.Path("pg_ctl"), args...)
+	cmd := command(ctx, d.account, d.data(), d.programs.Path("pg_ctl"), args...)
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }

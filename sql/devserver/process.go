@@ -96,11 +96,11 @@ func (p *process) stop(ctx context.Context, mode StopMode) error {
 
 // command prepares a server binary to run as the unprivileged account, in a directory that it can enter. It gets its own process group, so
 // that Ctrl-C in the terminal reaches only this process.
-func command(ctx context.Context, who account, dir, program string, args ...string) *exec.Cmd {
+func command(ctx context.Context, user account, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
 	cmd.Env = serverEnv(os.Environ())
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: who.credential()}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: user.credential()}
 	cmd.WaitDelay = 5 * time.Second
 	return cmd
 }
@@ -119,10 +119,10 @@ func serverEnv(environ []string) []string {
 }
 
 // initdb creates a cluster in an empty directory that belongs to who.
-func initdb(ctx context.Context, p Programs, who account, data string, extra ...string) error {
+func initdb(ctx context.Context, p Programs, user account, data string, extra ...string) error {
 	args := []string{"-D", data, "-U", superuser, "-A", "trust", "-E", "UTF8", "--locale=C"}
-	cmd := command(ctx, who, data, p.Path("initdb"), append(args, extra...)...)
-	dieWithUs(cmd.SysProcAttr, syscall.SIGKILL)
+	cmd := command(ctx, user, data, p.Path("initdb"), append(args, extra...)...)
+	setParentDeathSignal(cmd.SysProcAttr, syscall.SIGKILL)
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	proc, err := startProcess(cmd)

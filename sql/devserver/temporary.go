@@ -32,7 +32,7 @@ type Server struct {
 	TCPURL string
 
 	programs Programs
-	who      account
+	account  account
 	dir      string
 	port     int
 	tcp      bool
@@ -50,21 +50,21 @@ func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	who, err := serverAccount()
+	account, err := serverAccount()
 	if err != nil {
 		return nil, err
 	}
-	if err := who.canEnter(programs.Dir); err != nil {
+	if err := account.canEnter(programs.Dir); err != nil {
 		return nil, err
 	}
-	base, err := temporaryBase(options.Dir, who)
+	base, err := temporaryBase(options.Dir, account)
 	if err != nil {
 		return nil, err
 	}
-	if err := sweep(base); err != nil {
+	if err := removeStale(base); err != nil {
 		return nil, fmt.Errorf("remove folders of dead servers: %w", err)
 	}
-	s := &Server{programs: programs, who: who, tcp: options.TCP, port: 5432}
+	s := &Server{programs: programs, account: account, tcp: options.TCP, port: 5432}
 	if err := s.create(ctx, base, options.Settings); err != nil {
 		return nil, errors.Join(err, s.Stop(context.WithoutCancel(ctx)))
 	}
@@ -79,17 +79,17 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 	if s.lock, err = lockFolder(s.dir); err != nil {
 		return err
 	}
-	if s.who.other { // the account must traverse it; the subdirectories are private
+	if s.account.switchUser { // the account must traverse it; the subdirectories are private
 		if err := os.Chmod(s.dir, 0o711); err != nil {
 			return err
 		}
 	}
 	for _, dir := range []string{s.dataDir(), s.socketDir()} {
-		if err := s.who.mkdir(dir); err != nil {
+		if err := s.account.mkdir(dir); err != nil {
 			return err
 		}
 	}
-	if err := initdb(ctx, s.programs, s.who, s.dataDir(), "--no-sync"); err != nil {
+	if err := initdb(ctx, s.programs, s.account, s.dataDir(), "--no-sync"); err != nil {
 		return err
 	}
 	// GMT is the only time zone that needs no time zone file.
@@ -113,7 +113,7 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 	if err := os.WriteFile(s.configFile(), []byte(text), 0o644); err != nil {
 		return err
 	}
-	if s.who.other { // the account must read it, regardless of the umask
+	if s.account.switchUser { // the account must read it, regardless of the umask
 		if err := os.Chmod(s.configFile(), 0o644); err != nil {
 			return err
 		}
@@ -178,10 +178,10 @@ func (s *Server) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cmd := command(context.Background(), s.who, s.dataDir(), s.programs.Path("postgres"),
+	cmd := command(context.Background(), s.account, s.dataDir(), s.programs.Path("postgres"),
 		"-D", s.dataDir(), "-c", "config_file="+s.configFile(), "-p", strconv.Itoa(s.port))
 	cmd.Stdout, cmd.Stderr = log, log
-	dieWithUs(cmd.SysProcAttr, syscall.SIGQUIT)
+	setParentDeathSignal(cmd.SysProcAttr, syscall.SIGQUIT)
 	s.process, err = startProcess(cmd)
 	if err := errors.Join(err, log.Close()); err != nil {
 		return fmt.Errorf("start server: %w", err)

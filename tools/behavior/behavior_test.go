@@ -54,7 +54,7 @@ func TestJudge(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir := tree(t.TempDir())
 			writeFiles(t, dir, map[string]string{page: "a=2 b=2"})
-			err := judge(dir, c.listed, []string{"pages"}, func(string) error {
+			err := verifyDifferences(dir, c.listed, []string{"pages"}, func(string) error {
 				if !slices.Contains(c.accepted, read(t, dir, page)) {
 					return errors.New("other output")
 				}

@@ -78,7 +78,7 @@ func run(root, only, dir string) (err error) {
 	}
 	listed := slices.DeleteFunc(slices.Clone(differences), func(d difference) bool { return d.Release != release })
 	fmt.Printf("the checks of release %s against the working tree, with %d listed differences\n", release, len(listed))
-	if err := judge(t, listed, names, t.check); err != nil {
+	if err := verifyDifferences(t, listed, names, t.check); err != nil {
 		return fmt.Errorf("%w\nsee \"Behavior\" in CONTRIBUTING.md", err)
 	}
 	return nil
@@ -93,8 +93,8 @@ func newestRelease(root string) (string, error) {
 	return lines[len(lines)-1], nil
 }
 
-// judge requires that the named checks pass with all listed differences, and fail without any single one that changes what they expect.
-func judge(t tree, listed []difference, names []string, check func(name string) error) error {
+// verifyDifferences requires that the named checks pass with all listed differences, and fail without any single one that changes what they expect.
+func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {
 		return err

@@ -86,7 +86,9 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 			}
 		case *ast.CompositeLit:
 			// The table of the fields that "pgqueue enqueue" accepts in a line of input.
-			if d.info.TypeOf(node).String() == module+"/cmd/pgqueue.member" && len(node.Elts) > 0 {
+			// Its element type was named member up to schema 13.
+			name := d.info.TypeOf(node).String()
+			if (name == module+"/cmd/pgqueue.requestField" || name == module+"/cmd/pgqueue.member") && len(node.Elts) > 0 {
 				fields = append(fields, "reads ."+stringValue(d.info.Types[node.Elts[0]]))
 			}
 		}

@@ -58,8 +58,8 @@ func (s stored) settled() int { return s.Successful + s.Failed + s.Lost + s.Disc
 
 // check compares the receipts with the database and returns the discrepancies.
 func check(ctx context.Context, pool *pgxpool.Pool, namespace string, l *ledger) (stored, []string, error) {
-	answered, created := l.ids()
-	s, err := one[stored](ctx, pool, checkQuery, namespace, answered, created)
+	returned, created := l.ids()
+	s, err := one[stored](ctx, pool, checkQuery, namespace, returned, created)
 	if err != nil {
 		return s, nil, fmt.Errorf("check: %w", err)
 	}

@@ -51,14 +51,14 @@ type Options struct {
 var ErrNotOK = errors.New("the numbers of the demo do not add up")
 
 const (
-	// The demo normally ends within a minute: it stops delivering after feedTime, and at most mostPending tasks then remain. A slow machine
-	// may take longer, but if no task finishes for stuckTime, the demo ends and reports what is missing.
-	feedTime  = 30 * time.Second
-	stuckTime = 30 * time.Second
+	// The demo normally ends within a minute: it stops delivering after feedTime, and at most maxPending tasks then remain. A slow machine
+	// may take longer, but if no task finishes for stallTimeout, the demo ends and reports what is missing.
+	feedTime     = 30 * time.Second
+	stallTimeout = 30 * time.Second
 
-	perSecond   = 600 // delivery rate that sets the default spread, between shortest and longest
-	shortest    = 4 * time.Second
-	longest     = 10 * time.Second
+	defaultRate = 600 // delivery rate that sets the default spread, between shortest and longest
+	minSpread   = 4 * time.Second
+	maxSpread   = 10 * time.Second
 	stopTimeout = 30 * time.Second
 	drainTime   = 30 * time.Second
 )
@@ -199,9 +199,9 @@ func describe(out io.Writer, o Options, in input, p plan) {
 		fmt.Fprintf(out, " (and %d that are not events)", in.skipped)
 	}
 	fmt.Fprintf(out, "\ndeliveries %d", len(p.deliveries))
-	if p.again > 0 {
+	if p.redeliveries > 0 {
 		fmt.Fprintf(out, ": the demo redelivers %d %% of the lines, as a webhook sender would,\n           %d in all, %d of them with a changed body",
-			in.redeliver, p.again, p.changed)
+			in.redeliver, p.redeliveries, p.changed)
 	}
 	fmt.Fprintf(out, "\nkeys       %s, for %g h\n", in.keys, window.Hours())
 	fmt.Fprintf(out, "runs on    %d producers and %d worker processes, of which one is killed\n", o.Producers, o.Workers)

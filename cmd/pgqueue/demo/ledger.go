@@ -22,15 +22,15 @@ type counts struct {
 	Errors      int `json:"errors"`
 }
 
-// mostErrors is how many error messages are kept for the summary.
-const mostErrors = 5
+// maxErrors is how many error messages are kept for the summary.
+const maxErrors = 5
 
 // ledger keeps the receipts of all producers.
 type ledger struct {
 	mu sync.Mutex
 	counts
 	created  map[pgqueue.TaskID]bool
-	answered map[pgqueue.TaskID]bool   // every ID in a receipt or a conflict
+	returned map[pgqueue.TaskID]bool   // every ID in a receipt or a conflict
 	windows  map[string]pgqueue.TaskID // the task that each window key returned
 	problems []string                  // violated guarantees
 	errors   []string
@@ -38,7 +38,7 @@ type ledger struct {
 
 func newLedger() *ledger {
 	return &ledger{
-		created: make(map[pgqueue.TaskID]bool), answered: make(map[pgqueue.TaskID]bool), windows: make(map[string]pgqueue.TaskID),
+		created: make(map[pgqueue.TaskID]bool), returned: make(map[pgqueue.TaskID]bool), windows: make(map[string]pgqueue.TaskID),
 	}
 }
 
@@ -59,7 +59,7 @@ func (l *ledger) record(d delivery, r pgqueue.Receipt, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
-		l.refused(err)
+		l.recordRejection(err)
 		return
 	}
 	switch r.Disposition {
@@ -84,7 +84,7 @@ func (l *ledger) record(d delivery, r pgqueue.Receipt, err error) {
 	default:
 		l.problem("a receipt says %q: task %s", r.Disposition, r.TaskID)
 	}
-	l.answered[r.TaskID] = true
+	l.returned[r.TaskID] = true
 	if d.windowKey == "" {
 		return
 	}
@@ -94,7 +94,7 @@ func (l *ledger) record(d delivery, r pgqueue.Receipt, err error) {
 	l.windows[d.windowKey] = r.TaskID
 }
 
-func (l *ledger) refused(err error) {
+func (l *ledger) recordRejection(err error) {
 	var failed *pgqueue.Error
 	switch {
 	case errors.Is(err, pgqueue.ErrConflict):
@@ -105,7 +105,7 @@ func (l *ledger) refused(err error) {
 		l.Composition++
 	default:
 		l.Errors++
-		if len(l.errors) < mostErrors {
+		if len(l.errors) < maxErrors {
 			l.errors = append(l.errors, err.Error())
 		}
 		return
@@ -113,7 +113,7 @@ func (l *ledger) refused(err error) {
 	if errors.As(err, &failed) {
 		for _, id := range []*pgqueue.TaskID{failed.TaskID, failed.HolderID} {
 			if id != nil {
-				l.answered[*id] = true
+				l.returned[*id] = true
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (l *ledger) audit() []string {
 		add("reused %d, but by active, window and both keys together %d", l.Reused, sum)
 	}
 	unknown := 0
-	for id := range l.answered {
+	for id := range l.returned {
 		if !l.created[id] {
 			unknown++
 		}
@@ -154,10 +154,10 @@ func (l *ledger) errorTexts() []string {
 }
 
 // ids returns all task IDs that enqueues returned, and those of the created tasks.
-func (l *ledger) ids() (answered, created []string) {
+func (l *ledger) ids() (returned, created []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return texts(l.answered), texts(l.created)
+	return texts(l.returned), texts(l.created)
 }
 
 func texts(ids map[pgqueue.TaskID]bool) []string {

@@ -41,8 +41,8 @@ func digest(text []byte) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-// dice returns a pseudo-random number that depends only on its arguments, so that the same file always gives the same plan.
-func dice(purpose string, text []byte) uint64 {
+// hashRandom returns a pseudo-random number that depends only on its arguments, so that the same file always gives the same plan.
+func hashRandom(purpose string, text []byte) uint64 {
 	h := sha256.New()
 	h.Write([]byte(purpose))
 	h.Write([]byte{0})

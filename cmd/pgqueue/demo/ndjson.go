@@ -57,12 +57,12 @@ func parseObject(line []byte, fields keyFields) (event, bool) {
 	if line[0] != '{' || !json.Valid(line) {
 		return event{}, false
 	}
-	return event{payload: line, activeKey: member(line, fields.active), windowKey: member(line, fields.window)}, true
+	return event{payload: line, activeKey: jsonField(line, fields.active), windowKey: jsonField(line, fields.window)}, true
 }
 
-// member returns the field at path as a key: a string's contents, or the JSON text of any other value. A field whose name contains dots
+// jsonField returns the field at path as a key: a string's contents, or the JSON text of any other value. A field whose name contains dots
 // takes precedence over the nested path.
-func member(object []byte, path string) string {
+func jsonField(object []byte, path string) string {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(object, &members) != nil {
 		return "" // not an object, so it has no fields
@@ -73,7 +73,7 @@ func member(object []byte, path string) string {
 		if !more {
 			return ""
 		}
-		return member(members[step], rest)
+		return jsonField(members[step], rest)
 	}
 	var text string
 	if json.Unmarshal(value, &text) == nil { // null gives ""

@@ -14,13 +14,13 @@ type delivery struct {
 
 // plan lists all deliveries in order.
 type plan struct {
-	deliveries []delivery
-	again      int // how many are redeliveries that the demo added
-	changed    int // how many of those have a changed body
+	deliveries   []delivery
+	redeliveries int // how many are redeliveries that the demo added
+	changed      int // how many of those have a changed body
 }
 
-// changedShare is the percentage of redeliveries that have a changed body.
-const changedShare = 10
+// changedPercent is the percentage of redeliveries that have a changed body.
+const changedPercent = 10
 
 // makePlan adds redeliveries to the events and distributes all of them among the producers. Deliveries with the same window key go to
 // different producers, so they race if they are close together.
@@ -39,8 +39,8 @@ func makePlan(in input, percent, producers int) (plan, error) {
 		id := []byte(e.windowKey)
 		again := e
 		// Redeliver immediately, as after a sender's timeout (half of the cases), or up to 20 deliveries later, or much later.
-		gap := []int{0, 0, 1 + int(dice("gap", id)%20), 50 + int(dice("gap", id)%1000)}[dice("when", id)%4]
-		if dice("changed", id)%100 < changedShare {
+		gap := []int{0, 0, 1 + int(hashRandom("gap", id)%20), 50 + int(hashRandom("gap", id)%1000)}[hashRandom("when", id)%4]
+		if hashRandom("changed", id)%100 < changedPercent {
 			body, err := change(e.payload)
 			if err != nil {
 				return plan{}, err
@@ -50,7 +50,7 @@ func makePlan(in input, percent, producers int) (plan, error) {
 			p.changed++
 		}
 		all = append(all, placed{again, i + gap, len(all)})
-		p.again++
+		p.redeliveries++
 	}
 	sort.SliceStable(all, func(i, j int) bool {
 		if all[i].at != all[j].at {
@@ -62,7 +62,7 @@ func makePlan(in input, percent, producers int) (plan, error) {
 	for i, a := range all {
 		producer := i % producers
 		if a.windowKey != "" {
-			producer = int((dice("producer", []byte(a.windowKey)) + uint64(seen[a.windowKey])) % uint64(producers))
+			producer = int((hashRandom("producer", []byte(a.windowKey)) + uint64(seen[a.windowKey])) % uint64(producers))
 			seen[a.windowKey]++
 		}
 		p.deliveries = append(p.deliveries, delivery{a.event, producer})
@@ -71,7 +71,7 @@ func makePlan(in input, percent, producers int) (plan, error) {
 }
 
 func shouldRedeliver(e event, percent int) bool {
-	return e.windowKey != "" && dice("redeliver", []byte(e.windowKey))%100 < uint64(percent)
+	return e.windowKey != "" && hashRandom("redeliver", []byte(e.windowKey))%100 < uint64(percent)
 }
 
 // change adds a field to a JSON object, so that its redelivery conflicts with the original.

@@ -29,11 +29,11 @@ func TestPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.again < 150 || p.again > 250 || len(p.deliveries) != 2000+p.again {
-		t.Errorf("%d deliveries, %d again", len(p.deliveries), p.again)
+	if p.redeliveries < 150 || p.redeliveries > 250 || len(p.deliveries) != 2000+p.redeliveries {
+		t.Errorf("%d deliveries, %d again", len(p.deliveries), p.redeliveries)
 	}
 	if p.changed < 8 || p.changed > 40 {
-		t.Errorf("%d of %d redeliveries are changed", p.changed, p.again)
+		t.Errorf("%d of %d redeliveries are changed", p.changed, p.redeliveries)
 	}
 	seen := make(map[string]delivery)
 	for _, d := range p.deliveries {
@@ -53,8 +53,8 @@ func TestPlan(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(p, same) {
 		t.Errorf("another plan for the same input, %v", err)
 	}
-	if p, err = makePlan(in, 0, 1); err != nil || len(p.deliveries) != 2000 || p.again != 0 {
-		t.Errorf("without redeliveries: %d deliveries, %d again, %v", len(p.deliveries), p.again, err)
+	if p, err = makePlan(in, 0, 1); err != nil || len(p.deliveries) != 2000 || p.redeliveries != 0 {
+		t.Errorf("without redeliveries: %d deliveries, %d again, %v", len(p.deliveries), p.redeliveries, err)
 	}
 	if p, err = makePlan(input{events: []event{{payload: []byte("{}")}}}, 100, 3); err != nil || len(p.deliveries) != 1 {
 		t.Errorf("an event without a window key: %d deliveries, %v", len(p.deliveries), err)

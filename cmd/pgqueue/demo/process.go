@@ -82,8 +82,8 @@ func (p *process) running() bool {
 	}
 }
 
-// order sends a command to the process's stdin. It is not an error if the process has exited.
-func (p *process) order(text string) error {
+// sendCommand sends a command to the process's stdin. It is not an error if the process has exited.
+func (p *process) sendCommand(text string) error {
 	if _, err := io.WriteString(p.orders, text+"\n"); err != nil && p.running() {
 		return fmt.Errorf("tell %s to %s: %w", p.name, text, err)
 	}
@@ -101,15 +101,15 @@ func (p *process) kill() error {
 }
 
 // stop shuts the process down gracefully, and kills it after patience. It does nothing if the process has exited.
-func (p *process) stop(ctx context.Context, patience time.Duration) error {
+func (p *process) stop(ctx context.Context, timeout time.Duration) error {
 	p.expect()
 	if !p.running() {
 		return nil
 	}
-	if err := p.order(orderStop); err != nil {
+	if err := p.sendCommand(commandStop); err != nil {
 		return errors.Join(err, p.kill())
 	}
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-p.ended:
@@ -120,15 +120,15 @@ func (p *process) stop(ctx context.Context, patience time.Duration) error {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	return errors.Join(fmt.Errorf("%s did not stop in %s and was killed", p.name, patience), p.kill())
+	return errors.Join(fmt.Errorf("%s did not stop in %s and was killed", p.name, timeout), p.kill())
 }
 
 // stopAll stops the processes concurrently.
-func stopAll(ctx context.Context, processes []*process, patience time.Duration) error {
+func stopAll(ctx context.Context, processes []*process, timeout time.Duration) error {
 	failed := make([]error, len(processes))
 	var group sync.WaitGroup
 	for i, p := range processes {
-		group.Go(func() { failed[i] = p.stop(ctx, patience) })
+		group.Go(func() { failed[i] = p.stop(ctx, timeout) })
 	}
 	group.Wait()
 	return errors.Join(failed...)

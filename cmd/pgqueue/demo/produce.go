@@ -18,8 +18,8 @@ const (
 )
 
 const (
-	// mostPending is the backlog at which producers wait for the workers, so that the demo ends in time with any input.
-	mostPending = 1000
+	// maxPending is the backlog at which producers wait for the workers, so that the demo ends in time with any input.
+	maxPending = 1000
 	// callTimeout limits one enqueue, in case the server stops responding.
 	callTimeout = 30 * time.Second
 )
@@ -39,7 +39,7 @@ func (r *run) produce(ctx context.Context) {
 				if !sleep(ctx, time.Until(due)) {
 					return
 				}
-				for r.pending.Load() > mostPending {
+				for r.pending.Load() > maxPending {
 					if !sleep(ctx, 10*time.Millisecond) {
 						return
 					}

@@ -29,11 +29,11 @@ type run struct {
 	processes []*process
 	pending   atomic.Int64 // pending tasks at the last poll
 
-	mu     sync.Mutex
-	victim string // name of the worker that was killed
-	held   int
-	looks  int
-	seen   int // the most active keys that had two pending tasks in any one poll
+	mu               sync.Mutex
+	victim           string // name of the worker that was killed
+	held             int
+	polls            int
+	maxDuplicateKeys int // the most active keys that had two pending tasks in any one poll
 }
 
 // run starts the workers and producers, and checks the results. It stops all its processes before it returns.
@@ -117,7 +117,7 @@ func (r *run) spread() time.Duration {
 	if r.options.Spread > 0 {
 		return r.options.Spread
 	}
-	return min(max(time.Second*time.Duration(len(r.plan.deliveries))/perSecond, shortest), longest)
+	return min(max(time.Second*time.Duration(len(r.plan.deliveries))/defaultRate, minSpread), maxSpread)
 }
 
 // watch updates the display until all tasks are delivered and finished, progress stalls, or ctx ends.
@@ -141,8 +141,8 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 		}
 		r.pending.Store(int64(tasks.pending()))
 		r.mu.Lock()
-		r.looks++
-		r.seen = max(r.seen, tasks.Doubled)
+		r.polls++
+		r.maxDuplicateKeys = max(r.maxDuplicateKeys, tasks.Doubled)
 		r.mu.Unlock()
 		r.display.update(snapshot{
 			elapsed: time.Since(r.begin), planned: len(r.plan.deliveries), counts: r.ledger.read(), tasks: tasks, workers: r.workers(),
@@ -150,7 +150,7 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 		if tasks.Settled != settled || !over {
 			settled, moved = tasks.Settled, time.Now()
 		}
-		if over && (tasks.pending() == 0 || time.Since(moved) > stuckTime) {
+		if over && (tasks.pending() == 0 || time.Since(moved) > stallTimeout) {
 			return nil // the final check reports what is missing
 		}
 		select {
@@ -183,7 +183,7 @@ func (r *run) killOne(ctx context.Context) error {
 		}
 	}
 	p := r.processes[1]
-	if err := p.order(orderHold); err != nil {
+	if err := p.sendCommand(commandHold); err != nil {
 		return err
 	}
 	for looks := 0; sleep(ctx, 100*time.Millisecond); looks++ {
@@ -216,12 +216,12 @@ func (r *run) summarize(ctx context.Context) (summary, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.ledger.read()
-	if r.seen > 0 {
-		problems = append(problems, fmt.Sprintf("during the run, %d active keys had more than one pending task", r.seen))
+	if r.maxDuplicateKeys > 0 {
+		problems = append(problems, fmt.Sprintf("during the run, %d active keys had more than one pending task", r.maxDuplicateKeys))
 	}
 	return summary{
 		Source: r.input.name, Lines: len(r.input.events), Skipped: r.input.skipped, Planned: len(r.plan.deliveries),
 		Seconds: time.Since(r.begin).Seconds(), counts: c, Retried: s.Retried, Reaped: s.Reaped, Settled: s.settled(), Stored: s,
-		Looks: r.looks, Killed: r.victim, Held: r.held, Texts: r.ledger.errorTexts(), Problems: problems, OK: len(problems) == 0,
+		Looks: r.polls, Killed: r.victim, Held: r.held, Texts: r.ledger.errorTexts(), Problems: problems, OK: len(problems) == 0,
 	}, nil
 }

@@ -36,8 +36,8 @@ type input struct {
 //go:embed webhooks.ndjson
 var webhooks []byte
 
-// fewest is the minimum number of events that makes a package log useful for the demo.
-const fewest = 200
+// minLogEvents is the minimum number of events that makes a package log useful for the demo.
+const minLogEvents = 200
 
 // packageLogs are the logs that the demo tries, in order.
 var packageLogs = []packageLog{
@@ -62,7 +62,7 @@ func choose(o Options, logs []packageLog) (input, error) {
 		case err != nil:
 			notes = append(notes, err.Error())
 			continue
-		case len(in.events) < fewest && (o.Limit == 0 || len(in.events) < o.Limit):
+		case len(in.events) < minLogEvents && (o.Limit == 0 || len(in.events) < o.Limit):
 			notes = append(notes, fmt.Sprintf("%s has only %d package events", log.path, len(in.events)))
 			continue
 		}

@@ -71,7 +71,7 @@ func TestMember(t *testing.T) {
 		"id": "7", "text": "a b", "none": "", "empty": "", "list": "[1,2]", "on": "true", "a.b": "dotted", "a.c.d": "1.0", "a.c": `{"d":1.0}`,
 		"missing": "", "id.x": "", "a.x.y": "", "": "", ".": "", "a.": "",
 	} {
-		if got := member([]byte(line), path); got != want {
+		if got := jsonField([]byte(line), path); got != want {
 			t.Errorf("member %q is %q, want %q", path, got, want)
 		}
 	}
@@ -153,13 +153,13 @@ func TestChoose(t *testing.T) {
 	line := "2025-06-24 14:36:25 status installed libc6:amd64 2.36-9\n"
 	missing := packageLog{filepath.Join(dir, "missing"), parseDpkg}
 	short := packageLog{write("short", line), parseDpkg}
-	long := packageLog{write("long", strings.Repeat(line, fewest+5)+"\xff\n2025-06-24 14:36:26 status installed last 1"), parseDpkg}
+	long := packageLog{write("long", strings.Repeat(line, minLogEvents+5)+"\xff\n2025-06-24 14:36:26 status installed last 1"), parseDpkg}
 
-	in, err := choose(Options{Limit: fewest}, []packageLog{missing, short, long})
-	if err != nil || in.name != long.path || len(in.events) != fewest || len(in.notes) != 1 {
+	in, err := choose(Options{Limit: minLogEvents}, []packageLog{missing, short, long})
+	if err != nil || in.name != long.path || len(in.events) != minLogEvents || len(in.notes) != 1 {
 		t.Fatalf("%s, %d events, notes %q, %v", in.name, len(in.events), in.notes, err)
 	}
-	if last := in.events[fewest-1]; last.activeKey != "pkg:last" || last.windowKey != "2025-06-24 14:36:26 status installed last 1" {
+	if last := in.events[minLogEvents-1]; last.activeKey != "pkg:last" || last.windowKey != "2025-06-24 14:36:26 status installed last 1" {
 		t.Errorf("the last event is %+v", last)
 	}
 	if in, err = choose(Options{}, []packageLog{short}); err != nil || in.task != "webhook" || len(in.notes) != 1 {

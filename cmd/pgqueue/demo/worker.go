@@ -22,8 +22,8 @@ const (
 	workerNamespace = "PGQUEUE_DEMO_NAMESPACE"
 	workerName      = "PGQUEUE_DEMO_WORKER"
 
-	orderHold = "hold"
-	orderStop = "stop"
+	commandHold = "hold"
+	commandStop = "stop"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 	concurrency  = 4
 )
 
-var errAlone = errors.New("the demo exited unexpectedly; stopping its worker")
+var errOrphaned = errors.New("the demo exited unexpectedly; stopping its worker")
 
 // RunWorker runs a worker process of the demo. The command "hold" makes its handlers hang, and "stop" shuts it down gracefully. If orders
 // ends without "stop", the demo has died, and the worker exits immediately.
@@ -45,20 +45,20 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	h := &hands{stop: ctx.Done(), hold: make(chan struct{})}
+	h := &taskHandler{stop: ctx.Done(), hold: make(chan struct{})}
 	alone := make(chan error, 1)
 	go func() {
 		lines := bufio.NewScanner(orders)
 		for lines.Scan() {
 			switch lines.Text() {
-			case orderHold:
+			case commandHold:
 				close(h.hold)
-			case orderStop:
+			case commandStop:
 				stop()
 				return
 			}
 		}
-		alone <- errors.Join(errAlone, lines.Err())
+		alone <- errors.Join(errOrphaned, lines.Err())
 	}()
 	ended := make(chan error, 1)
 	go func() { ended <- h.work(ctx, url, namespace, name) }()
@@ -70,13 +70,13 @@ func RunWorker(ctx context.Context, orders io.Reader) error {
 	}
 }
 
-// hands is the demo's task handler, with the channels that control it.
-type hands struct {
+// taskHandler is the demo's task handler, with the channels that control it.
+type taskHandler struct {
 	stop <-chan struct{} // closed when the worker must stop
 	hold chan struct{}   // closed when handlers must hang until stop
 }
 
-func (h *hands) work(ctx context.Context, url, namespace, name string) error {
+func (h *taskHandler) work(ctx context.Context, url, namespace, name string) error {
 	pool, err := connect(ctx, url, concurrency)
 	if err != nil {
 		return err
@@ -97,8 +97,8 @@ func (h *hands) work(ctx context.Context, url, namespace, name string) error {
 
 // handle simulates work that takes 5 to 40 ms. 5% of tasks fail their first attempt, and 1% also their second. Both depend only on the
 // payload.
-func (h *hands) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
-	took := time.Duration(5+dice("work", task.Payload)%36) * time.Millisecond
+func (h *taskHandler) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
+	took := time.Duration(5+hashRandom("work", task.Payload)%36) * time.Millisecond
 	if !sleep(ctx, took) {
 		return context.Cause(ctx)
 	}
@@ -119,7 +119,7 @@ func (h *hands) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage])
 
 // failures returns how many attempts of a task fail before it succeeds.
 func failures(payload []byte) int {
-	switch n := dice("fail", payload) % 100; {
+	switch n := hashRandom("fail", payload) % 100; {
 	case n < 1:
 		return 2
 	case n < 5:

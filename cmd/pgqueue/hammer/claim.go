@@ -49,21 +49,21 @@ func (l *limits) session(ctx, disturbing context.Context, number int) error {
 }
 
 func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn, number int) error {
-	lease, err := gen.OpenLease(ctx, conn, gen.OpenLeaseParams{Worker: fmt.Sprint("hammer ", number), Length: length(leaseOfLimits), Namespace: &l.namespace})
+	lease, err := gen.OpenLease(ctx, conn, gen.OpenLeaseParams{Worker: fmt.Sprint("hammer ", number), Length: length(limitsLease), Namespace: &l.namespace})
 	if err != nil {
 		return err
 	}
 	renewed := time.Now()
 	for ctx.Err() == nil {
-		if time.Since(renewed) > leaseOfLimits/4 {
+		if time.Since(renewed) > limitsLease/4 {
 			renewed = time.Now()
 			renewal, err := gen.RenewLease(ctx, conn, gen.RenewLeaseParams{LeaseID: lease, Namespace: &l.namespace})
 			if err != nil || !renewal.Renewed {
 				return err
 			}
 		}
-		most := 1 + rand.IntN(20)
-		claimed, err := gen.Claim(ctx, conn, gen.ClaimParams{LeaseID: lease, MaxTasks: &most, Namespace: &l.namespace})
+		limit := 1 + rand.IntN(20)
+		claimed, err := gen.Claim(ctx, conn, gen.ClaimParams{LeaseID: lease, MaxTasks: &limit, Namespace: &l.namespace})
 		if err != nil {
 			return err
 		}
@@ -108,15 +108,15 @@ func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.Claime
 		}
 		return nil
 	case way < 80:
-		return l.putOff(ctx, conn, tasks, true)
+		return l.failOrSnooze(ctx, conn, tasks, true)
 	case way < 90:
-		return l.putOff(ctx, conn, tasks, false)
+		return l.failOrSnooze(ctx, conn, tasks, false)
 	case way < 98:
 		return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 			half := len(tasks) / 2
 			err := l.complete(ctx, tx, tasks[half:])
 			if err == nil && half > 0 {
-				err = l.putOff(ctx, tx, tasks[:half], true)
+				err = l.failOrSnooze(ctx, tx, tasks[:half], true)
 			}
 			if err != nil {
 				return err
@@ -128,7 +128,7 @@ func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.Claime
 		if err != nil {
 			return err
 		}
-		if err := l.putOff(ctx, tx, tasks, false); err != nil {
+		if err := l.failOrSnooze(ctx, tx, tasks, false); err != nil {
 			return err
 		}
 		if err := tx.Rollback(ctx); err != nil {
@@ -139,15 +139,15 @@ func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.Claime
 }
 
 func (l *limits) complete(ctx context.Context, db gen.DB, tasks []gen.ClaimedTask) error {
-	ids, numbers := named(tasks)
+	ids, numbers := taskRefs(tasks)
 	lost, err := gen.CompleteMany(ctx, db, gen.CompleteManyParams{TaskIDs: ids, LeaseNumbers: numbers, Namespace: &l.namespace})
 	l.count(func(s *limitsSummary) { s.Finished += len(tasks) - len(lost) })
 	return err
 }
 
-// putOff fails or snoozes tasks with a short delay.
-func (l *limits) putOff(ctx context.Context, db gen.DB, tasks []gen.ClaimedTask, failed bool) error {
-	ids, numbers := named(tasks)
+// failOrSnooze fails or snoozes tasks with a short delay.
+func (l *limits) failOrSnooze(ctx context.Context, db gen.DB, tasks []gen.ClaimedTask, failed bool) error {
+	ids, numbers := taskRefs(tasks)
 	delays, pointers, texts := make([]time.Duration, len(ids)), make([]*time.Duration, len(ids)), make([]string, len(ids))
 	for i := range ids {
 		delays[i] = time.Duration(rand.IntN(200)) * time.Millisecond
@@ -161,7 +161,7 @@ func (l *limits) putOff(ctx context.Context, db gen.DB, tasks []gen.ClaimedTask,
 	return err
 }
 
-func named(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
+func taskRefs(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 	for _, t := range tasks {
 		ids, numbers = append(ids, t.ID), append(numbers, t.LeaseNumber)
 	}
@@ -170,7 +170,7 @@ func named(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 
 // anyKeys returns up to three random resource keys: hot keys, unused keys, and occasionally the rate-limited key.
 func (l *limits) anyKeys() []string {
-	keys, crowded := []string{}, *l.crowded.Load()
+	keys, crowded := []string{}, *l.backlogged.Load()
 	for range rand.IntN(4) {
 		key := hotKey(rand.IntN(l.options.Keys))
 		switch n := rand.IntN(100); {
@@ -206,12 +206,12 @@ func (l *limits) enqueue(ctx context.Context) error {
 
 func (l *limits) enqueueBatches(ctx context.Context) error {
 	for ctx.Err() == nil {
-		room := l.options.Backlog - int(l.pending.Load())
-		if room <= 0 {
+		hasCapacity := l.options.Backlog - int(l.pending.Load())
+		if hasCapacity <= 0 {
 			_ = pause(ctx, 10*time.Millisecond)
 			continue
 		}
-		n := min(room, 1+rand.IntN(200))
+		n := min(hasCapacity, 1+rand.IntN(200))
 		names, priorities, keys := make([]string, n), make([]*int, n), make([][]string, n)
 		for i := range names {
 			priority := rand.IntN(5) - 2
@@ -246,7 +246,7 @@ func (l *limits) disturb(ctx context.Context) error {
 			_, err = l.pool.Exec(ctx, deleteQuery, l.namespace, status)
 			l.count(func(s *limitsSummary) { s.Deleted++ })
 		case 5, 6:
-			err = l.declare(ctx, key, rand.IntN(mostCapacity+1))
+			err = l.declare(ctx, key, rand.IntN(maxCapacity+1))
 			l.count(func(s *limitsSummary) { s.Changes++ })
 		case 7:
 			err = l.closeFor(ctx, key, time.Duration(rand.IntN(500))*time.Millisecond)

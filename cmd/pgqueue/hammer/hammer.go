@@ -54,9 +54,9 @@ var ErrNotOK = errors.New("a guarantee was violated")
 const (
 	stopTimeout = time.Minute
 	// Leases are not under test here, so they must never expire.
-	leaseLength = 24 * time.Hour
-	lookEvery   = time.Second
-	mostShown   = 20
+	leaseLength   = 24 * time.Hour
+	checkInterval = time.Second
+	maxShown      = 20
 )
 
 func (o Options) check() error {
@@ -123,7 +123,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	if o.Limits {
 		l := &limits{run: r}
-		if err := errors.Join(l.beat(ctx), l.clean(context.WithoutCancel(ctx))); err != nil {
+		if err := errors.Join(l.stress(ctx), l.clean(context.WithoutCancel(ctx))); err != nil {
 			return err
 		}
 		return l.report()
@@ -217,7 +217,7 @@ func (r *run) clean(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
-	return r.empty(ctx)
+	return r.prune(ctx)
 }
 
 func (r *run) invariants(ctx context.Context) {

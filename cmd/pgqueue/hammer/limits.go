@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	rateKey       = "rate"
-	rate          = 5
-	ratePer       = time.Second
-	mostCapacity  = 5
-	leaseOfLimits = 2 * time.Second
-	reapEvery     = 500 * time.Millisecond
-	emptyEvery    = 10 // prune after every tenth reap
-	disturbEvery  = 100 * time.Millisecond
+	rateKey      = "rate"
+	rate         = 5
+	ratePer      = time.Second
+	maxCapacity  = 5
+	limitsLease  = 2 * time.Second
+	reapEvery    = 500 * time.Millisecond
+	pruneEvery   = 10 // prune after every tenth reap
+	disturbEvery = 100 * time.Millisecond
 	// If no task has started for this long, the remaining tasks count as stuck.
 	stuckAfter = 20 * time.Second
 )
@@ -35,11 +35,11 @@ type limits struct {
 	// backends holds the PIDs of the claiming sessions, for disturb to kill.
 	backends []atomic.Uint32
 	pending  atomic.Int64
-	// crowded holds the keys with a large backlog. They get no new tasks, or they would eventually own the whole backlog.
-	crowded atomic.Pointer[map[string]bool]
-	sweeps  atomic.Int64
-	seen    seen
-	totals  limitsSummary
+	// backlogged holds the keys with a large backlog. They get no new tasks, or they would eventually own the whole backlog.
+	backlogged atomic.Pointer[map[string]bool]
+	wakeSteps  atomic.Int64
+	seen       observations
+	totals     limitsSummary
 }
 
 // scope holds a key's declared limits. Tasks that started before since may legitimately exceed them.
@@ -86,18 +86,18 @@ func (l *limits) count(f func(*limitsSummary)) {
 	f(&l.totals)
 }
 
-// beat runs the load and the disturbances, and then lets the sessions finish the remaining tasks.
-func (l *limits) beat(ctx context.Context) error {
-	l.scopes, l.seen = map[string]scope{}, seen{last: map[string]time.Time{}, withRate: map[start]time.Time{}}
-	l.crowded.Store(&map[string]bool{})
+// stress runs the load and the disturbances, and then lets the sessions finish the remaining tasks.
+func (l *limits) stress(ctx context.Context) error {
+	l.scopes, l.seen = map[string]scope{}, observations{last: map[string]time.Time{}, withRate: map[start]time.Time{}}
+	l.backlogged.Store(&map[string]bool{})
 	l.backends = make([]atomic.Uint32, l.options.Sessions)
 	for n := range l.options.Keys {
-		if err := l.declare(ctx, hotKey(n), 1+n%mostCapacity); err != nil {
+		if err := l.declare(ctx, hotKey(n), 1+n%maxCapacity); err != nil {
 			return err
 		}
 	}
-	per, most := ratePer, rate
-	if err := gen.DeclareScope(ctx, l.pool, gen.DeclareScopeParams{Key: rateKey, Rate: &most, Per: &per, Namespace: &l.namespace}); err != nil {
+	per, limit := ratePer, rate
+	if err := gen.DeclareScope(ctx, l.pool, gen.DeclareScopeParams{Key: rateKey, Rate: &limit, Per: &per, Namespace: &l.namespace}); err != nil {
 		return err
 	}
 	l.scopes[rateKey] = scope{capacity: 1000}
@@ -120,7 +120,7 @@ func (l *limits) beat(ctx context.Context) error {
 	for n := range l.options.Sessions {
 		workers.Go(func() { l.claimAll(working, disturbing, n) })
 	}
-	for _, loop := range []func(context.Context) error{l.reap, l.sweep, l.watchLimits} {
+	for _, loop := range []func(context.Context) error{l.reap, l.runWakeSteps, l.watchLimits} {
 		workers.Go(func() {
 			if err := loop(working); err != nil && working.Err() == nil {
 				l.fail(err)
@@ -187,7 +187,7 @@ func (l *limits) open(ctx context.Context, key string) error {
 	if err := l.closeFor(ctx, key, -time.Second); err != nil {
 		return err
 	}
-	return l.declare(ctx, key, mostCapacity)
+	return l.declare(ctx, key, maxCapacity)
 }
 
 func (l *limits) change(ctx context.Context, key string, f func(*scope) error) error {
@@ -215,8 +215,8 @@ func (l *limits) reap(ctx context.Context) error {
 		if _, err := gen.ReapLost(ctx, l.pool, gen.ReapLostParams{Namespace: &l.namespace}); err != nil {
 			return err
 		}
-		if n%emptyEvery == 0 {
-			if err := l.empty(ctx); err != nil {
+		if n%pruneEvery == 0 {
+			if err := l.prune(ctx); err != nil {
 				return err
 			}
 		}
@@ -224,8 +224,8 @@ func (l *limits) reap(ctx context.Context) error {
 	return nil
 }
 
-// sweep calls wake_step in a loop, as a Go worker does for its namespace.
-func (l *limits) sweep(ctx context.Context) error {
+// runWakeSteps calls wake_step in a loop, as a Go worker does for its namespace.
+func (l *limits) runWakeSteps(ctx context.Context) error {
 	for {
 		var wait time.Duration
 		var woken int
@@ -236,7 +236,7 @@ func (l *limits) sweep(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.sweeps.Add(1)
+		l.wakeSteps.Add(1)
 		l.count(func(s *limitsSummary) { s.Swept += woken })
 		if pause(ctx, wait) != nil {
 			return nil

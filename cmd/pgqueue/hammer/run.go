@@ -38,7 +38,7 @@ type run struct {
 }
 
 func (r *run) problem(format string, args ...any) {
-	if r.found++; len(r.problems) < mostShown {
+	if r.found++; len(r.problems) < maxShown {
 		r.problems = append(r.problems, fmt.Sprintf(format, args...))
 	}
 	if r.options.FailFast {
@@ -143,7 +143,7 @@ func (r *run) connect(ctx context.Context) ([]*pgxpool.Conn, error) {
 
 // watch periodically checks the database's invariants while the load runs.
 func (r *run) watch(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for {
 		select {

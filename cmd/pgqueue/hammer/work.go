@@ -106,10 +106,10 @@ func (r *run) work(ctx, over context.Context, number int) {
 		r.fail(err)
 		return
 	}
-	most := 2
+	limit := 2
 	for i := 0; ctx.Err() == nil; i++ {
 		last := over.Err() != nil
-		claimed, err := gen.Claim(ctx, r.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: &most, Namespace: &r.namespace})
+		claimed, err := gen.Claim(ctx, r.pool, gen.ClaimParams{LeaseID: lease, MaxTasks: &limit, Namespace: &r.namespace})
 		if err != nil {
 			r.fail(err)
 			return
@@ -123,7 +123,7 @@ func (r *run) work(ctx, over context.Context, number int) {
 			}
 		}
 		if number == 0 && i%50 == 0 {
-			if err := r.empty(ctx); err != nil {
+			if err := r.prune(ctx); err != nil {
 				r.fail(err)
 			}
 		}
@@ -174,8 +174,8 @@ func (r *run) settle(ctx context.Context, task gen.ClaimedTask) error {
 	return err
 }
 
-// empty prunes finished tasks and their stale keys, which keeps the checks fast.
-func (r *run) empty(ctx context.Context) error {
+// prune prunes finished tasks and their stale keys, which keeps the checks fast.
+func (r *run) prune(ctx context.Context) error {
 	for {
 		pruned, err := gen.Prune(ctx, r.pool, gen.PruneParams{Retention: length(0), FailedRetention: length(0), Namespace: &r.namespace})
 		if err != nil || pruned.Tasks == 0 {

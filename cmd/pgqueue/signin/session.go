@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// A session ends after idleTime without a request, and after longestSession in any case.
+// A session ends after idleTimeout without a request, and after maxSessionAge in any case.
 const (
-	idleTime       = time.Hour
-	longestSession = 12 * time.Hour
+	idleTimeout   = time.Hour
+	maxSessionAge = 12 * time.Hour
 )
 
 // sessions holds the signed-in sessions, by the secret in their cookie. They are kept only in memory, so a restart ends them all.
@@ -23,15 +23,15 @@ type sessions struct {
 
 type session struct{ began, used time.Time }
 
-func (s session) over() bool {
-	return time.Since(s.began) >= longestSession || time.Since(s.used) >= idleTime
+func (s session) expired() bool {
+	return time.Since(s.began) >= maxSessionAge || time.Since(s.used) >= idleTimeout
 }
 
 // begin returns the secret of a new session.
 func (s *sessions) begin() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.open, func(_ string, one session) bool { return one.over() })
+	maps.DeleteFunc(s.open, func(_ string, one session) bool { return one.expired() })
 	secret := rand.Text()
 	s.open[secret] = session{time.Now(), time.Now()}
 	return secret
@@ -42,7 +42,7 @@ func (s *sessions) use(secret string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	one, found := s.open[secret]
-	if !found || one.over() {
+	if !found || one.expired() {
 		return false
 	}
 	s.open[secret] = session{one.began, time.Now()}

@@ -11,11 +11,11 @@ func TestSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := sessions{open: map[string]session{}}
 		idle := s.begin()
-		time.Sleep(idleTime - 1)
+		time.Sleep(idleTimeout - 1)
 		if !s.use(idle) {
 			t.Error("ended too early")
 		}
-		time.Sleep(idleTime)
+		time.Sleep(idleTimeout)
 		if s.use(idle) {
 			t.Error("still open after an hour without a request")
 		}
@@ -24,10 +24,10 @@ func TestSessions(t *testing.T) {
 			t.Errorf("%d sessions are kept, want 1", len(s.open))
 		}
 		for s.use(busy) {
-			time.Sleep(idleTime / 2)
+			time.Sleep(idleTimeout / 2)
 		}
-		if lasted := time.Since(began); lasted != longestSession {
-			t.Errorf("a busy session lasts %s, want %s", lasted, longestSession)
+		if lasted := time.Since(began); lasted != maxSessionAge {
+			t.Errorf("a busy session lasts %s, want %s", lasted, maxSessionAge)
 		}
 	})
 }

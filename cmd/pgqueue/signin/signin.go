@@ -29,7 +29,7 @@ var page = template.Must(template.New("").Parse(form))
 func Guard(next http.Handler, token string) http.Handler {
 	if token == "" {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !ownAddress(r.Host) {
+			if !isLoopbackHost(r.Host) {
 				// Otherwise a site that points its own name at this machine (DNS rebinding) could read the responses.
 				http.Error(w, "Without a token, the web UI is served only on localhost and addresses such as 127.0.0.1.", http.StatusMisdirectedRequest)
 				return
@@ -69,12 +69,12 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		back := url.URL{Path: path.Clean("/" + r.URL.Path), RawQuery: r.URL.RawQuery}
 		http.Redirect(w, r, back.String(), http.StatusSeeOther)
 	default:
-		ask(w, r)
+		serveForm(w, r)
 	}
 }
 
-// ask serves the sign-in form.
-func ask(w http.ResponseWriter, r *http.Request) {
+// serveForm serves the sign-in form.
+func serveForm(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -90,8 +90,8 @@ func ask(w http.ResponseWriter, r *http.Request) {
 	_ = page.Execute(w, r.PostForm.Has("token")) // a write error means that the browser has disconnected
 }
 
-// ownAddress reports whether a Host header is localhost or a loopback address.
-func ownAddress(host string) bool {
+// isLoopbackHost reports whether a Host header is localhost or a loopback address.
+func isLoopbackHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}

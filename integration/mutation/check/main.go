@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	patience = "30m"
-	atOnce   = 2
+	patience    = "30m"
+	concurrency = 2
 )
 
 func main() {
@@ -60,7 +60,7 @@ func run(ctx context.Context, names []string) (err error) {
 	if r := runTests(ctx, tests, "", strings.Join(slices.Compact(patterns), "|")); r.err != nil || r.ran == 0 {
 		return fmt.Errorf("without a mutation: %w\n%s", r.problem(), r.output)
 	}
-	return judge(ctx, tests, chosen)
+	return checkMutations(ctx, tests, chosen)
 }
 
 func choose(names []string) ([]mutation.Mutation, error) {
@@ -78,10 +78,10 @@ func choose(names []string) ([]mutation.Mutation, error) {
 	return chosen, nil
 }
 
-// judge tests the mutations concurrently, and prints one line for each, in order.
-func judge(ctx context.Context, tests string, chosen []mutation.Mutation) error {
+// checkMutations tests the mutations concurrently, and prints one line for each, in order.
+func checkMutations(ctx context.Context, tests string, chosen []mutation.Mutation) error {
 	results := make([]chan result, len(chosen))
-	slots := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, concurrency)
 	var all sync.WaitGroup
 	for i, m := range chosen {
 		results[i] = make(chan result, 1)

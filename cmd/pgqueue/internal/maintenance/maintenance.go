@@ -44,11 +44,11 @@ type Service struct {
 
 	mu         sync.Mutex
 	first      *pgqueue.Maintainer // of the configured or the default namespace
-	others     map[string]*running
+	others     map[string]*runningMaintainer
 	listFailed bool
 }
 
-type running struct {
+type runningMaintainer struct {
 	*pgqueue.Maintainer
 
 	ctx  context.Context // ends when it is stopped or cannot start
@@ -57,7 +57,7 @@ type running struct {
 
 // New creates a service. Start it with Run.
 func New(pool *pgxpool.Pool, config Config) *Service {
-	return &Service{pool: pool, config: config, others: make(map[string]*running)}
+	return &Service{pool: pool, config: config, others: make(map[string]*runningMaintainer)}
 }
 
 // Run does maintenance until ctx ends. It returns an error only if it cannot start.
@@ -68,7 +68,7 @@ func (s *Service) Run(ctx context.Context) error {
 	first, err := s.maintainer(active, cmp.Or(s.config.Namespace, defaultNamespace))
 	if err == nil && s.config.Namespace == "" {
 		if err = s.update(active); err == nil {
-			s.jobs.Go(func() { s.follow(active) })
+			s.jobs.Go(func() { s.watchNamespaces(active) })
 		}
 	}
 	if ctx.Err() != nil {
@@ -92,8 +92,8 @@ func (s *Service) maintainer(ctx context.Context, namespace string) (*pgqueue.Ma
 	return pgqueue.NewMaintainer(client, pgqueue.MaintainerConfig{NoPruning: s.config.NoPruning}), nil
 }
 
-// follow calls update until ctx ends, and logs the first of a series of failures.
-func (s *Service) follow(ctx context.Context) {
+// watchNamespaces calls update until ctx ends, and logs the first of a series of failures.
+func (s *Service) watchNamespaces(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -170,7 +170,7 @@ func (s *Service) start(ctx context.Context, namespace string) error {
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.others[namespace] = &running{m, ctx, stop}
+	s.others[namespace] = &runningMaintainer{m, ctx, stop}
 	return nil
 }
 

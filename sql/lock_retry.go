@@ -17,14 +17,14 @@ const (
 	// than the default deadlock_timeout, after which the server cancels an autovacuum that blocks the change.
 	lockTimeout = "1500ms"
 
-	firstRest, longestRest = time.Second, time.Minute
+	initialBackoff, maxBackoff = time.Second, time.Minute
 
 	lockNotAvailable, deadlockDetected = "55P03", "40P01"
 )
 
-// giveWay retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but only until
+// retryOnLockTimeout retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but only until
 // the blocking sessions are gone. It reports those sessions to notify, or to slog if notify is nil.
-func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
+func retryOnLockTimeout(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
 	notify = orLog(ctx, notify)
 	blocked := ""
 	defer func() {
@@ -32,19 +32,19 @@ func giveWay(ctx context.Context, conn *pgx.Conn, notify func(text string), try 
 			err = fmt.Errorf("%w: %s", err, blocked)
 		}
 	}()
-	for rest := firstRest; ; rest = min(2*rest, longestRest) {
+	for backoff := initialBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		var server *pgconn.PgError
 		if err := try(); !errors.As(err, &server) || server.Code != lockNotAvailable && server.Code != deadlockDetected {
 			return err
 		}
-		who, err := inTheWay(ctx, conn)
+		sessions, err := blockingSessions(ctx, conn)
 		if err != nil {
 			return err
 		}
-		blocked = "the schema cannot be changed while the queue's tables are in use: " + cmp.Or(who, "the blocking session could not be identified")
+		blocked = "the schema cannot be changed while the queue's tables are in use: " + cmp.Or(sessions, "the blocking session could not be identified")
 		notify(blocked)
-		for end, known := time.Now().Add(rest), who != ""; time.Now().Before(end) && (who != "" || !known); {
-			if who, err = inTheWay(ctx, conn); err != nil {
+		for end, known := time.Now().Add(backoff), sessions != ""; time.Now().Before(end) && (sessions != "" || !known); {
+			if sessions, err = blockingSessions(ctx, conn); err != nil {
 				return err
 			}
 		}
@@ -58,21 +58,21 @@ func orLog(ctx context.Context, notify func(text string)) func(text string) {
 	return func(text string) { slog.WarnContext(ctx, "pgqueue: "+text) }
 }
 
-// inTheWay describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none. It takes
-// that long, which also paces the polling in giveWay.
-func inTheWay(ctx context.Context, conn *pgx.Conn) (who string, err error) {
+// blockingSessions describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none. It takes
+// that long, which also paces the polling in retryOnLockTimeout.
+func blockingSessions(ctx context.Context, conn *pgx.Conn) (sessions string, err error) {
 	query, err := script{}.render("in the way")
 	if err != nil {
 		return "", err
 	}
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, pinned); err != nil {
+		if _, err := tx.Exec(ctx, migrationPrelude); err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, "select coalesce(("+query+"), '')").Scan(&who)
+		return tx.QueryRow(ctx, "select coalesce(("+query+"), '')").Scan(&sessions)
 	})
 	if err != nil {
 		return "", fmt.Errorf("find blocking sessions: %w", err)
 	}
-	return who, nil
+	return sessions, nil
 }

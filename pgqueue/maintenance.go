@@ -9,55 +9,55 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// chore is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job concurrently.
-type chore struct {
-	name  string
-	every time.Duration
+// maintenanceJob is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job concurrently.
+type maintenanceJob struct {
+	name     string
+	interval time.Duration
 	// do runs the job once and returns the delay until its next run.
 	do func(ctx context.Context) (next time.Duration, err error)
 }
 
-func (w *Worker) chores() []chore {
-	all := []chore{
+func (w *Worker) maintenanceJobs() []maintenanceJob {
+	all := []maintenanceJob{
 		{"reap", w.config.ReapInterval, w.reap}, {"schedules", wakeInterval, w.runSchedules}, {"wake", wakeInterval, w.wake}, {"archive", archiveInterval, w.archive},
 	}
 	if !w.config.NoPruning {
-		all = append(all, chore{"prune", pruneInterval, w.prune})
+		all = append(all, maintenanceJob{"prune", pruneInterval, w.prune})
 	}
 	if w.taskNames != nil {
-		all = append(all, chore{"list unhandled task types", w.config.ReapInterval, w.unhandled()})
+		all = append(all, maintenanceJob{"list unhandled task types", w.config.ReapInterval, w.unhandledTasksJob()})
 	}
 	return all
 }
 
 const (
-	choreTimeout    = time.Minute
-	archiveInterval = 2 * time.Second
-	pruneInterval   = 5 * time.Second
-	wakeInterval    = time.Second
+	maintenanceTimeout = time.Minute
+	archiveInterval    = 2 * time.Second
+	pruneInterval      = 5 * time.Second
+	wakeInterval       = time.Second
 )
 
-// repeat runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is the job's
-// interval, but from one second to choreTimeout. A run that times out is rolled back, so the next gets twice as long, in case the server is
+// runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is the job's
+// interval, but from one second to maintenanceTimeout. A run that times out is rolled back, so the next gets twice as long, in case the server is
 // slow.
 //
 // The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
 // would all need a connection at the same time.
-func (w *Worker) repeat(ctx context.Context, c chore) {
-	least := min(max(c.every, time.Second), choreTimeout)
-	limit, pause := least, rand.N(c.every)
+func (w *Worker) runPeriodically(ctx context.Context, c maintenanceJob) {
+	least := min(max(c.interval, time.Second), maintenanceTimeout)
+	limit, pause := least, rand.N(c.interval)
 	for sleep(ctx, pause) {
 		var err error
 		w.maintaining.RLock()
 		doing, cancel := context.WithTimeout(ctx, limit)
 		pause, err = c.do(doing)
 		w.maintaining.RUnlock()
-		if limit = min(2*limit, choreTimeout); doing.Err() == nil {
+		if limit = min(2*limit, maintenanceTimeout); doing.Err() == nil {
 			limit = least
 		}
 		cancel()
 		if err != nil {
-			pause = jitter(c.every)
+			pause = jitter(c.interval)
 			if ctx.Err() == nil {
 				w.warn(c.name, err)
 			}
@@ -65,17 +65,17 @@ func (w *Worker) repeat(ctx context.Context, c chore) {
 	}
 }
 
-// next returns the delay until a job's next run: none while it has more work, otherwise its interval with jitter.
-func next(more bool, every time.Duration) time.Duration {
+// nextDelay returns the delay until a job's next run: none while it has more work, otherwise its interval with jitter.
+func nextDelay(more bool, interval time.Duration) time.Duration {
 	if more {
 		return 0
 	}
-	return jitter(every)
+	return jitter(interval)
 }
 
 // reap reclaims the tasks of expired leases, including this worker's own former leases.
 func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
-	reaped, err := ownCall(ctx, w, func(db gen.DB) (Reaped, error) {
+	reaped, err := workerCall(ctx, w, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &w.client.namespace})
 	})
 	more := reaped.Requeued+reaped.Lost+reaped.Discarded > 0
@@ -85,52 +85,52 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 			level = slog.LevelWarn
 		}
 		w.log.Log(ctx, level, "reclaimed tasks from expired leases", "requeued", reaped.Requeued, "lost", reaped.Lost, "discarded", reaped.Discarded)
-		w.look.ring()
+		w.claimNow.notify()
 	}
-	return next(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
+	return nextDelay(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
 }
 
 // wake unblocks tasks that wait for a resource key that has free capacity. The database returns the delay until the next key has capacity:
 // on a fixed interval, a worker that polled slightly too early would find nothing, and its next poll would be almost a second late.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
-	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
+	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})
 	})
 }
 
 // runSchedules enqueues the tasks of due schedules. All workers call it, and the database divides the schedules among them.
 func (w *Worker) runSchedules(ctx context.Context) (time.Duration, error) {
-	return ownCall(ctx, w, func(db gen.DB) (time.Duration, error) {
+	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.RunSchedules(ctx, db, gen.RunSchedulesParams{Namespace: &w.client.namespace})
 	})
 }
 
 // archive moves finished tasks to the history. The database lets one worker at a time do it.
 func (w *Worker) archive(ctx context.Context) (time.Duration, error) {
-	more, err := ownCall(ctx, w, func(db gen.DB) (bool, error) {
+	more, err := workerCall(ctx, w, func(db gen.DB) (bool, error) {
 		return gen.ArchiveStep(ctx, db, gen.ArchiveStepParams{Namespace: &w.client.namespace})
 	})
-	return next(more, archiveInterval), err
+	return nextDelay(more, archiveInterval), err
 }
 
 // prune deletes one batch of tasks that are past their retention. The database lets one worker at a time do it, and limits how often.
 func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
-	pruned, err := ownCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
+	pruned, err := workerCall(ctx, w, func(db gen.DB) (gen.Pruned, error) {
 		return gen.PruneStep(ctx, db, gen.PruneStepParams{Namespace: &w.client.namespace})
 	})
-	return next(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
+	return nextDelay(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
 
-// unhandled returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no handler in it.
-func (w *Worker) unhandled() func(ctx context.Context) (time.Duration, error) {
+// unhandledTasksJob returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no handler in it.
+func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, error) {
 	said := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) (time.Duration, error) {
-		under := w.leases.forClaims()
-		if under == nil {
+		held := w.leases.forClaims()
+		if held == nil {
 			return jitter(w.config.ReapInterval), nil
 		}
-		types, err := ownCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {
-			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: under.id, Namespace: &w.client.namespace})
+		types, err := workerCall(ctx, w, func(db gen.DB) ([]gen.UnhandledType, error) {
+			return gen.ListUnhandled(ctx, db, gen.ListUnhandledParams{LeaseID: held.id, Namespace: &w.client.namespace})
 		})
 		for _, t := range types {
 			if !said[t] {

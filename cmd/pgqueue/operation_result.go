@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// operated is the output of an operation for one task.
-type operated struct {
+// operationResult is the output of an operation for one task.
+type operationResult struct {
 	ID          pgqueue.TaskID     `json:"id"`
 	Done        string             `json:"done,omitempty"`
 	Status      pgqueue.TaskStatus `json:"status,omitempty"`
@@ -34,15 +34,15 @@ type operated struct {
 	extra string
 }
 
-func (op operation) output(r bulk.Result) operated {
-	o := operated{
+func (op operation) output(r bulk.Result) operationResult {
+	o := operationResult{
 		ID: r.ID, Done: op.done, Status: r.Status, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor,
 		SupersededBy: r.SupersededBy, RunAfter: r.RunAfter, Paused: r.Paused, Reason: r.Reason, CopyID: r.CopyID, Replaced: r.Replaced,
 		Retried: r.Resumed, Awaited: r.Awaited,
 	}
 	switch r.Outcome {
 	case bulk.Rejected:
-		return operated{ID: r.ID, Error: new(explain(r.Err))}
+		return operationResult{ID: r.ID, Error: new(explain(r.Err))}
 	case bulk.Skipped:
 		o.Done = "SKIPPED"
 	case bulk.Unchanged:
@@ -56,7 +56,7 @@ func (op operation) output(r bulk.Result) operated {
 }
 
 // remark returns the text that follows the task's ID, including the colon.
-func (o operated) remark() string {
+func (o operationResult) remark() string {
 	var remarks []string
 	if o.extra != "" {
 		remarks = append(remarks, o.extra)

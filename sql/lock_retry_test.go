@@ -192,7 +192,7 @@ func TestPreparedTransactionInTheWay(t *testing.T) {
 	t.Parallel()
 	s, _, reader := altered(t)
 	execute(t, reader, "prepare transaction 'forgotten'")
-	who, err := inTheWay(t.Context(), s.connect(t))
+	who, err := blockingSessions(t.Context(), s.connect(t))
 	if want := "prepared transaction 'forgotten' of user owner, since 20"; err != nil || !strings.HasPrefix(who, want) || !strings.HasSuffix(who, "rollback prepared 'forgotten'") {
 		t.Errorf("in the way is %q, %v, want %q", who, err, want)
 	}

@@ -24,8 +24,8 @@ const (
 	workers   = 6
 	producers = 6
 	cutters   = 2
-	// patience is how long the suite waits without progress before it gives up.
-	patience = 60 * time.Second
+	// progressTimeout is how long the suite waits without progress before it gives up.
+	progressTimeout = 60 * time.Second
 )
 
 // round configures one pass through all phases.
@@ -40,8 +40,8 @@ type round struct {
 	sabotage string
 }
 
-// conductor runs a round on a cluster of its own.
-type conductor struct {
+// orchestrator runs a round on a cluster of its own.
+type orchestrator struct {
 	round
 
 	began   time.Time
@@ -68,7 +68,7 @@ type conductor struct {
 
 // run runs a whole round. An error means that it ended early. The summary has the findings either way.
 func (r round) run(ctx context.Context) (s summary, err error) {
-	c := &conductor{
+	c := &orchestrator{
 		round: r, began: time.Now(), proxies: newProxies(), ledger: newLedger(), restarts: make(map[devserver.StopMode]int),
 	}
 	if c.dir, err = os.MkdirTemp("", "chaos-"); err != nil {
@@ -117,17 +117,17 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-func (c *conductor) elapsed() string {
+func (c *orchestrator) elapsed() string {
 	return fmt.Sprintf("%4.0f s", time.Since(c.began).Seconds())
 }
 
-func (c *conductor) find(format string, args ...any) {
+func (c *orchestrator) find(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.findings = append(c.findings, fmt.Sprintf(format, args...))
 }
 
-func (c *conductor) start(ctx context.Context, fail func(error)) (err error) {
+func (c *orchestrator) start(ctx context.Context, fail func(error)) (err error) {
 	if c.cluster, err = startCluster(ctx, c.settings, c.sabotage); err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (c *conductor) start(ctx context.Context, fail func(error)) (err error) {
 		}
 	}
 	for n := range workers {
-		s := &slot{name: fmt.Sprintf("w%d", n+1), dir: c.dir, unasked: func(err error) {
+		s := &slot{name: fmt.Sprintf("w%d", n+1), dir: c.dir, onUnexpectedExit: func(err error) {
 			c.find("%v", err)
 			fail(err)
 		}}
@@ -161,7 +161,7 @@ func (c *conductor) start(ctx context.Context, fail func(error)) (err error) {
 	return nil
 }
 
-func (c *conductor) newProducer(ctx context.Context, name string, source *requests, number uint64) (*producer, error) {
+func (c *orchestrator) newProducer(ctx context.Context, name string, source *requests, number uint64) (*producer, error) {
 	url, err := c.proxies.add(name, c.cluster.address())
 	if err != nil {
 		return nil, err
@@ -179,9 +179,9 @@ func (c *conductor) newProducer(ctx context.Context, name string, source *reques
 
 // heartbeat writes to the server continuously, bypassing the proxies. It records a stall when the server is slow to respond, which can
 // happen without any injected fault.
-func (c *conductor) heartbeat(ctx context.Context) {
+func (c *orchestrator) heartbeat(ctx context.Context) {
 	for last := time.Now(); sleep(ctx, 100*time.Millisecond); {
-		beating, cancel := context.WithTimeout(ctx, patience)
+		beating, cancel := context.WithTimeout(ctx, progressTimeout)
 		_, err := c.cluster.admin().Exec(beating, heartbeatSQL)
 		cancel()
 		if now := time.Now(); err == nil {
@@ -195,21 +195,21 @@ func (c *conductor) heartbeat(ctx context.Context) {
 
 // watchConnecting records a stall when a new session is slow to get its first result. On a busy machine that happens long before an
 // established session is slow, and a new worker's first heartbeat depends on it.
-func (c *conductor) watchConnecting(ctx context.Context) {
+func (c *orchestrator) watchConnecting(ctx context.Context) {
 	for sleep(ctx, 500*time.Millisecond) {
-		begun := time.Now()
+		start := time.Now()
 		conn, err := pgx.ConnectConfig(ctx, c.cluster.admin().Config().ConnConfig)
 		if err != nil {
 			continue // the server is down, which is recorded as a separate fault
 		}
 		_, err = conn.Exec(ctx, firstCallSQL)
-		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(begun) > stallTicks {
-			c.faults.add(fault{kind: faultStall, from: begun, to: time.Now()})
+		if errors.Join(err, conn.Close(ctx)) == nil && time.Since(start) > stallTicks {
+			c.faults.add(fault{kind: faultStall, from: start, to: time.Now()})
 		}
 	}
 }
 
-func (c *conductor) watchPending(ctx context.Context) {
+func (c *orchestrator) watchPending(ctx context.Context) {
 	for sleep(ctx, 300*time.Millisecond) {
 		if n, err := one[int64](ctx, c.cluster.admin(), pendingSQL); err == nil {
 			c.pending.Store(n)
@@ -218,17 +218,17 @@ func (c *conductor) watchPending(ctx context.Context) {
 }
 
 // drainWorkers shuts down all workers gracefully.
-func (c *conductor) drainWorkers() error {
+func (c *orchestrator) drainWorkers() error {
 	failed := make([]error, len(c.slots))
 	var all sync.WaitGroup
 	for i, s := range c.slots {
-		all.Go(func() { failed[i] = s.process.drain(patience) })
+		all.Go(func() { failed[i] = s.process.drain(progressTimeout) })
 	}
 	all.Wait()
 	return errors.Join(failed...)
 }
 
-func (c *conductor) close(ctx context.Context) error {
+func (c *orchestrator) close(ctx context.Context) error {
 	var errs []error
 	for _, s := range c.slots {
 		select {

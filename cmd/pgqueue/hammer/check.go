@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	//go:embed look.sql
-	lookQuery string
+	//go:embed pending.sql
+	pendingQuery string
 	//go:embed holders.sql
 	holdersQuery string
 	//go:embed woken.sql
@@ -30,20 +30,20 @@ var (
 )
 
 const (
-	lookPause = 10 * time.Millisecond
+	checkPause = 10 * time.Millisecond
 	// Waiting tasks are checked less often, because there are many.
-	fullLookPause = 200 * time.Millisecond
-	// wake_step must find a runnable task within mostWait. On a slow machine that may take longer, but not more than mostSweeps calls:
+	fullCheckPause = 200 * time.Millisecond
+	// wake_step must find a runnable task within maxWait. On a slow machine that may take longer, but not more than maxWakeSteps calls:
 	// claims that contend for a key may block the task again a few times.
-	mostWait   = 2 * time.Second
-	mostSweeps = 5
+	maxWait      = 2 * time.Second
+	maxWakeSteps = 5
 	// Once a task with several keys has been due for this long, the queue reserves a slot for it.
-	firstAfter = time.Minute
+	reserveAfter = time.Minute
 	// No check needs starts older than this.
 	forgetAfter = 10 * time.Second
 )
 
-// pendingTask is a row of look.sql.
+// pendingTask is a row of pending.sql.
 type pendingTask struct {
 	Now         time.Time
 	ID          uuid.UUID
@@ -63,13 +63,13 @@ type start struct {
 
 // wait tracks a task that is waiting although it could run.
 type wait struct {
-	since    time.Time
-	sweeps   int64 // wake_step calls completed at that time
-	reported bool
+	since     time.Time
+	wakeSteps int64 // wake_step calls completed at that time
+	reported  bool
 }
 
-// seen records the recent starts and waits for each resource key. Old entries are dropped.
-type seen struct {
+// observations records the recent starts and waits for each resource key. Old entries are dropped.
+type observations struct {
 	last     map[string]time.Time
 	holders  map[string][]uuid.UUID
 	withRate map[start]time.Time
@@ -80,23 +80,23 @@ type seen struct {
 func (l *limits) watchLimits(ctx context.Context) error {
 	var last time.Time
 	for {
-		full := time.Since(last) > fullLookPause
-		if err := l.look(ctx, full); err != nil {
+		full := time.Since(last) > fullCheckPause
+		if err := l.check(ctx, full); err != nil {
 			return err
 		}
 		if full {
 			last = time.Now()
 		}
-		if pause(ctx, lookPause) != nil {
+		if pause(ctx, checkPause) != nil {
 			return nil
 		}
 	}
 }
 
-func (l *limits) look(ctx context.Context, full bool) error {
+func (l *limits) check(ctx context.Context, full bool) error {
 	l.changing.RLock()
 	defer l.changing.RUnlock()
-	rows, _ := l.pool.Query(ctx, lookQuery, l.namespace, full)
+	rows, _ := l.pool.Query(ctx, pendingQuery, l.namespace, full)
 	tasks, err := pgx.CollectRows(rows, pgx.RowToStructByPos[pendingTask])
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (l *limits) look(ctx context.Context, full bool) error {
 		if err := l.noteHolders(ctx, tasks); err != nil {
 			return err
 		}
-		l.lookAtWaiting(tasks, running)
+		l.checkWaiting(tasks, running)
 		l.checkRate()
 	}
 	return nil
@@ -153,7 +153,7 @@ func (l *limits) countPending(tasks []pendingTask) {
 			}
 		}
 	}
-	l.crowded.Store(&crowded)
+	l.backlogged.Store(&crowded)
 }
 
 // scopeOf returns a key's limits. It requires l.changing.
@@ -164,37 +164,37 @@ func (l *limits) scopeOf(key string) scope {
 	return scope{capacity: 1}
 }
 
-// lookAtWaiting finds tasks that keep waiting although all their keys have had free capacity for a long time, even after allowing for the
+// checkWaiting finds tasks that keep waiting although all their keys have had free capacity for a long time, even after allowing for the
 // tasks ahead of them.
-func (l *limits) lookAtWaiting(tasks []pendingTask, running map[string]int) {
-	ahead, kept, waiting := map[string]int{}, map[string]int{}, map[uuid.UUID]wait{}
+func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
+	ahead, reserved, waiting := map[string]int{}, map[string]int{}, map[uuid.UUID]wait{}
 	for _, t := range tasks {
 		if t.Running || t.RunAfter.After(t.Now) {
 			continue
 		}
-		room := t.WaitsFor != ""
+		hasCapacity := t.WaitsFor != ""
 		for _, k := range t.Keys {
 			// A snapshot does not show whether the rate limit allows a start, so skip that key.
-			room = room && k != rateKey && l.scopeOf(k).capacity-running[k] > ahead[k]+kept[k]
+			hasCapacity = hasCapacity && k != rateKey && l.scopeOf(k).capacity-running[k] > ahead[k]+reserved[k]
 		}
-		if room {
-			waiting[t.ID] = l.waited(t)
+		if hasCapacity {
+			waiting[t.ID] = l.checkWait(t)
 		}
 		for _, k := range t.Keys {
 			switch {
 			case t.WaitsFor == "" || waits.Parse(&t.WaitsFor).Key == k:
 				ahead[k]++
-			case t.Now.Sub(t.RunAfter) > firstAfter:
-				kept[k] = 1 // it waits for another key, and has reserved a slot of this one
+			case t.Now.Sub(t.RunAfter) > reserveAfter:
+				reserved[k] = 1 // it waits for another key, and has reserved a slot of this one
 			}
 		}
 	}
 	l.seen.waiting = waiting
 }
 
-// waited checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or change
+// checkWait checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or change
 // at one of its keys.
-func (l *limits) waited(t pendingTask) wait {
+func (l *limits) checkWait(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since
 	if !known {
@@ -206,16 +206,16 @@ func (l *limits) waited(t pendingTask) wait {
 		since = slices.MaxFunc([]time.Time{since, s.since, s.closedUntil, l.seen.last[k]}, time.Time.Compare)
 	}
 	l.mu.Unlock()
-	sweeps := l.sweeps.Load()
+	sweeps := l.wakeSteps.Load()
 	if !since.Equal(w.since) {
-		w = wait{since: since, sweeps: sweeps}
+		w = wait{since: since, wakeSteps: sweeps}
 	}
 	waited := t.Now.Sub(since)
 	l.count(func(s *limitsSummary) {
 		s.Judged++
 		s.LongestWait = max(s.LongestWait, waited.Seconds())
 	})
-	if waited > mostWait && sweeps-w.sweeps >= mostSweeps && !w.reported {
+	if waited > maxWait && sweeps-w.wakeSteps >= maxWakeSteps && !w.reported {
 		w.reported = true
 		l.count(func(s *limitsSummary) { s.WaitedTooLong++ })
 		l.violation("task %s waits for %s, but all its keys %q have had free capacity for %s", t.ID, t.WaitsFor, t.Keys, waited)

@@ -14,15 +14,17 @@ type failedCall struct {
 	err  error
 }
 
-// trouble logs failed calls. One failure does not prove an outage: the call may have waited for a lock, lost its connection or hit a
+// outageMonitor logs failed calls. One failure does not prove an outage: the call may have waited for a lock, lost its connection or hit a
 // connection limit. So trouble pings the server, and logs an outage only if that fails too.
-type trouble struct {
+type outageMonitor struct {
 	w      *Worker
 	failed chan failedCall
 	outage atomic.Bool
 }
 
-func newTrouble(w *Worker) *trouble { return &trouble{w: w, failed: make(chan failedCall, 16)} }
+func newOutageMonitor(w *Worker) *outageMonitor {
+	return &outageMonitor{w: w, failed: make(chan failedCall, 16)}
+}
 
 // warn logs the error of one of the worker's own calls. It does not block.
 func (w *Worker) warn(what string, err error) {
@@ -31,7 +33,7 @@ func (w *Worker) warn(what string, err error) {
 		return
 	}
 	select {
-	case w.trouble.failed <- failedCall{what, err}:
+	case w.outages.failed <- failedCall{what, err}:
 	default: // the server is being checked already
 	}
 }
@@ -40,7 +42,7 @@ func (w *Worker) warn(what string, err error) {
 const repeatWindow = time.Minute
 
 // watch handles failed calls until ctx ends.
-func (t *trouble) watch(ctx context.Context) {
+func (t *outageMonitor) watch(ctx context.Context) {
 	outage := &conn.Outage{Log: t.w.log, Lost: "database unavailable, retrying", Back: "database available again"}
 	lastFailed, lastLogged := make(map[string]time.Time), make(map[string]time.Time)
 	for {
@@ -69,20 +71,20 @@ func (t *trouble) watch(ctx context.Context) {
 }
 
 // awaitServer returns when the server is available or ctx ends, and reports whether a ping failed.
-func (t *trouble) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
+func (t *outageMonitor) awaitServer(ctx context.Context, outage *conn.Outage) (failed bool) {
 	defer t.outage.Store(false)
 	for failures := 1; ; failures++ {
-		begun := time.Now()
+		start := time.Now()
 		err := t.w.db.Ping(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return true
 		case err == nil:
-			outage.Succeed(begun)
+			outage.Succeed(start)
 			return failures > 1
 		}
 		t.outage.Store(true)
-		outage.Fail(begun, err)
+		outage.Fail(start, err)
 		t.w.db.Backoff(ctx, min(failures, 4))
 	}
 }

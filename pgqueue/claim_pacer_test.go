@@ -10,7 +10,7 @@ func TestPace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		wake := newSignal()
-		p := pace{wake: wake, poll: 2 * time.Second, pause: 2 * time.Second}
+		p := claimPacer{wake: wake, poll: 2 * time.Second, pause: 2 * time.Second}
 		woken := false // by a notification that arrives during the next poll
 		// look simulates a poll that takes a millisecond. It returns the pause that follows, and the wait that the poll announced.
 		look := func(tasks int) (pause, waitFor time.Duration) {
@@ -19,7 +19,7 @@ func TestPace(t *testing.T) {
 			wake.reset()
 			time.Sleep(time.Millisecond)
 			if woken {
-				wake.ring()
+				wake.notify()
 			}
 			woken = false
 			p.next(t.Context(), begun, tasks)
@@ -41,14 +41,14 @@ func TestPace(t *testing.T) {
 		expect("nothing since", 0, poll*9/10, poll*11/10, waits)
 		woken = true
 		expect("a task", 1, 0, 0, waits)
-		expect("and another at once: a flow", 1, flowInterval, flowInterval, waits)
+		expect("and another at once: a flow", 1, streamPollInterval, streamPollInterval, waits)
 		for range 10 {
-			expect("the flow goes on", 1, flowInterval, flowInterval, 0)
+			expect("the flow goes on", 1, streamPollInterval, streamPollInterval, 0)
 		}
-		expect("a gap", 0, flowInterval, flowInterval, 0)
+		expect("a gap", 0, streamPollInterval, streamPollInterval, 0)
 		expect("the flow has ended", 0, 0, 0, 0)
 		expect("it says that it waits", 0, 0, 0, waits)
-		for pause := flowInterval; pause < poll; pause *= 2 {
+		for pause := streamPollInterval; pause < poll; pause *= 2 {
 			expect("ever longer pauses", 0, pause*9/10, pause*11/10, waits)
 		}
 		expect("idle", 0, poll*9/10, poll*11/10, waits)
@@ -72,11 +72,11 @@ func TestPacePollsAfterFutileWakes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				p := pace{wake: newSignal(), poll: time.Hour, pause: time.Hour}
+				p := claimPacer{wake: newSignal(), poll: time.Hour, pause: time.Hour}
 				for i := 0; i < 50 && !p.polling(); i++ {
 					p.wake.reset()
 					time.Sleep(c.claim)
-					ring := time.AfterFunc(c.idle, p.wake.ring)
+					ring := time.AfterFunc(c.idle, p.wake.notify)
 					p.next(t.Context(), time.Now(), c.tasks[i%len(c.tasks)])
 					ring.Stop()
 				}

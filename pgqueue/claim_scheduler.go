@@ -10,57 +10,57 @@ import (
 )
 
 const (
-	// After an empty claim, a busy worker skips a batch type for restFactor times as long as that claim took, and at most for maxRest.
+	// After an empty claim, a busy worker skips a batch type for emptyClaimSkipFactor times as long as that claim took, and at most for maxEmptyClaimSkip.
 	// The claim has counted the tasks of a partial batch, which is too expensive to repeat every few milliseconds.
-	restFactor = 10
-	maxRest    = 100 * time.Millisecond
+	emptyClaimSkipFactor = 10
+	maxEmptyClaimSkip    = 100 * time.Millisecond
 )
 
-// source is a set of task types that are claimed together: one type with a batch handler, or all types with plain handlers.
-type source struct {
+// claimSource is a set of task types that are claimed together: one type with a batch handler, or all types with plain handlers.
+type claimSource struct {
 	batch     *batchType // nil for the plain handlers
 	lastTurn  int
-	restUntil time.Time
+	skipUntil time.Time
 	maxTasks  int // for the next batch; 0 for its Size
 	rank      int
 }
 
-// turns divides a worker's free slots among its sources.
-type turns struct {
+// claimScheduler divides a worker's free slots among its sources.
+type claimScheduler struct {
 	w       *Worker
-	sources []*source
+	sources []*claimSource
 	turn    int
 
-	ahead   ahead
-	backlog bool // the last plain claim got all that it asked for, and only tasks of a kind that can be prefetched
+	prefetcher prefetcher
+	backlog    bool // the last plain claim got all that it asked for, and only tasks of a kind that can be prefetched
 }
 
-// claimed describes one claim from each source, or from those that found a free slot.
-type claimed struct {
+// claimSummary describes one claim from each source, or from those that found a free slot.
+type claimSummary struct {
 	tasks      int
 	more       bool // more tasks may be due
 	prefetched bool
 }
 
-func newTurns(w *Worker) *turns {
-	t := &turns{w: w}
+func newClaimScheduler(w *Worker) *claimScheduler {
+	t := &claimScheduler{w: w}
 	if len(w.batchNames) < len(w.handlers) || w.other != nil {
-		t.sources = append(t.sources, &source{})
+		t.sources = append(t.sources, &claimSource{})
 	}
 	for _, name := range w.batchNames {
-		t.sources = append(t.sources, &source{batch: w.handlers[name].batch})
+		t.sources = append(t.sources, &claimSource{batch: w.handlers[name].batch})
 	}
 	return t
 }
 
 // claim gives each source a turn while slots are free and ctx lasts. The claims themselves end only with claiming.
-func (t *turns) claim(ctx, claiming context.Context, p *pace) (c claimed, err error) {
-	t.sort()
+func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
+	t.prioritize()
 	for _, s := range t.sources {
 		if t.w.slots.taken() >= t.w.config.Concurrency || ctx.Err() != nil {
 			break
 		}
-		if (c.more || p.flows) && time.Now().Before(s.restUntil) { // the worker is about to claim again anyway
+		if (c.more || p.streaming) && time.Now().Before(s.skipUntil) { // the worker is about to claim again anyway
 			continue
 		}
 		t.turn++
@@ -69,7 +69,7 @@ func (t *turns) claim(ctx, claiming context.Context, p *pace) (c claimed, err er
 		if s.batch == nil {
 			err = t.claimPlain(claiming, params, &c)
 		} else {
-			t.ahead.sawFreeSlot()
+			t.prefetcher.sawFreeSlot()
 			err = t.claimBatch(claiming, s, params, &c)
 		}
 		if err != nil {
@@ -79,9 +79,9 @@ func (t *turns) claim(ctx, claiming context.Context, p *pace) (c claimed, err er
 	return c, err
 }
 
-// sort puts those sources first that have less than an equal share of the slots, starting with the one whose turn was longest ago.
+// prioritize puts those sources first that have less than an equal share of the slots, starting with the one whose turn was longest ago.
 // Turns alone would leave a source of slow handlers with nearly all slots.
-func (t *turns) sort() {
+func (t *claimScheduler) prioritize() {
 	if len(t.sources) == 1 {
 		return
 	}
@@ -97,27 +97,27 @@ func (t *turns) sort() {
 			s.rank = plain
 		}
 		s.rank = max(s.rank, share-1)
-		if time.Now().Before(s.restUntil) {
+		if time.Now().Before(s.skipUntil) {
 			s.rank = maxConcurrency
 		}
 	}
-	slices.SortFunc(t.sources, func(a, b *source) int {
+	slices.SortFunc(t.sources, func(a, b *claimSource) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.lastTurn, b.lastTurn))
 	})
 }
 
 // claimPlain claims a task for each free slot, and prefetches short tasks.
-func (t *turns) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimed) error {
+func (t *claimScheduler) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimSummary) error {
 	w := t.w
-	prefetch := min(w.prefetchSize(&t.ahead, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
+	prefetch := min(w.prefetchSize(&t.prefetcher, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)
 	maxTasks := w.slots.take(prefetch)
 	p.MaxTasks, p.Prefetch = &maxTasks, &prefetch
 	if prefetch > 0 {
 		p.PrefetchBytes = new(int64(maxPrefetchBytes))
 	}
 	result, err := w.claim(ctx, p)
-	t.ahead.claimed(result)
-	t.backlog = result.tasks == maxTasks && !result.urgent
+	t.prefetcher.recordClaim(result)
+	t.backlog = result.tasks == maxTasks && !result.unprefetchable
 	w.slots.release(maxTasks - result.tasks)
 	c.tasks += result.tasks
 	c.more = c.more || result.tasks >= maxTasks-prefetch
@@ -126,18 +126,18 @@ func (t *turns) claimPlain(ctx context.Context, p gen.ClaimParams, c *claimed) e
 }
 
 // claimBatch claims a batch for one slot. The database returns nothing while a partial batch should still wait.
-func (t *turns) claimBatch(ctx context.Context, s *source, p gen.ClaimParams, c *claimed) error {
+func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.ClaimParams, c *claimSummary) error {
 	w, config := t.w, s.batch.config
 	p.BatchOf, p.MaxTasks, p.PrefetchBytes = &s.batch.name, new(cmp.Or(s.maxTasks, config.Size)), new(int64(config.MaxBytes))
 	if !w.config.ExitWhenEmpty {
 		p.BatchWait = optional(config.Wait)
 	}
 	w.slots.takeOne()
-	begun := time.Now()
+	start := time.Now()
 	result, err := w.claim(ctx, p)
 	if result.tasks == 0 {
 		w.slots.release(1)
-		s.restUntil = time.Now().Add(min(restFactor*time.Since(begun), maxRest))
+		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))
 		return err
 	}
 	// The database has to claim and return the tasks that exceed MaxBytes, so do not ask for many more than have fitted.

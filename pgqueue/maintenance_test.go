@@ -13,8 +13,8 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &Worker{}
-		all := w.chores()
-		schedules := all[slices.IndexFunc(all, func(c chore) bool { return c.name == "schedules" })]
+		all := w.maintenanceJobs()
+		schedules := all[slices.IndexFunc(all, func(c maintenanceJob) bool { return c.name == "schedules" })]
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		want := []time.Duration{time.Second, 300 * time.Millisecond, 0, time.Second}
@@ -28,7 +28,7 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 			}
 			return want[len(pauses)-1], nil
 		}
-		w.repeat(ctx, schedules)
+		w.runPeriodically(ctx, schedules)
 		if pauses[0] > time.Second || !slices.Equal(pauses[1:], want) {
 			t.Errorf("paused %v, want at most a second and then %v", pauses, want)
 		}

@@ -13,8 +13,8 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 			claim, handlers time.Duration
 			want            int
 		}{{ms, ms, 200}, {30 * ms, ms, 200}, {70 * ms, ms, 100}, {200 * ms, ms, 50}, {ms, 15 * ms, 100}, {ms, 30 * ms, 50}, {ms, 100 * ms, 0}} {
-			a := ahead{last: 100, begun: time.Now().Add(-c.claim - c.handlers), returned: time.Now().Add(-c.handlers)}
-			if got := a.tasks(true); got != c.want {
+			a := prefetcher{size: 100, claimStart: time.Now().Add(-c.claim - c.handlers), returned: time.Now().Add(-c.handlers)}
+			if got := a.nextSize(true); got != c.want {
 				t.Errorf("after a claim of %s and handlers of %s, it prefetches %d tasks, want %d", c.claim, c.handlers, got, c.want)
 			}
 		}
@@ -23,19 +23,19 @@ func TestPrefetchFollowsHandlerTime(t *testing.T) {
 
 func TestPrefetchIgnoresTimeSpentOnBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var a ahead
-		a.tasks(false)
+		var a prefetcher
+		a.nextSize(false)
 		for _, c := range []struct {
 			handlers time.Duration
 			want     int
 		}{{time.Millisecond, 50}, {time.Millisecond, 100}, {30 * time.Millisecond, 50}} {
-			a.claimed(claimResult{})
+			a.recordClaim(claimResult{})
 			time.Sleep(c.handlers)
 			for range 2 {
 				a.sawFreeSlot()
 				time.Sleep(time.Second)
 			}
-			if got := a.tasks(true); got != c.want {
+			if got := a.nextSize(true); got != c.want {
 				t.Errorf("after handlers of %s and two batches, it prefetches %d tasks, want %d", c.handlers, got, c.want)
 			}
 		}
@@ -45,8 +45,8 @@ func TestPrefetchIgnoresTimeSpentOnBatches(t *testing.T) {
 func TestPrefetchFollowsTaskSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for size, want := range map[int]int{100: 1600, 10_000: 209, 500_000: 4} {
-			a := ahead{last: 1600, begun: time.Now(), returned: time.Now(), taskBytes: size}
-			if got := a.tasks(true); got != want {
+			a := prefetcher{size: 1600, claimStart: time.Now(), returned: time.Now(), taskBytes: size}
+			if got := a.nextSize(true); got != want {
 				t.Errorf("after tasks of %d bytes, it prefetches %d, want %d", size, got, want)
 			}
 		}

@@ -1,0 +1,114 @@
+package conn
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
+)
+
+// workerPools holds the connections that all workers of one pool share: pools for their own calls, and the listeners. Sharing keeps the number of
+// sessions low when a process runs many workers.
+type workerPools struct {
+	application *pgxpool.Pool // the application's pool
+	pool        *pgxpool.Pool // the workers' own pool
+	claims      *pgxpool.Pool // only for claims
+	route       *failoverRoute
+	workers     int
+	listeners   map[*pgx.ConnConfig]*listener
+}
+
+var sharedWorkerPools = struct {
+	sync.Mutex
+	of map[*pgxpool.Pool]*workerPools
+}{of: make(map[*pgxpool.Pool]*workerPools)}
+
+// maxWorkerConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot until it
+// is closed, which can take 15 s, and no call may wait for that.
+const maxWorkerConnections = 1000
+
+// connect returns the link for an application's pool. Workers need their own connections because handlers may hold all of that pool's,
+// and a heartbeat that waited for one would lose the lease.
+func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, error) {
+	sharedWorkerPools.Lock()
+	defer sharedWorkerPools.Unlock()
+	l := sharedWorkerPools.of[application]
+	if l == nil {
+		var err error
+		if l, err = newWorkerPools(ctx, application, 1); err != nil {
+			return nil, err
+		}
+		sharedWorkerPools.of[application] = l
+	}
+	l.workers++
+	return l, nil
+}
+
+// newWorkerPools keeps at least warm connections open for claims.
+func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) (*workerPools, error) {
+	route := routeOf(application)
+	pool, err := route.newPool(ctx, maxWorkerConnections, 0)
+	if err != nil {
+		return nil, err
+	}
+	// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new
+	// sessions.
+	claims, err := route.newPool(ctx, maxWorkerConnections, warm)
+	if err != nil {
+		pool.Close()
+		return nil, err
+	}
+	return &workerPools{application: application, route: route, pool: pool, claims: claims, listeners: make(map[*pgx.ConnConfig]*listener)}, nil
+}
+
+func (l *workerPools) poolFor(p Purpose) *pgxpool.Pool {
+	switch p {
+	case Worker:
+		return l.pool
+	case Claim:
+		return l.claims
+	default:
+		return l.application
+	}
+}
+
+// disconnect releases one worker's use of the link, and closes the connections after the last one.
+func (l *workerPools) disconnect() {
+	sharedWorkerPools.Lock()
+	l.workers--
+	last := l.workers == 0
+	if last {
+		delete(sharedWorkerPools.of, l.application)
+	}
+	sharedWorkerPools.Unlock()
+	if last {
+		l.close()
+	}
+}
+
+// close does not wait long for dead connections, which take 15 s to close.
+func (l *workerPools) close() {
+	closed := make(chan struct{})
+	go func() {
+		var closing sync.WaitGroup
+		closing.Go(l.pool.Close)
+		closing.Go(l.claims.Close)
+		closing.Wait()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(time.Second):
+	}
+}
+
+func (l *workerPools) reachable(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, listenCheckInterval)
+	defer cancel()
+	_, err := gen.SchemaVersion(ctx, l.pool)
+	return err == nil
+}

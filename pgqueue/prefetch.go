@@ -1,0 +1,64 @@
+package pgqueue
+
+import "time"
+
+const (
+	// prefetchTarget is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the prefetch
+	// size is halved. It bounds how long a task waits in one worker while another worker is idle.
+	prefetchTarget = 20 * time.Millisecond
+	// maxPrefetch is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
+	maxPrefetch = 1600
+	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
+	// tasks' sizes.
+	maxPrefetchBytes = 4 << 20
+	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. That happens when the running tasks are
+	// slower than the earlier ones that the prefetch size was based on.
+	prefetchTimeout = 100 * time.Millisecond
+)
+
+// prefetcher adapts the prefetch size: how many tasks to claim in addition to the free slots. Larger claims cost less per task, and without
+// prefetching, very short tasks would leave the slots idle during each claim.
+type prefetcher struct {
+	size       int
+	claimStart time.Time // when the last claim began
+	returned   time.Time // when it returned
+	slotFreed  time.Time // when a slot was next found free; zero until then
+	taskBytes  int       // the average size of its tasks
+}
+
+// recordClaim records a claim that has just returned.
+func (a *prefetcher) recordClaim(result claimResult) {
+	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
+}
+
+// sawFreeSlot records that the tasks of the last claim have all started. The time that the worker then spends on batches says nothing about
+// how long those tasks take.
+func (a *prefetcher) sawFreeSlot() {
+	if a.slotFreed.IsZero() {
+		a.slotFreed = time.Now()
+	}
+}
+
+// nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked for.
+func (a *prefetcher) nextSize(more bool) int {
+	// A slow claim gains most from a larger batch, so it has a wider limit than the handlers.
+	a.sawFreeSlot()
+	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
+	a.claimStart = time.Now()
+	switch {
+	case !more || took >= prefetchTimeout:
+		a.size = 0
+	case took > prefetchTarget || claiming > prefetchTimeout:
+		a.size /= 2
+	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
+		// Start at 50 tasks, then double.
+		a.size = min(max(2*a.size, 50), maxPrefetch)
+	}
+	// Stay well below the limit: the database has to claim and return the tasks that exceed it.
+	a.size = min(a.size, maxPrefetchBytes/2/max(a.taskBytes, 1))
+	return a.size
+}
+
+// startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is
+// wasted work.
+func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }
