@@ -17,46 +17,46 @@
 --      that somebody cancelled or discarded becomes DISCARDED.
 --   7. When a worker falls silent, its lease expires. reap_lost then makes its tasks READY again, or LOST when no attempts are
 --      left. A worker that stops in good order hands its tasks back (close_lease).
---   8. SUCCESSFUL, FAILED, LOST and DISCARDED tasks are settled, and their active key is free from that moment. _ended clears up
+--   8. SUCCESSFUL, FAILED, LOST and DISCARDED tasks are settled, and their active key is free from that moment. _on_ended clears up
 --      after them. An operator may run a settled task again (retry), unless it was SUCCESSFUL.
 --   9. Workers delete settled tasks after a time (prune_step, set_retention), and with them expired windows and the rows of keys that nobody holds.
 
 -- common
 {{ template "common/_now.sql" . }}
-{{ template "common/_later.sql" . }}
+{{ template "common/_add_delay.sql" . }}
 {{ template "common/_lane.sql" . }}
-{{ template "common/_nominal.sql" . }}
+{{ template "common/_normalize_interval.sql" . }}
 {{ template "common/_past_expiry.sql" . }}
 {{ template "common/_new_id.sql" . }}
-{{ template "common/_first_id.sql" . }}
-{{ template "common/_limit_waits.sql" . }}
+{{ template "common/_min_id_at.sql" . }}
+{{ template "common/_set_lock_timeout.sql" . }}
 {{ template "common/_swap_lock_timeout.sql" . }}
 {{ template "common/_claim_mark.sql" . }}
-{{ template "common/_unchanged.sql" . }}
+{{ template "common/_is_latest_version.sql" . }}
 {{ template "common/_lockable.sql" . }}
 {{ template "common/_sha256.sql" . }}
 {{ template "common/_milliseconds.sql" . }}
-{{ template "common/_length.sql" . }}
-{{ template "common/_length_error.sql" . }}
-{{ template "common/_lease_lost.sql" . }}
+{{ template "common/_duration_ms.sql" . }}
+{{ template "common/_duration_error.sql" . }}
+{{ template "common/_raise_lease_lost.sql" . }}
 {{ template "common/_name_error.sql" . }}
 {{ template "common/_names_error.sql" . }}
 {{ template "common/_size_error.sql" . }}
 {{ template "common/_namespaces.sql" . }}
-{{ template "common/_refusal.sql" . }}
+{{ template "common/_error_receipt.sql" . }}
 {{ template "common/_raise.sql" . }}
 {{ template "common/_key_error.sql" . }}
 {{ template "common/_excerpt.sql" . }}
-{{ template "common/_listened.sql" . }}
+{{ template "common/_queues_to_notify.sql" . }}
 {{ template "common/_notify.sql" . }}
-{{ template "common/_take_chore.sql" . }}
-{{ template "common/_snapshot_before.sql" . }}
+{{ template "common/_lock_job.sql" . }}
+{{ template "common/_old_snapshot_exists.sql" . }}
 {{ template "common/_cleanup_deferred.sql" . }}
 {{ template "common/_retention_error.sql" . }}
 {{ template "common/_same_interval.sql" . }}
 {{ template "common/_audit_setting.sql" . }}
-{{ template "common/_by_operator.sql" . }}
-{{ template "common/_audit_span.sql" . }}
+{{ template "common/_called_by_operator.sql" . }}
+{{ template "common/_audit_max_duration.sql" . }}
 {{ template "common/_audit_key.sql" . }}
 {{ template "common/_open_audit_key.sql" . }}
 {{ template "common/_add_audit_part.sql" . }}
@@ -64,7 +64,7 @@
 {{ template "common/_audit.sql" . }}
 
 -- role
-{{ template "role/_refuse_maintenance.sql" . }}
+{{ template "role/_reject_restricted_operation.sql" . }}
 {{ template "role/_authorized_caller.sql" . }}
 {{ template "role/_grant_covers.sql" . }}
 {{ template "role/_grants.sql" . }}
@@ -101,7 +101,7 @@
 {{ template "wait/_wake_first.sql" . }}
 {{ template "fairness/_lanes_indexed.sql" . }}
 {{ template "wait/_step_wait.sql" . }}
-{{ template "wait/_let_wait.sql" . }}
+{{ template "wait/_unclaim.sql" . }}
 {{ template "wait/_wake.sql" . }}
 {{ template "wait/_waiting_keys.sql" . }}
 {{ template "wait/_count_waiting.sql" . }}
@@ -131,22 +131,22 @@
 {{ template "wait/_without_members.sql" . }}
 
 -- scope
-{{ template "scope/_class.sql" . }}
-{{ template "scope/_idle_asking.sql" . }}
+{{ template "scope/_key_class.sql" . }}
+{{ template "scope/_no_slot_requests.sql" . }}
 {{ template "scope/_save_holders.sql" . }}
-{{ template "scope/_rooms.sql" . }}
+{{ template "scope/_resource_capacity.sql" . }}
 {{ template "scope/_add_resource_keys.sql" . }}
 {{ template "scope/_take_resource_keys.sql" . }}
-{{ template "scope/_full_keys.sql" . }}
-{{ template "scope/_put_first.sql" . }}
-{{ template "scope/_pass_on.sql" . }}
-{{ template "scope/_note_starts.sql" . }}
+{{ template "scope/_blocking_keys.sql" . }}
+{{ template "scope/_reserve_slots.sql" . }}
+{{ template "scope/_wake_for_spare_slots.sql" . }}
+{{ template "scope/_record_starts.sql" . }}
 {{ template "scope/_admit.sql" . }}
 {{ template "scope/_scope_error.sql" . }}
 {{ template "scope/declare_scope.sql" . }}
 {{ template "scope/scope_warning.sql" . }}
 {{ template "scope/close_scope.sql" . }}
-{{ template "scope/_running.sql" . }}
+{{ template "scope/_running_json.sql" . }}
 {{ template "scope/_scope_state.sql" . }}
 {{ template "scope/get_scope.sql" . }}
 {{ template "scope/explain_scope.sql" . }}
@@ -159,18 +159,18 @@
 {{ template "key/_window_key.sql" . }}
 {{ template "key/_derived_key.sql" . }}
 {{ template "key/_fingerprint.sql" . }}
-{{ template "key/_hashed_resource_keys.sql" . }}
-{{ template "key/_same_request.sql" . }}
+{{ template "key/_legacy_resource_key_order.sql" . }}
+{{ template "key/_matches_legacy_fingerprint.sql" . }}
 {{ template "key/_differing_fields.sql" . }}
 {{ template "key/_holder.sql" . }}
 {{ template "key/_key_states.sql" . }}
-{{ template "key/_take_over.sql" . }}
+{{ template "key/_transfer_key.sql" . }}
 {{ template "key/_take_expired_key.sql" . }}
-{{ template "key/_restamp.sql" . }}
-{{ template "key/_reclaim_key.sql" . }}
+{{ template "key/_update_key_rows.sql" . }}
+{{ template "key/_reacquire_key.sql" . }}
 {{ template "key/unique_key.sql" . }}
 {{ template "key/fingerprint.sql" . }}
-{{ template "key/_unknown_type.sql" . }}
+{{ template "key/_unknown_type_hint.sql" . }}
 {{ template "key/explain_key.sql" . }}
 {{ template "key/list_windows.sql" . }}
 {{ template "key/forget_window.sql" . }}
@@ -183,7 +183,7 @@
 {{ template "sequence/_lock_sequences.sql" . }}
 {{ template "sequence/_append_to_sequences.sql" . }}
 {{ template "sequence/_rejoin_sequence.sql" . }}
-{{ template "sequence/_cannot_await.sql" . }}
+{{ template "sequence/_sequence_cycle_error.sql" . }}
 {{ template "sequence/_pass_turns.sql" . }}
 {{ template "sequence/_leave_sequences.sql" . }}
 {{ template "sequence/_skip_vacant_entries.sql" . }}
@@ -195,8 +195,8 @@
 
 -- request
 {{ template "request/_new_request.sql" . }}
-{{ template "request/_item.sql" . }}
-{{ template "request/_items.sql" . }}
+{{ template "request/_parse_item.sql" . }}
+{{ template "request/_parse_items.sql" . }}
 {{ template "request/_items_error.sql" . }}
 {{ template "request/_policy.sql" . }}
 {{ template "request/_policy_hash.sql" . }}
@@ -205,10 +205,10 @@
 {{ template "request/_expiry_policy.sql" . }}
 {{ template "request/_resolve_expiry.sql" . }}
 {{ template "request/_argument_error.sql" . }}
-{{ template "request/_mismatch.sql" . }}
+{{ template "request/_mismatch_error.sql" . }}
 {{ template "request/_template_keys.sql" . }}
 {{ template "request/_apply_templates.sql" . }}
-{{ template "request/_template_failure.sql" . }}
+{{ template "request/_template_error.sql" . }}
 {{ template "request/_resolve_sequence.sql" . }}
 {{ template "request/_declared_key.sql" . }}
 {{ template "request/_resolve_keys.sql" . }}
@@ -225,17 +225,17 @@
 {{ template "type/adopt_pending.sql" . }}
 
 -- group
-{{ template "group/_not_open.sql" . }}
+{{ template "group/_group_closed_error.sql" . }}
 {{ template "group/_add_members.sql" . }}
-{{ template "group/_with_groups.sql" . }}
-{{ template "group/_add_earlier.sql" . }}
+{{ template "group/_mark_dependencies.sql" . }}
+{{ template "group/_add_dependencies.sql" . }}
 {{ template "group/_pending_members.sql" . }}
 {{ template "group/_never_joined.sql" . }}
 {{ template "group/seal_group.sql" . }}
 {{ template "group/group_results.sql" . }}
 {{ template "group/group_graph.sql" . }}
 {{ template "group/_advance_groups.sql" . }}
-{{ template "group/_check_later.sql" . }}
+{{ template "group/_defer_group_check.sql" . }}
 {{ template "group/_decide_group.sql" . }}
 {{ template "group/_delete_groups.sql" . }}
 {{ template "group/_group_progress.sql" . }}
@@ -243,19 +243,19 @@
 {{ template "group/_lock_group.sql" . }}
 {{ template "group/_mark_if_large.sql" . }}
 {{ template "group/_member_state.sql" . }}
-{{ template "group/_pass_membership.sql" . }}
+{{ template "group/_transfer_memberships.sql" . }}
 {{ template "group/_pin_tasks.sql" . }}
 {{ template "group/_record_members.sql" . }}
-{{ template "group/_remember_members.sql" . }}
+{{ template "group/_copy_member_outcomes.sql" . }}
 {{ template "group/_revive_dependent.sql" . }}
 {{ template "group/_wake_parent.sql" . }}
 {{ template "group/_unchecked_parents.sql" . }}
 
 -- outcome
 {{ template "outcome/_backoff.sql" . }}
-{{ template "outcome/_gives_back.sql" . }}
-{{ template "outcome/_ended.sql" . }}
-{{ template "outcome/_complete_away.sql" . }}
+{{ template "outcome/_to_release.sql" . }}
+{{ template "outcome/_on_ended.sql" . }}
+{{ template "outcome/_complete_and_delete.sql" . }}
 {{ template "outcome/complete.sql" . }}
 {{ template "outcome/complete_many.sql" . }}
 {{ template "outcome/_lock_tasks.sql" . }}
@@ -265,7 +265,7 @@
 {{ template "outcome/snooze.sql" . }}
 {{ template "outcome/list_locked.sql" . }}
 {{ template "outcome/set_progress.sql" . }}
-{{ template "outcome/_deleted.sql" . }}
+{{ template "outcome/_on_deleted.sql" . }}
 {{ template "outcome/_delete_steps.sql" . }}
 {{ template "outcome/_unretried_failure.sql" . }}
 {{ template "outcome/_end_tasks.sql" . }}
@@ -284,12 +284,12 @@
 {{ template "enqueue/_supersede.sql" . }}
 {{ template "enqueue/_window_receipt.sql" . }}
 {{ template "enqueue/_take_window.sql" . }}
-{{ template "enqueue/_duplicate.sql" . }}
+{{ template "enqueue/_handle_duplicate.sql" . }}
 {{ template "enqueue/_guarded_enqueue.sql" . }}
-{{ template "enqueue/_join.sql" . }}
-{{ template "enqueue/_race.sql" . }}
+{{ template "enqueue/_enqueue_into_group.sql" . }}
+{{ template "enqueue/_race_error.sql" . }}
 {{ template "enqueue/_fresh_read.sql" . }}
-{{ template "enqueue/_changed.sql" . }}
+{{ template "enqueue/_changed_since_snapshot.sql" . }}
 {{ template "enqueue/_enqueue.sql" . }}
 {{ template "enqueue/enqueue.sql" . }}
 {{ template "enqueue/enqueue_unique.sql" . }}
@@ -299,17 +299,17 @@
 {{ template "enqueue/open_group.sql" . }}
 
 -- batch
-{{ template "batch/_numbered.sql" . }}
+{{ template "batch/_with_ordinal.sql" . }}
 {{ template "batch/_take_windows.sql" . }}
-{{ template "batch/_unfinished.sql" . }}
-{{ template "batch/_batch_rest.sql" . }}
+{{ template "batch/_needs_write.sql" . }}
+{{ template "batch/_batch_sequential.sql" . }}
 {{ template "batch/_take_free_keys.sql" . }}
 {{ template "batch/_take_batch_sequences.sql" . }}
 {{ template "batch/_take_batch_keys.sql" . }}
 {{ template "batch/_batch_duplicates.sql" . }}
 {{ template "batch/_batch_replacements.sql" . }}
 {{ template "batch/_strings_error.sql" . }}
-{{ template "batch/_strings.sql" . }}
+{{ template "batch/_to_text_array.sql" . }}
 {{ template "batch/_raise_item.sql" . }}
 {{ template "batch/_batch.sql" . }}
 {{ template "batch/_arrays_error.sql" . }}
@@ -321,34 +321,34 @@
 -- claim
 {{ template "fairness/_take_rotation.sql" . }}
 {{ template "fairness/_save_rotation.sql" . }}
-{{ template "fairness/_promote.sql" . }}
+{{ template "fairness/_promote_timers.sql" . }}
 {{ template "fairness/_lane_heads.sql" . }}
 {{ template "claim/_mark_claim.sql" . }}
 {{ template "claim/_start_tasks.sql" . }}
-{{ template "fairness/_lock_lap.sql" . }}
-{{ template "claim/_claim_turns.sql" . }}
+{{ template "fairness/_lock_round.sql" . }}
+{{ template "claim/_claim_round_robin.sql" . }}
 {{ template "fairness/set_fairness_weight.sql" . }}
 {{ template "fairness/list_fairness_weights.sql" . }}
 {{ template "fairness/list_fairness_keys.sql" . }}
 {{ template "claim/_claim_queue.sql" . }}
-{{ template "diagnose/_every_queue.sql" . }}
+{{ template "diagnose/_claimable_queues.sql" . }}
 {{ template "claim/_next_queue.sql" . }}
 {{ template "citus/_shard_reads.sql" . }}
 {{ template "claim/_claim_reads.sql" . }}
-{{ template "claim/_note_transactions.sql" . }}
+{{ template "claim/_record_open_transactions.sql" . }}
 {{ template "claim/_add_arrivals.sql" . }}
 {{ template "claim/_find_ranges.sql" . }}
-{{ template "claim/_position.sql" . }}
+{{ template "claim/_load_position.sql" . }}
 {{ template "claim/_save_position.sql" . }}
 {{ template "claim/_next_due.sql" . }}
-{{ template "claim/_announce.sql" . }}
-{{ template "claim/_hush.sql" . }}
+{{ template "claim/_register_waiter.sql" . }}
+{{ template "claim/_set_polling.sql" . }}
 {{ template "claim/_timeline.sql" . }}
 {{ template "claim/_next_lease_number.sql" . }}
 {{ template "claim/_suspect_floor.sql" . }}
 {{ template "claim/_expires_soon.sql" . }}
 {{ template "claim/_running_suspects.sql" . }}
-{{ template "claim/_put_back.sql" . }}
+{{ template "claim/_unclaim_some.sql" . }}
 {{ template "claim/_isolate_suspects.sql" . }}
 {{ template "claim/_separate_suspects.sql" . }}
 {{ template "claim/_claim_types.sql" . }}
@@ -369,7 +369,7 @@
 {{ template "lease/_hand_back.sql" . }}
 {{ template "lease/hand_back.sql" . }}
 {{ template "lease/_await_lease.sql" . }}
-{{ template "lease/_hold_expired.sql" . }}
+{{ template "lease/_lock_expired_lease.sql" . }}
 {{ template "lease/_orphaned_leases.sql" . }}
 {{ template "lease/_reap_tasks.sql" . }}
 {{ template "lease/_reap_lease.sql" . }}
@@ -383,7 +383,7 @@
 {{ template "lease/list_workers.sql" . }}
 
 -- task
-{{ template "task/_invalid_state.sql" . }}
+{{ template "task/_raise_invalid_state.sql" . }}
 {{ template "task/get_task.sql" . }}
 {{ template "task/get_result.sql" . }}
 {{ template "task/list_settled.sql" . }}
@@ -426,10 +426,10 @@
 {{ template "schedule/_next_tick.sql" . }}
 {{ template "schedule/next_tick.sql" . }}
 {{ template "schedule/schedule_warning.sql" . }}
-{{ template "schedule/_unknown_schedule.sql" . }}
+{{ template "schedule/_raise_unknown_schedule.sql" . }}
 {{ template "schedule/_schedule_error.sql" . }}
-{{ template "schedule/_next_at.sql" . }}
-{{ template "schedule/_latest_at.sql" . }}
+{{ template "schedule/_schedule_next_tick.sql" . }}
+{{ template "schedule/_schedule_latest_tick.sql" . }}
 {{ template "schedule/_declare_schedule.sql" . }}
 {{ template "schedule/declare_schedule.sql" . }}
 {{ template "schedule/declare_schedules.sql" . }}
@@ -447,11 +447,11 @@
 {{ template "statistics/_percentiles.sql" . }}
 {{ template "statistics/_periods.sql" . }}
 {{ template "statistics/_round_up.sql" . }}
-{{ template "statistics/_uncounted.sql" . }}
-{{ template "statistics/_count_later.sql" . }}
+{{ template "statistics/_new_tally.sql" . }}
+{{ template "statistics/_log_tallies.sql" . }}
 {{ template "statistics/_log_expired.sql" . }}
 {{ template "statistics/_count_expired.sql" . }}
-{{ template "statistics/_count.sql" . }}
+{{ template "statistics/_apply_tallies.sql" . }}
 {{ template "statistics/_miscounted.sql" . }}
 {{ template "statistics/recount_tasks.sql" . }}
 {{ template "statistics/_activity.sql" . }}
@@ -461,7 +461,7 @@
 {{ template "statistics/list_counters.sql" . }}
 
 -- scaling
-{{ template "scaling/_unpaused.sql" . }}
+{{ template "scaling/_unpaused_queues.sql" . }}
 {{ template "scaling/_paused_names.sql" . }}
 {{ template "scaling/_sample_due.sql" . }}
 {{ template "scaling/_sample_waiting.sql" . }}
@@ -478,14 +478,14 @@
 {{ template "history/_never_finished.sql" . }}
 
 -- maintenance
-{{ template "maintenance/_skipped.sql" . }}
-{{ template "maintenance/_continue_pass.sql" . }}
-{{ template "maintenance/_clean_up.sql" . }}
-{{ template "maintenance/_run_job.sql" . }}
+{{ template "maintenance/_failure_offset.sql" . }}
+{{ template "maintenance/_save_failure_offset.sql" . }}
+{{ template "maintenance/_apply_by_ctid.sql" . }}
+{{ template "maintenance/_run_operation.sql" . }}
 {{ template "maintenance/_run_batch.sql" . }}
 {{ template "maintenance/release_stale.sql" . }}
-{{ template "maintenance/_release_rotations.sql" . }}
-{{ template "maintenance/_release_resource_keys.sql" . }}
+{{ template "maintenance/_prune_rotations.sql" . }}
+{{ template "maintenance/_prune_resource_keys.sql" . }}
 {{ template "maintenance/_expire_statistics.sql" . }}
 {{ template "maintenance/_count_logged.sql" . }}
 {{ template "maintenance/_mark_finished.sql" . }}
@@ -498,10 +498,10 @@
 {{ template "maintenance/wake_step.sql" . }}
 {{ template "maintenance/_retention.sql" . }}
 {{ template "maintenance/_shortest_retention.sql" . }}
-{{ template "maintenance/_expired_before.sql" . }}
-{{ template "maintenance/_expired.sql" . }}
-{{ template "maintenance/_override.sql" . }}
-{{ template "maintenance/_expired_kinds.sql" . }}
+{{ template "maintenance/_prunable_id_bound.sql" . }}
+{{ template "maintenance/_prunable.sql" . }}
+{{ template "maintenance/_retention_override.sql" . }}
+{{ template "maintenance/_prunable_kinds.sql" . }}
 {{ template "maintenance/_release_kept.sql" . }}
 {{ template "maintenance/_delete_archived.sql" . }}
 {{ template "maintenance/_prune_history.sql" . }}
@@ -533,12 +533,12 @@
 {{ template "diagnose/_diagnose_publications.sql" . }}
 {{ template "diagnose/_diagnose_subscriptions.sql" . }}
 {{ template "diagnose/_diagnose_replication.sql" . }}
-{{ template "diagnose/_span.sql" . }}
+{{ template "diagnose/_format_duration.sql" . }}
 {{ template "diagnose/schema_version.sql" . }}
 {{ template "diagnose/_checks.sql" . }}
 {{ template "diagnose/_diagnose_bloat.sql" . }}
 {{ template "diagnose/_diagnose_dead_rows.sql" . }}
-{{ template "diagnose/_each_found.sql" . }}
+{{ template "diagnose/_bulk_command.sql" . }}
 {{ template "diagnose/_diagnose_failures.sql" . }}
 {{ template "diagnose/_diagnose_failure_tasks.sql" . }}
 {{ template "diagnose/_diagnose_failing_keys.sql" . }}
@@ -562,7 +562,7 @@
 {{ template "diagnose/_diagnose_snapshots.sql" . }}
 {{ template "diagnose/_diagnose_wraparound.sql" . }}
 {{ template "diagnose/diagnose.sql" . }}
-{{ template "diagnose/_overlooked.sql" . }}
+{{ template "diagnose/_missed_wakeups.sql" . }}
 {{ template "diagnose/check_invariants.sql" . }}
 {{ template "diagnose/_wait_cycles.sql" . }}
 {{ template "diagnose/_stuck_tasks.sql" . }}
@@ -570,8 +570,8 @@
 
 -- step
 {{ template "step/_check_step_limits.sql" . }}
-{{ template "step/_check_steps_later.sql" . }}
-{{ template "step/_hold_steps.sql" . }}
+{{ template "step/_defer_step_check.sql" . }}
+{{ template "step/_lock_for_steps.sql" . }}
 {{ template "step/_add_step.sql" . }}
 {{ template "step/_children.sql" . }}
 {{ template "step/_child_outcomes.sql" . }}
@@ -602,15 +602,15 @@
 
 -- pause
 {{ template "pause/_apply_pauses.sql" . }}
-{{ template "pause/_hold_paused.sql" . }}
-{{ template "pause/_held_tasks.sql" . }}
+{{ template "pause/_unclaim_paused.sql" . }}
+{{ template "pause/_paused_tasks.sql" . }}
 {{ template "pause/_pause_kind.sql" . }}
 {{ template "pause/pause_tasks.sql" . }}
 {{ template "pause/resume_tasks.sql" . }}
 {{ template "pause/list_pauses.sql" . }}
 
 -- repair
-{{ template "repair/_repair_ids.sql" . }}
+{{ template "repair/_check_repair_ids.sql" . }}
 {{ template "repair/_lock_for_repair.sql" . }}
 {{ template "repair/change_tasks.sql" . }}
 {{ template "repair/_policy_interval.sql" . }}
@@ -628,7 +628,7 @@
 {{ template "repair/delete_step.sql" . }}
 
 -- citus
-{{ template "citus/_spread.sql" . }}
+{{ template "citus/_distribute_tables.sql" . }}
 {{ template "citus/_distributed.sql" . }}
 {{ template "citus/_pin_shard.sql" . }}
 {{ template "citus/_adapt_functions.sql" . }}
@@ -647,7 +647,7 @@ begin
 	else
 		perform pgqueue.renew_grants();
 	end if;
-	perform pgqueue._spread();
+	perform pgqueue._distribute_tables();
 	perform pgqueue._ensure_replica_identity();
 end
 $$;

@@ -27,7 +27,7 @@ func (w *twin) reference(ctx context.Context, i batchItem) (gen.Receipt, error) 
 		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
 			coalesce(g.status::text, ''), g.priority, g.run_after, g.attempt, g.created_at, g.error_code, g.error_message, g.error_detail,
 			g.conflicting_task_id, g.conflicting_holder_id
-		from pgqueue._enqueue($1::text, pgqueue._item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1), true) g`,
+		from pgqueue._enqueue($1::text, pgqueue._parse_item($2::text::jsonb || jsonb_build_object('group_id', $3::text::jsonb), 1), true) g`,
 		w.ns, show(i), show(w.group))
 	if err != nil {
 		return gen.Receipt{}, err

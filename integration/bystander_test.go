@@ -130,7 +130,7 @@ func (e *env) party(t *testing.T, ns, name, role string) *party {
 		// The first of these calls in a namespace creates the row of its chore, for which another waits briefly.
 		`select pgqueue.prune_step('{ns}')`,
 		`select pgqueue.wake_step('{ns}')`,
-		`select pgqueue._take_chore('{ns}', 'resource keys', 'epoch')`,
+		`select pgqueue._lock_job('{ns}', 'resource keys', 'epoch')`,
 		`select pgqueue.declare_scope('{type} run 1', 1, 1000, '1 day', '{ns}')`,
 		`select pgqueue.declare_schedule('{type}', '{"task_name": "{type}"}', '@daily', namespace => '{ns}')`,
 		`select pgqueue.declare_schedule('{type} due', '{"task_name": "{type}"}', '@daily', namespace => '{ns}')`,

@@ -69,7 +69,7 @@ func TestN1_Distribute(t *testing.T) {
 	wantReused(t, e.enqueue(t, e.active("k")), id, gen.DuplicateMatchActive)
 	// Every migration ends with this call, and may have made tables.
 	exec(t, e.pool, `create table pgqueue.note (namespace text collate "C" primary key)`)
-	if spread := value[int](t, e.pool, "select pgqueue._spread()"); spread != 1 {
+	if spread := value[int](t, e.pool, "select pgqueue._distribute_tables()"); spread != 1 {
 		t.Errorf("of one new table %d are distributed", spread)
 	}
 	if open := value[int](t, e.pool, `

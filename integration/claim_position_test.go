@@ -62,7 +62,7 @@ func (q besideSnapshot) settle(t *testing.T) {
 // from this test's, so their cost would depend on what else is running.
 func (e *env) ignoreOpenTransactions(t *testing.T) {
 	t.Helper()
-	exec(t, e.pool, `create or replace function pgqueue._note_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
+	exec(t, e.pool, `create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
 		returns pgqueue.claim_position language plpgsql stable
 		as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`)
 }
@@ -343,7 +343,7 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 				want := observe(reference)
 				exec(t, reference, "rollback")
 				claims++
-				withPosition += value[int](t, q.pool, `select count(ranges) from pgqueue._position($1, $2, $3, pgqueue._now())`, q.ns,
+				withPosition += value[int](t, q.pool, `select count(ranges) from pgqueue._load_position($1, $2, $3, pgqueue._now())`, q.ns,
 					value[[]string](t, q.pool, "select coalesce(queues, '{default}') from pgqueue.lease where namespace = $1 and id = $2", q.ns, lease),
 					value[[]string](t, q.pool, "select task_names from pgqueue.lease where namespace = $1 and id = $2", q.ns, lease))
 				if got := observe(q.pool); !slices.Equal(got, want) {

@@ -217,7 +217,7 @@ func TestPlansOutliveSmallTables(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.enqueue('work', active_key => gen_random_uuid()::text, namespace => $1::text)
 			from generate_series(1, $2::integer)`, e.ns, n)
 	}
-	for range 10 { // other calls also finish tasks, and they share the plans of _ended
+	for range 10 { // other calls also finish tasks, and they share the plans of _on_ended
 		e.discard(t, conn, e.create(t, e.active("k")))
 	}
 	for range 10 {

@@ -27,7 +27,7 @@ func cliDoctor(t *testing.T, bin string) {
 	conn := db.Conn(t)
 	exec(t, conn, "grant usage on schema pgqueue to public")
 	exec(t, conn, `select pgqueue.enqueue('t', queue => 'red', namespace => 'ns' || i) from generate_series(1, 5) i`)
-	exec(t, conn, "update pgqueue.task set run_after = pgqueue._later(run_after, '-3 hours')")
+	exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-3 hours')")
 	for _, queue := range [][2]string{{"default", "mail"}, {"default", "o'clock"}, {"shop", "mail"}} {
 		exec(t, conn, "select pgqueue.enqueue('t', queue => $2, namespace => $1)", queue[0], queue[1])
 		exec(t, conn, "select pgqueue.pause_queue($2, namespace => $1)", queue[0], queue[1])
@@ -44,7 +44,7 @@ func cliDoctor(t *testing.T, bin string) {
 	exec(t, conn, "select pgqueue.enqueue('keyed', queue => 'keyed', resource_keys => array[k]) from unnest('{api:acme,off}'::text[]) k")
 	exec(t, conn, `with worker as materialized (select pgqueue.open_lease('w', '1 hour', queues => '{keyed}') as id)
 		select pgqueue.claim(id, '{keyed}', 10) from worker`)
-	exec(t, conn, "update pgqueue.task set run_after = pgqueue._later(run_after, '-10 minutes') where waits_for is not null")
+	exec(t, conn, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-10 minutes') where waits_for is not null")
 	out := s.fails(t, 1, "", "", "doctor")
 	for _, want := range []string{
 		"\nCRITICAL  waiting tasks, namespace ns1\n    No worker serves queue red: a task has been due for 3 hours.\n    -> Start a worker for queue red. If",

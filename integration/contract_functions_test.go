@@ -90,9 +90,9 @@ var functionRules = map[string]string{
 	"a public function has one planner profile and no other settings": functionsSQL + profilesSQL + `
 		select format('%s: %s', signature, proconfig) from function
 		where public and prokind = 'f' and proconfig[2:] in (select settings from profile) is not true`,
-	"who may call _ended first says how to plan: what it keeps for the session is planned by complete alone": functionsSQL + `
+	"who may call _on_ended first says how to plan: what it keeps for the session is planned by complete alone": functionsSQL + `
 		select signature from function
-		where public and prosrc ~ 'pgqueue\.(_ended|_reap_lease)\(' and coalesce(proconfig::text, '') !~ 'plan_cache_mode=force_(custom|generic)_plan'`,
+		where public and prosrc ~ 'pgqueue\.(_on_ended|_reap_lease)\(' and coalesce(proconfig::text, '') !~ 'plan_cache_mode=force_(custom|generic)_plan'`,
 	"a public function looks whether its caller may work in the namespace, under its own name": functionsSQL + `
 		select signature from function
 		where public and prokind = 'f' and 'namespace' = any (parameters)
@@ -120,13 +120,13 @@ var functionRules = map[string]string{
 	"the enqueue functions take the same arguments": functionsSQL + `
 		select f.signature from function f, function g
 		where f.name ~ '^(try_)?enqueue(_unique)?$' and g.name = 'enqueue' and f.parameters <> g.parameters`,
-	"a public function is parallel unsafe, because _refuse_maintenance is": functionsSQL + `
+	"a public function is parallel unsafe, because _reject_restricted_operation is": functionsSQL + `
 		select signature from function where public and proparallel <> 'u'`,
 	"a subtransaction cannot run in a parallel worker": functionsSQL + `
 		select signature from function where prosrc ~ '\mexception\s+when\M' and proparallel <> 'u'`,
 	"what is not volatile calls nothing that is": functionsSQL + `
 		select format('%s calls %s', f.signature, g.name) from function f, function g
-		where f.provolatile <> 'v' and g.provolatile = 'v' and not g.public and g.name not in ('_now', '_refuse_maintenance') and f.prosrc ~ ('pgqueue\.' || g.name || '\(')`,
+		where f.provolatile <> 'v' and g.provolatile = 'v' and not g.public and g.name not in ('_now', '_reject_restricted_operation') and f.prosrc ~ ('pgqueue\.' || g.name || '\(')`,
 	"public functions are PL/pgSQL": functionsSQL + `
 		select signature from function where public and language <> 'plpgsql'`,
 	"an SQL function writes nothing": functionsSQL + `
@@ -150,10 +150,10 @@ var bodyRules = map[string]string{
 		where y.typnamespace = 'pgqueue'::regnamespace and f.prosrc ~ ('::\s*' || y.typname || '\M(?!\.)')`,
 	"only _end_tasks and the two completions end a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = (?!null|excluded)' and f.name not in ('_end_tasks', 'complete', 'complete_many')`,
-	"who ends a task hands it to _ended": functionsSQL + `
+	"who ends a task hands it to _on_ended": functionsSQL + `
 		select f.signature from function f
 		where f.name <> '_end_tasks' and f.prosrc ~ '\mfinished_at = (?!null)|pgqueue\._end_tasks\('
-			and f.prosrc !~ 'pgqueue\.(_gives_back|_end_tasks)\(.*pgqueue\._ended\('`,
+			and f.prosrc !~ 'pgqueue\.(_to_release|_end_tasks)\(.*pgqueue\._on_ended\('`,
 	"an update that makes a task claimable, or moves it in the claim index, sets requeued_at": functionsSQL + `
 		select f.signature from function f, regexp_matches(f.prosrc, 'update pgqueue\.task_live t\s+?(set .*?)\s+where t\.namespace', 'g') m
 		where m[1] ~ '(set|,)\s+(claimable|queue|priority|lane|run_after) = (?!false)' and m[1] !~ '\mrequeued_at = '
@@ -166,12 +166,12 @@ var bodyRules = map[string]string{
 			and f.name not in ('renew_grants', 'distribute') -- they change no task, setting or grant`,
 	"the audit log is only added to, and pruned": functionsSQL + `
 		select f.signature from function f
-		where f.prosrc ~ 'update pgqueue\.audit_' or f.prosrc ~ 'delete from pgqueue\.audit_(part|task)' and f.name <> '_clean_up'`,
+		where f.prosrc ~ 'update pgqueue\.audit_' or f.prosrc ~ 'delete from pgqueue\.audit_(part|task)' and f.name <> '_apply_by_ctid'`,
 	"only _revive revives a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
-	"deleted tasks are passed to _deleted": functionsSQL + `
+	"deleted tasks are passed to _on_deleted": functionsSQL + `
 		select f.signature from function f
-		where f.prosrc ~ 'delete from pgqueue\.task(_live|_history)? ' and f.prosrc !~ 'pgqueue\._deleted\('
+		where f.prosrc ~ 'delete from pgqueue\.task(_live|_history)? ' and f.prosrc !~ 'pgqueue\._on_deleted\('
 			and f.name not in ('delete_namespace', '_archive', '_reopen', '_pin_shard')`,
 	"only _now reads a clock": functionsSQL + `
 		select f.signature from function f
@@ -186,7 +186,7 @@ var bodyRules = map[string]string{
 	"advisory locks and notifications are for public functions, and what they call directly": functionsSQL + `
 		select f.signature from function f where not f.public and f.prosrc ~ '\mpg_(notify|(try_)?advisory)'
 			and f.name <> '_take_rotation' -- it never waits, and takes its lock in a statement without tables
-			and f.name not in ('_mark_claim', '_unchanged') -- they never wait, and run on the node that has the row
+			and f.name not in ('_mark_claim', '_is_latest_version') -- they never wait, and run on the node that has the row
 			and exists (select from function g where not g.public and g.prosrc ~ ('pgqueue\.' || f.name || '\(')
 				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task') -- their callers know only the tasks that they were given
 				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- a receipt cannot say that the start moved earlier`,

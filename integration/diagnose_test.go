@@ -214,7 +214,7 @@ func TestR1_DiagnoseOneNamespace(t *testing.T) {
 	e := newEnv(t)
 	other := e.scope()
 	other.create(t, other.active("k"))
-	exec(t, e.pool, "update pgqueue.task set run_after = pgqueue._later(run_after, '-1 hour')")
+	exec(t, e.pool, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-1 hour')")
 	name := e.role(t, "bound")
 	e.grant(t, gen.RoleKindReader, name, e.ns)
 	conn := e.as(t, name)

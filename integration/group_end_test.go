@@ -101,7 +101,7 @@ func TestG9_Results(t *testing.T) {
 	}
 	prune := func(want int) {
 		t.Helper()
-		exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._later(finished_at, '-1 year') where finished_at is not null")
+		exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._add_delay(finished_at, '-1 year') where finished_at is not null")
 		if pruned := e.prune(t, e.pool); int(pruned.Tasks) != want {
 			t.Errorf("%d tasks were pruned, want %d", pruned.Tasks, want)
 		}
@@ -126,7 +126,7 @@ func TestG2_LastTwoAtOnce(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	// Normally a call waits only briefly for the other one, and wake_step does the rest.
-	exec(t, e.pool, "create or replace function pgqueue._limit_waits(p_limit text) returns void language plpgsql as 'begin end'")
+	exec(t, e.pool, "create or replace function pgqueue._set_lock_timeout(p_limit text) returns void language plpgsql as 'begin end'")
 	lease := e.lease(t, time.Hour)
 	first, second := e.session(t, readCommitted), e.session(t, readCommitted)
 	for range 100 * *long {

@@ -105,10 +105,10 @@ func TestHammerFindsFaults(t *testing.T) {
 		"no order among batches": {batches, `do $$ begin
 			execute replace(pg_get_functiondef('pgqueue._take_keys'::regproc), '(key, id) order by i.key', '(key, id) order by i.id'); end $$;`, "deadlocks [1-9]"},
 		"a place too many": {limits, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
+			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'l.capacity - ', 'l.capacity + 1 - '); end $$;`, "tasks run with key"},
 		"no rate": {limits, `do $$ begin
-			execute replace(pg_get_functiondef('pgqueue._rooms'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
-		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_places integer[] default null, p_exhaustive boolean default false) returns setof text
+			execute replace(pg_get_functiondef('pgqueue._resource_capacity'::regproc), 'where l.per is not null', 'where false'); end $$;`, "tasks with key rate started within"},
+		"an end that wakes nobody, and no sweep": {limits, `create or replace function pgqueue._wake(p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false) returns setof text
 			language sql as $$ select null::text where false $$`, "have had free capacity for|never start"},
 	} {
 		t.Run(name, func(t *testing.T) {

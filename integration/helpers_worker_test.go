@@ -136,6 +136,6 @@ func (e *env) lastAttempt(t testing.TB, id uuid.UUID) {
 // expireLeases expires the namespace's leases, as if their workers had missed their heartbeats.
 func (e *env) expireLeases(t testing.TB) {
 	t.Helper()
-	exec(t, e.pool, `update pgqueue.lease set renewed_at = pgqueue._later(renewed_at, '-1 day'), expires_at = pgqueue._later(expires_at, '-1 day')
+	exec(t, e.pool, `update pgqueue.lease set renewed_at = pgqueue._add_delay(renewed_at, '-1 day'), expires_at = pgqueue._add_delay(expires_at, '-1 day')
 		where namespace = $1::text`, e.ns)
 }

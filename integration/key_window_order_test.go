@@ -43,7 +43,7 @@ func TestW1_UnsortedResourceKeys(t *testing.T) {
 	e := newEnv(t)
 	for name, order := range map[string]string{
 		"as the task stores them": `'{z,user:2,api,b,tenant:1}'`,
-		"after the task is pruned": `pgqueue._hashed_resource_keys('{"tenant:{$.tenant}","user:{$.user}",api}',
+		"after the task is pruned": `pgqueue._legacy_resource_key_order('{"tenant:{$.tenant}","user:{$.user}",api}',
 			pgqueue._new_request('send', '{"tenant": 1, "user": 2}', p_resource_keys => '{z,b}'))`,
 	} {
 		t.Run(name, func(t *testing.T) {

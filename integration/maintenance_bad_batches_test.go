@@ -43,7 +43,7 @@ func TestM6_BadBatches(t *testing.T) {
 			table: "task_history", label: "old.name", pending: "kept_for is not null",
 		},
 		"counting": {
-			setup: `perform pgqueue._count_later(ns, array[row('default', name, 'FAILED', 0, null, null, null, null)::pgqueue._tally]);
+			setup: `perform pgqueue._log_tallies(ns, array[row('default', name, 'FAILED', 0, null, null, null, null)::pgqueue._tally]);
 				` + keep + finish,
 			table: "count_log", label: "(old.tallies[1]).name",
 		},

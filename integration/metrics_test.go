@@ -25,7 +25,7 @@ func TestInspect_Metrics(t *testing.T) {
 	for _, status := range []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusLost, gen.TaskStatusDiscarded} {
 		e.settle(t, e.create(t, e.active(string(status))), status)
 	}
-	exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._later(finished_at, '-1 hour') where status = 'LOST'")
+	exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._add_delay(finished_at, '-1 hour') where status = 'LOST'")
 	exec(t, e.pool, "delete from pgqueue.lease")
 	// A task that waits for its resource key does not count as backlog, because more workers would not help it.
 	e.keepBack(t, 1, "tenant:42")

@@ -24,7 +24,7 @@ func TestDeleteNamespace(t *testing.T) {
 		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
 		exec(t, e.pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
 		exec(t, e.pool, "select pgqueue.claim(pgqueue.open_lease('fair', namespace => $1), '{fair}', namespace => $1)", ns)
-		exec(t, e.pool, "select pgqueue._check_later($1, array[gen_random_uuid()], false)", ns)
+		exec(t, e.pool, "select pgqueue._defer_group_check($1, array[gen_random_uuid()], false)", ns)
 		exec(t, e.pool, "select pgqueue.discard(r.task_id, $1), pgqueue.retry(r.task_id, $1) from pgqueue.enqueue('retried', namespace => $1) r", ns)
 		exec(t, e.pool, `select pgqueue.declare_task('refund', 'refunds', namespace => $1),
 			pgqueue.declare_task('order', on_failure => 'refund', on_failure_discarded => true, namespace => $1)`, ns)
@@ -38,7 +38,7 @@ func TestDeleteNamespace(t *testing.T) {
 			exec(t, e.pool, `select pgqueue.complete(id, lease_number, namespace => $1)
 				from pgqueue.claim(pgqueue.open_lease('busy', namespace => $1), '{busy}', namespace => $1)`, ns)
 		}
-		exec(t, e.pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._position($1, '{none}', null, now()), 1000)", ns)
+		exec(t, e.pool, "select pgqueue._save_position($1, '{none}', null, now(), pgqueue._load_position($1, '{none}', null, now()), 1000)", ns)
 		running := value[string](t, e.pool, "select id::text from pgqueue.task where namespace = $1::text and status = 'RUNNING' limit 1", ns)
 		exec(t, e.pool, "select pgqueue.save_step($2, 1, 'a', namespace => $1), pgqueue.send_signal('b', task_id => $2, namespace => $1)", ns, running)
 	}

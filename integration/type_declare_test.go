@@ -160,7 +160,7 @@ func TestD1_Defaults(t *testing.T) {
 	if err != nil || len(claimed) != 1 || claimed[0].Timeout == nil || *claimed[0].Timeout != 1500*time.Millisecond {
 		t.Fatalf("claimed %s, %v", show(claimed), err)
 	}
-	exec(t, e.pool, `update pgqueue.lease set renewed_at = pgqueue._later(renewed_at, '-45 minutes'), expires_at = pgqueue._later(expires_at, '-45 minutes')
+	exec(t, e.pool, `update pgqueue.lease set renewed_at = pgqueue._add_delay(renewed_at, '-45 minutes'), expires_at = pgqueue._add_delay(expires_at, '-45 minutes')
 		where namespace = $1::text`, e.ns)
 	if reaped := e.reap(t, e.pool); reaped.Requeued != 0 {
 		t.Errorf("reaped %s before the lease of the type was over", show(reaped))

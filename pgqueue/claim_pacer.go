@@ -97,7 +97,7 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 	registered := p.noListen || p.recheck || start.Before(p.registeredUntil)
 	pause := jitter(p.pause)
 	if tasks == 0 {
-		p.registeredUntil = start.Add(3 * p.poll / 2) // only half of waitFor, because pgqueue._announce may skip a renewal
+		p.registeredUntil = start.Add(3 * p.poll / 2) // only half of waitFor, because pgqueue._register_waiter may skip a renewal
 	} else {
 		registered = registered && (p.noListen || time.Until(p.registeredUntil) > pause)
 	}

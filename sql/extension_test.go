@@ -91,7 +91,7 @@ func (s site) fill(t testing.TB) {
 				perform pgqueue.complete(id, lease_number) from pgqueue.claim(v_lease, '{busy}');
 			end loop;
 		end $$;
-		select pgqueue._save_position('default', '{none}', null, now(), pgqueue._position('default', '{none}', null, now()), 1000);
+		select pgqueue._save_position('default', '{none}', null, now(), pgqueue._load_position('default', '{none}', null, now()), 1000);
 		select pgqueue.grant_admin('shop');
 		select pgqueue.grant_producer('tenant', namespace => 'b')`)
 }

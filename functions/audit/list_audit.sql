@@ -23,9 +23,9 @@ declare
 	v_namespace text := pgqueue._authorized('list_audit', list_audit.namespace);
 	v_max constant integer := coalesce(list_audit.max_entries, 100);
 	v_since constant timestamptz := coalesce(list_audit.since, '-infinity');
-	v_first constant uuid := pgqueue._first_id(date_trunc('milliseconds', v_since));
+	v_first constant uuid := pgqueue._min_id_at(date_trunc('milliseconds', v_since));
 	v_before uuid := coalesce(list_audit.before, 'ffffffff-ffff-ffff-ffff-ffffffffffff');
-	v_left bigint := v_max::bigint;
+	v_remaining bigint := v_max::bigint;
 	v_listed bigint;
 	v_ids uuid[];
 begin
@@ -53,7 +53,7 @@ begin
 					where o.namespace = v_namespace and o.key between p.key and p.key
 					order by o.key, o.id limit 1)
 			order by p.id desc
-			limit v_left
+			limit v_remaining
 		) h
 		cross join lateral (
 			select sum(p.count + coalesce(l.number, 0))::bigint as count, max(coalesce(l.acted_at, p.started_at)) as ended_at
@@ -70,8 +70,8 @@ begin
 		) s
 		order by h.id desc;
 		get diagnostics v_listed = row_count;
-		v_left := v_left - v_listed;
-		exit when v_left = 0 or cardinality(v_ids) < v_max or list_audit.id is not null;
+		v_remaining := v_remaining - v_listed;
+		exit when v_remaining = 0 or cardinality(v_ids) < v_max or list_audit.id is not null;
 		v_before := v_ids[v_max];
 	end loop;
 end

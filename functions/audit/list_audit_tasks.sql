@@ -19,14 +19,14 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_audit_tasks', list_audit_tasks.namespace);
 	v_skip bigint := coalesce(list_audit_tasks.skip, 0);
-	v_left bigint := coalesce(list_audit_tasks.max_tasks, 100)::bigint;
+	v_remaining bigint := coalesce(list_audit_tasks.max_tasks, 100)::bigint;
 	v_listed bigint;
 	v_part_id uuid;
 	v_arguments jsonb;
 	v_tasks bigint;
 begin
-	if v_left not between 1 and 10000 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_left);
+	if v_remaining not between 1 and 10000 then
+		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_remaining);
 	elsif v_skip < 0 then
 		raise exception using errcode = '22023', message = format('skip is %s, it must not be negative', v_skip);
 	end if;
@@ -39,10 +39,10 @@ begin
 			from pgqueue.audit_task t
 			where t.namespace = v_namespace and t.part_id = v_part_id and t.number > v_skip
 			order by t.number
-			limit v_left;
+			limit v_remaining;
 			get diagnostics v_listed = row_count;
-			v_left := v_left - v_listed;
-			exit when v_left = 0;
+			v_remaining := v_remaining - v_listed;
+			exit when v_remaining = 0;
 		end if;
 		v_skip := greatest(v_skip - v_tasks, 0);
 	end loop;

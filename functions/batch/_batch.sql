@@ -4,7 +4,7 @@
 -- 2. _take_batch_keys locks the keys that the others may write, in the lock order. This is the only step that waits for keys.
 -- 3. _create_tasks inserts the tasks of those that got their keys, at the ends of their sequences.
 -- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
---    _batch_rest enqueues the others in order.
+--    _batch_sequential enqueues the others in order.
 --
 -- If step 2 meets a key that the caller does not wait for, the batch starts again, skips such keys and refuses their requests. After any
 -- other obstacle, every request goes through _enqueue without waiting, which reports it for the requests that it concerns.
@@ -16,9 +16,9 @@ as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
 	-- Above READ COMMITTED a duplicate must probe its holder, which only _enqueue does.
-	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
-	v_patience integer := 10;
+	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
 	v_ids uuid[];
@@ -26,7 +26,7 @@ declare
 	v_windows uuid[];
 	v_sequenced boolean;
 	v_reasons text[];
-	v_refusals pgqueue.receipt[];
+	v_error_receipts pgqueue.receipt[];
 	v_receipts pgqueue.receipt[];
 	v_policies bytea[];
 	v_grouped boolean;
@@ -46,17 +46,17 @@ begin
 	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
 		case when count(i.window_hash) > 0 then array_agg(i.window_hash) end,
-		case when count(i.refusal) > 0 then array_agg(pgqueue._numbered(i.refusal, i.ordinal)) end, bool_or(i.grouped),
+		case when count(i.refusal) > 0 then array_agg(pgqueue._with_ordinal(i.refusal, i.ordinal)) end, bool_or(i.grouped),
 		count(i.sequence_key) > 0
-	into v_ids, v_lock_keys, v_windows, v_refusals, v_grouped, v_sequenced
+	into v_ids, v_lock_keys, v_windows, v_error_receipts, v_grouped, v_sequenced
 	from (
 		select (u.r).ordinal, (u.r).lock_key, (u.r).window_hash, (u.r).refusal, (u.r).grouped, (u.r).sequence_key
 		from (select unnest(p_requests)) u (r)
 		offset 0
 	) i;
-	if v_refusals is not null and v_windows is null and not p_continue then -- no earlier request can conflict
-		perform pgqueue._raise_item(v_refusals);
-	elsif v_snapshot then
+	if v_error_receipts is not null and v_windows is null and not p_continue then -- no earlier request can conflict
+		perform pgqueue._raise_item(v_error_receipts);
+	elsif v_fixed_snapshot then
 		-- With these, the probes could see a later request's task, or miss a change since the snapshot, if tasks were created first.
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
@@ -64,7 +64,7 @@ begin
 	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key exists, or if
 	-- it has to wait: a duplicate must not wait for the transaction that is completing its holder. Citus would run it as COPY, which hides
 	-- the error's code.
-	v_all_new := v_windows is null and v_refusals is null and not v_snapshot and not v_sequenced
+	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
 		perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between v_lock_keys[1] and v_lock_keys[1]
@@ -75,19 +75,19 @@ begin
 		-- A batch that may wait takes keys in this subtransaction, not in a nested one, whose waiters would go on waiting after a rollback.
 		begin
 			if v_all_new or not p_wait then
-				perform pgqueue._swap_lock_timeout(v_patience || 'ms');
+				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
 			end if;
 			if v_all_new then
 				insert into pgqueue.unique_lock (namespace, key, task_id)
 				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
 			else
 				select d.* into v_receipts, v_policies
-				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_refusals, null) d;
+				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_error_receipts, null) d;
 				select k.creates, k.busy into v_creates, v_busy
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_create, v_skip_busy,
 					v_sequenced) k;
-				if v_snapshot then
-					v_receipts := v_refusals;
+				if v_fixed_snapshot then
+					v_receipts := v_error_receipts;
 				elsif v_grouped then -- existing tasks that join a group must outlive this transaction
 					if not pgqueue._pin_tasks(p_namespace, array(
 							select (i.receipt).task_id from (select unnest(p_requests), unnest(v_receipts)) i (r, receipt)
@@ -113,23 +113,23 @@ begin
 			continue; -- a duplicate's task was pruned before it could be pinned
 		when lock_not_available or serialization_failure or unique_violation then
 			get stacked diagnostics v_context = pg_exception_context;
-			v_receipts := v_refusals;
+			v_receipts := v_error_receipts;
 			v_now := null;
 			if v_all_new then
 				v_all_new := false;
 			elsif sqlstate = '55P03' and not pgqueue._waited_for_row(v_context) then
-				if p_wait or v_patience * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
+				if p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
 					raise;
 				end if;
-				v_patience := least(4 * v_patience, 1000);
+				v_timeout_ms := least(4 * v_timeout_ms, 1000);
 			elsif sqlstate = '55P03' and p_wait and not p_continue then
-				perform pgqueue._raise(pgqueue._race('lock_timeout', null, null, sqlerrm));
+				perform pgqueue._raise(pgqueue._race_error('lock_timeout', null, null, sqlerrm));
 			else
 				exit when v_skip_busy;
 				v_skip_busy := true;
 				v_error := case when sqlstate = '55P03' then sqlerrm end;
 				p_wait := false;
-				v_patience := 1;
+				v_timeout_ms := 1;
 			end if;
 		end;
 	end loop;
@@ -138,7 +138,7 @@ begin
 	end if;
 
 	v_receipts := coalesce(v_receipts, array_fill(null::pgqueue.receipt, array[cardinality(p_requests)]));
-	if v_now is not null and not v_snapshot and array_position(v_receipts, null) is not null then
+	if v_now is not null and not v_fixed_snapshot and array_position(v_receipts, null) is not null then
 		if v_busy is null then
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
@@ -148,8 +148,8 @@ begin
 		end if;
 	end if;
 	if v_windows is not null or array_position(v_receipts, null) is not null then
-		v_receipts := pgqueue._batch_rest(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_policies, v_now, v_busy, v_error,
-			p_wait and not v_snapshot, p_continue);
+		v_receipts := pgqueue._batch_sequential(p_namespace, p_requests, v_ids, v_windows, v_receipts, v_policies, v_now, v_busy, v_error,
+			p_wait and not v_fixed_snapshot, p_continue);
 	end if;
 	if not p_continue then
 		perform pgqueue._raise_item(v_receipts);

@@ -1,6 +1,6 @@
 -- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open.
 -- p_receipts has a null for each request that has none yet, and is null if none has.
--- A request with a new window key and a held active key gets the holder's receipt too, but stays _unfinished. The holder's policy hash
+-- A request with a new window key and a held active key gets the holder's receipt too, but stays _needs_write. The holder's policy hash
 -- is added to p_policies for that window, because the holder may be deleted before the batch has locked its keys.
 create or replace function pgqueue._batch_duplicates(
 	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
@@ -18,7 +18,7 @@ declare
 	v_latest boolean := false;
 	v_receipt pgqueue.receipt;
 	v_policy_hash bytea;
-	k pgqueue._key_state;
+	v_state pgqueue._key_state;
 begin
 	policies := p_policies;
 	if p_receipts is not null then
@@ -28,24 +28,24 @@ begin
 			from (select unnest(p_receipts), unnest(p_lock_keys), unnest(p_windows)) u (receipt, lock_key, window_hash)
 		) i (lock_key, window_hash);
 	end if;
-	for k in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows, v_now) s where s.pending or s.expires_at is not null loop
-		v_receipt := case when k.expires_at is not null then
-			pgqueue._numbered(pgqueue._window_receipt(p_namespace, p_requests[k.ordinal], k, false), k.ordinal) end;
+	for v_state in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows, v_now) s where s.pending or s.expires_at is not null loop
+		v_receipt := case when v_state.expires_at is not null then
+			pgqueue._with_ordinal(pgqueue._window_receipt(p_namespace, p_requests[v_state.ordinal], v_state, false), v_state.ordinal) end;
 		if v_receipt.ordinal is null then
-			continue when not k.pending;
-			if (p_requests[k.ordinal]).on_duplicate = 'LATEST' then
+			continue when not v_state.pending;
+			if (p_requests[v_state.ordinal]).on_duplicate = 'LATEST' then
 				v_latest := true;
 				continue;
-			elsif p_windows[k.ordinal] is not null then
+			elsif p_windows[v_state.ordinal] is not null then
 				select pgqueue._policy_hash(t.max_attempts, t.policy) into v_policy_hash
-				from pgqueue.task t where t.namespace = p_namespace and t.id = k.holder_id;
+				from pgqueue.task t where t.namespace = p_namespace and t.id = v_state.holder_id;
 				continue when not found;
-				policies[k.ordinal] := v_policy_hash;
+				policies[v_state.ordinal] := v_policy_hash;
 			end if;
-			v_receipt := k.holder;
+			v_receipt := v_state.holder;
 		end if;
-		v_receipts[k.ordinal] := v_receipt;
-		v_found[k.ordinal] := true;
+		v_receipts[v_state.ordinal] := v_receipt;
+		v_found[v_state.ordinal] := true;
 	end loop;
 	if (v_latest or p_windows is not null) and v_found @> '{true,false}' then
 		-- Discard a receipt if an earlier request in the batch may change the holder of its active key.

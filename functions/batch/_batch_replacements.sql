@@ -14,7 +14,7 @@ begin
 	from (
 		select distinct on ((i.r).lock_key) i.r, i.id
 		from (select unnest(p_requests), unnest(p_ids), unnest(p_receipts)) i (r, id, receipt)
-		where pgqueue._unfinished((i.r).window_hash, i.receipt)
+		where pgqueue._needs_write((i.r).window_hash, i.receipt)
 		order by (i.r).lock_key, i.id
 	) f
 	where (f.r).on_duplicate = 'LATEST' and (f.r).window_hash is null;

@@ -7,7 +7,7 @@ parallel safe
 as $$
 begin
 	if jsonb_typeof(p_value) not in ('array', 'null') or p_value @? '$[*] ? (@.type() != "string" && @.type() != "null")' then
-		return pgqueue._refusal('22023', format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(p_value)));
+		return pgqueue._error_receipt('22023', format('resource_keys is %s, it must be an array of strings', pgqueue._excerpt(p_value)));
 	end if;
 	return null;
 end

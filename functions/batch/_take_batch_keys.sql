@@ -11,17 +11,17 @@ as $$
 declare
 	v_wants_key boolean[] := array(select (unnest(p_receipts)).ordinal is null);
 	v_wants_window boolean[] := v_wants_key;
-	v_begun timestamptz;
+	v_lock_start timestamptz;
 	v_with_window uuid[];
 	v_with_key uuid[];
 	v_in_order boolean[];
-	v_spare_windows uuid[];
-	v_spare_keys uuid[];
+	v_unused_windows uuid[];
+	v_unused_keys uuid[];
 begin
 	if p_windows is not null then
 		v_wants_window := array(
-			select pgqueue._unfinished(i.window_hash, i.receipt) from (select unnest(p_windows), unnest(p_receipts)) i (window_hash, receipt));
-		v_begun := pgqueue._now();
+			select pgqueue._needs_write(i.window_hash, i.receipt) from (select unnest(p_windows), unnest(p_receipts)) i (window_hash, receipt));
+		v_lock_start := pgqueue._now();
 	end if;
 	if true <> all (v_wants_window) then
 		return;
@@ -40,7 +40,7 @@ begin
 	end if;
 	select array_agg(c.creates), array_agg(i.window_hash) filter (where i.got_window and not c.creates),
 		array_agg(i.lock_key) filter (where i.got_key and not c.creates)
-	into creates, v_spare_windows, v_spare_keys
+	into creates, v_unused_windows, v_unused_keys
 	from (
 		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key, u.id in (select unnest(v_with_window)) as got_window,
 			u.id in (select unnest(v_with_key)) as got_key
@@ -51,24 +51,24 @@ begin
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
 	-- A request that creates no task here decides again later, so its rows are deleted. Other transactions still wait for them until this
 	-- one ends. Above READ COMMITTED an older row of the same key can be visible too.
-	if v_spare_windows is not null then
+	if v_unused_windows is not null then
 		delete from pgqueue.unique_window w
 		where w.namespace = p_namespace and w.ctid = any (array(
 			select (
 				select u.ctid from pgqueue.unique_window u
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
-			from unnest(v_spare_windows) k (key)));
+			from unnest(v_unused_windows) k (key)));
 	end if;
-	if v_spare_keys is not null then
+	if v_unused_keys is not null then
 		delete from pgqueue.unique_lock l
 		where l.namespace = p_namespace and l.ctid = any (array(
 			select (
 				select u.ctid from pgqueue.unique_lock u
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
-			from unnest(v_spare_keys) k (key)));
+			from unnest(v_unused_keys) k (key)));
 	end if;
 	-- A window must not lose the time that the batch has waited for a key. The limit is several times what taking the keys needs.
-	if pgqueue._now() - v_begun > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
+	if pgqueue._now() - v_lock_start > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
 		perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates);
 	end if;
 end

@@ -9,11 +9,11 @@ language plpgsql
 volatile
 as $$
 declare
-	v_n integer;
+	v_ordinal integer;
 	v_id uuid;
 	v_context text;
 begin
-	for v_n in
+	for v_ordinal in
 		select distinct on (i.key) i.n::integer
 		from unnest(p_keys, p_wanted) with ordinality i (key, wanted, n)
 		where i.wanted and i.key is not null
@@ -21,12 +21,12 @@ begin
 	loop
 		begin
 			if p_kind = 'window' then
-				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_n]], array[p_ids[v_n]], '{true}'))[1];
+				v_id := (pgqueue._take_windows(p_namespace, array[p_requests[v_ordinal]], array[p_ids[v_ordinal]], '{true}'))[1];
 			elsif p_kind = 'sequence' then
-				perform pgqueue._lock_sequences(p_namespace, array[p_keys[v_n]]);
-				v_id := p_ids[v_n];
+				perform pgqueue._lock_sequences(p_namespace, array[p_keys[v_ordinal]]);
+				v_id := p_ids[v_ordinal];
 			else
-				v_id := (pgqueue._take_keys(p_namespace, array[p_ids[v_n]], array[p_keys[v_n]], null))[1];
+				v_id := (pgqueue._take_keys(p_namespace, array[p_ids[v_ordinal]], array[p_keys[v_ordinal]], null))[1];
 			end if;
 			if v_id is not null then
 				taken := array_append(taken, v_id);
@@ -37,7 +37,7 @@ begin
 				if not pgqueue._waited_for_row(v_context) then
 					raise;
 				end if;
-				busy := array_append(busy, p_keys[v_n]);
+				busy := array_append(busy, p_keys[v_ordinal]);
 			when serialization_failure then
 				continue; -- _enqueue meets the same change, and names its cause
 		end;

@@ -62,11 +62,11 @@ begin
 	-- Set-returning functions stream their rows in a select list. In FROM, each would be materialized first.
 	v_receipts := pgqueue._batch(v_namespace, array(
 		select pgqueue._new_request(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key,
-			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._strings(i.resource_keys), i.metadata,
+			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._to_text_array(i.resource_keys), i.metadata,
 			i.scheduled_at, i.on_duplicate, i.delay_at_most, p_fairness_key => i.fairness_key, p_unique => i.is_unique, p_ordinal => i.ordinal,
 			p_sequence_key => i.sequence_key, p_continue_sequence => i.continue_sequence,
 			p_expires_at => i.expires_at, p_expires_after => i.expires_after, p_window_key_only => i.window_key_only,
-			p_grouped => enqueue_arrays.group_id is not null, p_refusal => pgqueue._strings_error(i.resource_keys))
+			p_grouped => enqueue_arrays.group_id is not null, p_error_receipt => pgqueue._strings_error(i.resource_keys))
 		from (
 			select generate_series(1, cardinality(enqueue_arrays.task_names)) as ordinal, unnest(enqueue_arrays.task_names) as task_name,
 				jsonb_array_elements(enqueue_arrays.payloads) as payload, unnest(enqueue_arrays.queues) as queue,
@@ -89,7 +89,7 @@ begin
 	perform pgqueue._notify(v_namespace, q)
 	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
 		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
-	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at, c.run_after) q;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end
 $$;

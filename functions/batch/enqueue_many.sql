@@ -33,20 +33,20 @@ begin
 		raise exception using errcode = '22023', message = v_error;
 	end if;
 	if v_after then
-		items := pgqueue._with_groups(enqueue_many.items);
+		items := pgqueue._mark_dependencies(enqueue_many.items);
 	end if;
-	v_requests := pgqueue._items(enqueue_many.items, v_more);
+	v_requests := pgqueue._parse_items(enqueue_many.items, v_more);
 	v_receipts := pgqueue._batch(v_namespace, v_requests, coalesce(enqueue_many.wait, true), coalesce(enqueue_many.continue_on_conflict, false));
 	if enqueue_many.group_id is not null then
 		perform pgqueue._add_members(v_namespace, enqueue_many.group_id, v_receipts);
 	end if;
 	if v_after then
-		perform pgqueue._add_earlier(v_namespace, enqueue_many.items, v_receipts);
+		perform pgqueue._add_dependencies(v_namespace, enqueue_many.items, v_receipts);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
 	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
 		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
-	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at, c.run_after) q;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end
 $$;

@@ -30,7 +30,7 @@ begin
 	from pgqueue.step s
 	where s.namespace = v_namespace and s.task_id = await_children.task_id and s.name = await_children.children and s.kind = 'CHILDREN';
 	if not found then
-		perform pgqueue._hold_steps(v_namespace, await_children.task_id, await_children.lease_number);
+		perform pgqueue._lock_for_steps(v_namespace, await_children.task_id, await_children.lease_number);
 		raise exception using errcode = '22023',
 			message = format('children is %s, but spawn_children has not been called with that name', to_jsonb(await_children.children));
 	end if;

@@ -38,7 +38,7 @@ begin
 	where t.namespace = v_namespace and t.id = spawn_children.task_id and t.lease_number = spawn_children.lease_number
 		and t.status = 'RUNNING';
 	if not found then
-		perform pgqueue._lease_lost(spawn_children.task_id, spawn_children.lease_number);
+		perform pgqueue._raise_lease_lost(spawn_children.task_id, spawn_children.lease_number);
 	end if;
 
 	-- Keys precede tasks in the lock order, so the parent is locked last. Until then the step's row keeps a second call out.
@@ -47,7 +47,7 @@ begin
 	if not pgqueue._add_step(v_namespace, spawn_children.task_id, spawn_children.lease_number, spawn_children.name, 'CHILDREN', 'DONE',
 		v_now, v_ids, p_group_id => v_group_id)
 	then
-		perform pgqueue._hold_steps(v_namespace, spawn_children.task_id, spawn_children.lease_number);
+		perform pgqueue._lock_for_steps(v_namespace, spawn_children.task_id, spawn_children.lease_number);
 		select s.result into v_ids
 		from pgqueue.step s
 		where s.namespace = v_namespace and s.task_id = spawn_children.task_id and s.name = spawn_children.name;
@@ -61,7 +61,7 @@ begin
 	end if;
 	if v_count > 0 then
 		v_receipts := pgqueue._batch(
-			v_namespace, pgqueue._items(spawn_children.items, '{"grouped": true}'), coalesce(spawn_children.wait, true), false);
+			v_namespace, pgqueue._parse_items(spawn_children.items, '{"grouped": true}'), coalesce(spawn_children.wait, true), false);
 		perform pgqueue._insert_members(v_namespace,
 			array_agg(row(v_group_id, v_now + r.ordinal * interval '1 microsecond', r.task_id)::pgqueue._membership),
 			array_agg(r.disposition = 'REUSED'), array_agg(spawn_children.task_id), array_agg(r.ordinal))
@@ -73,17 +73,17 @@ begin
 			raise exception using errcode = '22023',
 				message = format('item %s has a key of its parent, which cannot be its own child', v_own);
 		end if;
-		perform pgqueue._raise(e) from pgqueue._cannot_await(v_namespace, spawn_children.task_id, v_receipts) e where e.error_code is not null;
+		perform pgqueue._raise(e) from pgqueue._sequence_cycle_error(v_namespace, spawn_children.task_id, v_receipts) e where e.error_code is not null;
 		select jsonb_agg(r.task_id order by r.ordinal) into v_ids from unnest(v_receipts) r;
 		update pgqueue.step s
 		set result = v_ids
 		where s.namespace = v_namespace and s.task_id = spawn_children.task_id and s.name = spawn_children.name;
 	end if;
-	perform pgqueue._hold_steps(v_namespace, spawn_children.task_id, spawn_children.lease_number);
+	perform pgqueue._lock_for_steps(v_namespace, spawn_children.task_id, spawn_children.lease_number);
 	perform pgqueue._notify(v_namespace, q)
 	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
 		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
-	cross join lateral pgqueue._listened(v_namespace, c.queue, c.created_at, c.run_after) q;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end
 $$;

@@ -48,6 +48,6 @@ begin
 			execute v_text;
 		end if;
 	end loop;
-	alter function pgqueue._limit_waits set citus.propagate_set_commands = local;
+	alter function pgqueue._set_lock_timeout set citus.propagate_set_commands = local;
 end
 $$;

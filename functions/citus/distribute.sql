@@ -18,7 +18,7 @@ begin
 		raise exception using errcode = '22023', message = format('shard_count is %s, it must be from 1 to 64000', v_count);
 	end if;
 	v_had_shards := pgqueue._distributed();
-	v_tables := pgqueue._spread(v_count);
+	v_tables := pgqueue._distribute_tables(v_count);
 	if v_had_shards then
 		perform pgqueue.renew_grants(); -- a new node gets no privileges on views
 	end if;

@@ -11,7 +11,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_first_id constant uuid := pgqueue._first_id(p_since);
+	v_first_id constant uuid := pgqueue._min_id_at(p_since);
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_read bigint;
 begin

@@ -52,6 +52,6 @@ begin
 		limit p_size
 	) m;
 	due_at := case when tasks = p_size or v_cut_off then '-infinity'
-		else least(pgqueue._later(v_oldest, p_wait), v_expiry - interval '1 second') end;
+		else least(pgqueue._add_delay(v_oldest, p_wait), v_expiry - interval '1 second') end;
 end
 $$;

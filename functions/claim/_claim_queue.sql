@@ -1,26 +1,26 @@
 -- Claims up to p_limit due tasks of one queue, one priority after the other, so that tasks that are not due are never scanned.
 -- Its tasks are null if it finds none.
 --
--- p_task_names: the types to claim; null for all. p_floor: see _suspect_floor. p_ranges: those of the claim's position; null for none.
--- p_strict: above READ COMMITTED, where concurrent claims conflict. It adds advice to that error.
+-- p_task_names: the types to claim; null for all. p_suspect_floor: see _suspect_floor. p_ranges: those of the claim's position; null for none.
+-- p_explain_conflict: above READ COMMITTED, where concurrent claims conflict. It adds advice to that error.
 create or replace function pgqueue._claim_queue(
-	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_floor integer, p_limit integer, p_now timestamptz,
-	p_ranges pgqueue._claim_range[], p_strict boolean)
+	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
+	p_ranges pgqueue._claim_range[], p_explain_conflict boolean)
 returns pgqueue._claimed
 language plpgsql
 volatile
 as $$
 declare
-	c pgqueue._claimed;
-	v_left integer := p_limit;
+	v_claimed pgqueue._claimed;
+	v_remaining integer := p_limit;
 	v_priority integer := 101;
 	v_paused_at timestamptz;
 	v_lane text;
-	v_places tid[];
+	v_ctids tid[];
 begin
-	if p_strict then
+	if p_explain_conflict then
 		begin
-			return pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, p_limit, p_now, p_ranges, false);
+			return pgqueue._claim_queue(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, p_limit, p_now, p_ranges, false);
 		exception when serialization_failure then
 			raise exception using errcode = '40001', message = sqlerrm, hint = format(
 				'Claim at READ COMMITTED, where concurrent claims do not conflict. This transaction is %s.',
@@ -33,7 +33,7 @@ begin
 	order by q.name desc -- the newest version first
 	limit 1;
 	if v_paused_at is not null then
-		return c;
+		return v_claimed;
 	end if;
 	loop
 		-- Lane u sorts last, so the first lane of a priority shows whether it has fairness keys.
@@ -52,29 +52,29 @@ begin
 		end if;
 		exit when not found;
 		if v_lane <> 'u' then
-			c := pgqueue._claim_turns(p_namespace, p_queue, p_lease_id, p_task_names, p_floor, v_left, p_now, v_priority, p_ranges, c);
+			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now, v_priority, p_ranges, v_claimed);
 		else
 			if p_ranges is null then
-				v_places := array(
+				v_ctids := array(
 					select t.ctid
 					from pgqueue.task_live t
 					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority and t.lane = 'u'
-						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_floor) is not false
+						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 						and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 					order by t.run_after, t.id
-					limit v_left
+					limit v_remaining
 					for no key update skip locked);
 			else
-				v_places := (pgqueue._lock_lap(p_namespace, p_queue, p_task_names, p_floor, v_left, p_now, v_priority,
-					pgqueue._lane_heads(p_ranges, p_queue, v_priority, p_now), v_lane, v_left, 0, false)).places;
+				v_ctids := (pgqueue._lock_round(p_namespace, p_queue, p_task_names, p_suspect_floor, v_remaining, p_now, v_priority,
+					pgqueue._lane_heads(p_ranges, p_queue, v_priority, p_now), v_lane, v_remaining, 0, false)).ctids;
 			end if;
-			if v_places <> '{}' then
-				c := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_places, c);
+			if v_ctids <> '{}' then
+				v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_ctids, v_claimed);
 			end if;
 		end if;
-		v_left := p_limit - coalesce(cardinality(c.tasks), 0);
-		exit when v_left = 0;
+		v_remaining := p_limit - coalesce(cardinality(v_claimed.tasks), 0);
+		exit when v_remaining = 0;
 	end loop;
-	return c;
+	return v_claimed;
 end
 $$;

@@ -3,7 +3,7 @@
 				where t.namespace = p_namespace and t.claimable and (t.name = any (p_task_names) or t.run_after > p_now) is not false
 					and not (p_all_lanes and pgqueue._past_expiry(t.expires_at, p_now))` -}}
 -- Scans task_claim_idx from the front, and returns a range for each of up to p_limit lanes that have unexpired tasks of these types.
--- Tasks that are not due count whatever their type, for _announce. Without p_all_lanes, it returns only the first lane of each priority,
+-- Tasks that are not due count whatever their type, for _register_waiter. Without p_all_lanes, it returns only the first lane of each priority,
 -- which may start with an expired task.
 create or replace function pgqueue._find_ranges(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_limit bigint, p_all_lanes boolean)

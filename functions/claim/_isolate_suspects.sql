@@ -10,7 +10,7 @@ declare
 	v_running uuid[];
 	v_lowest integer;
 	v_task record;
-	v_back uuid[];
+	v_unclaimed uuid[];
 begin
 	-- Concurrent claims under one lease take turns. Waiting closes no cycle: the row's other writer, a renewal, locks no task.
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
@@ -26,11 +26,11 @@ begin
 			v_running := v_running || v_task.id;
 			v_lowest := least(v_lowest, v_task.crash_limit);
 		else
-			v_back := v_back || v_task.id;
+			v_unclaimed := v_unclaimed || v_task.id;
 		end if;
 	end loop;
 	update pgqueue.lease l set suspects = v_running where l.namespace = p_namespace and l.id = p_lease_id;
 	floor := pgqueue._suspect_floor(cardinality(v_running), v_lowest);
-	tasks := pgqueue._put_back(p_namespace, p_tasks, v_back);
+	tasks := pgqueue._unclaim_some(p_namespace, p_tasks, v_unclaimed);
 end
 $$;

@@ -1,4 +1,4 @@
--- Tells concurrent SKIP LOCKED queries that the rows which transaction p_xid holds are claimed; see _unchanged.
+-- Tells concurrent SKIP LOCKED queries that the rows which transaction p_xid holds are claimed; see _is_latest_version.
 -- It must run on the node that has the rows, so a claim calls it in RETURNING. _adapt_functions declares it immutable for that.
 create or replace function pgqueue._mark_claim(p_xid xid)
 returns boolean

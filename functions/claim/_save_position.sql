@@ -1,4 +1,4 @@
--- Appends a new version of a position from _position, after a claim that cost p_cost (see _claim_reads).
+-- Appends a new version of a position from _load_position, after a claim that cost p_cost (see _claim_reads).
 create or replace function pgqueue._save_position(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
 returns void
@@ -8,14 +8,14 @@ as $$
 declare
 	p alias for p_position;
 	-- More ranges than this would cost a claim more than they save.
-	v_most constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
+	v_max_ranges constant bigint := least(greatest(p_cost, case when p.ranges is null then 0 else p.scan_cost end) / 3, 2000);
 	v_oldest bigint := p.version;
 	v_costly boolean;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
 		return; -- its snapshot can be much older than p_now
 	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < 500000 then
-		if pgqueue._snapshot_before(p.scan_xid) then -- a full scan would only have become slower, so skip it for up to about an hour
+		if pgqueue._old_snapshot_exists(p.scan_xid) then -- a full scan would only have become slower, so skip it for up to about an hour
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + interval '2 ms' * p.scan_cost;
 		end if;
@@ -23,7 +23,7 @@ begin
 		-- A task that arrives with an old due time, as those of sequences do, costs about 20 entries. Unless a snapshot makes the scan grow,
 		-- many of them are cheaper to find without a position.
 		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * 20 > p.scan_cost
-			and not pgqueue._snapshot_before(p.scan_xid);
+			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;
 	if v_costly then
 		p.ranges := null;
@@ -63,13 +63,13 @@ begin
 		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
 		return; -- a recent scan found too many lanes, or an upgrade is still building the indexes
 	else
-		p := pgqueue._note_transactions(p_namespace, p, p_now);
+		p := pgqueue._record_open_transactions(p_namespace, p, p_now);
 		p.scan_xid := pg_current_xact_id()::text::bigint;
 		p.scan_cost := pgqueue._claim_reads(p_namespace);
-		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_most + 1, true);
+		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_max_ranges + 1, true);
 		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
 		p.expires_at := p_now + interval '2 ms' * least(p.scan_cost, 1800000);
-		if cardinality(p.ranges) > v_most or p.scan_cost < 500 then
+		if cardinality(p.ranges) > v_max_ranges or p.scan_cost < 500 then
 			p.ranges := null;
 		end if;
 		v_oldest := 0; -- concurrent claims leave extra rows behind

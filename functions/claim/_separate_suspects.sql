@@ -8,13 +8,13 @@ language plpgsql
 volatile
 as $$
 declare
-	v_back uuid[];
+	v_unclaimed uuid[];
 begin
-	select coalesce(bool_or(t.suspect), false), array_agg(c.id) filter (where t.suspect <> p_empty) into complete, v_back
+	select coalesce(bool_or(t.suspect), false), array_agg(c.id) filter (where t.suspect <> p_empty) into complete, v_unclaimed
 	from unnest(p_tasks) c
 	cross join lateral (
 		select o.crash_limit is not null as suspect from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1
 	) t;
-	tasks := pgqueue._put_back(p_namespace, p_tasks, case when complete then v_back end);
+	tasks := pgqueue._unclaim_some(p_namespace, p_tasks, case when complete then v_unclaimed end);
 end
 $$;

@@ -1,19 +1,19 @@
--- Marks the locked rows at p_places RUNNING, and appends their tasks to p_claimed in that order. A locked row keeps its ctid.
+-- Marks the locked rows at p_ctids RUNNING, and appends their tasks to p_claimed in that order. A locked row keeps its ctid.
 create or replace function pgqueue._start_tasks(
-	p_namespace text, p_lease_id uuid, p_now timestamptz, p_places tid[], p_claimed pgqueue._claimed)
+	p_namespace text, p_lease_id uuid, p_now timestamptz, p_ctids tid[], p_claimed pgqueue._claimed)
 returns pgqueue._claimed
 language plpgsql
 volatile
 as $$
 declare
-	c pgqueue._claimed;
+	v_claimed pgqueue._claimed;
 begin
 	with started as (
 		update pgqueue.task_live t
 		set status = 'RUNNING', claimable = false, attempt = t.attempt + 1, started_at = p_now, cancel_requested_at = null,
 			lease_id = p_lease_id, lease_number = pgqueue._next_lease_number(t.lease_number, pgqueue._timeline())
-		from unnest(p_places) with ordinality p (place, ordinal)
-		where t.namespace = p_namespace and t.ctid = p.place
+		from unnest(p_ctids) with ordinality p (row_id, ordinal)
+		where t.namespace = p_namespace and t.ctid = p.row_id
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
 				(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null
 			)::pgqueue.claimed_task as task,
@@ -23,12 +23,12 @@ begin
 	)
 	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean,
 		(select true from pgqueue.pause u where u.namespace = p_namespace and u.key = any (array_agg(s.names)) limit 1)
-	into c
+	into v_claimed
 	from started s;
 	if p_claimed.tasks is null then
-		return c;
+		return v_claimed;
 	end if;
-	return row(p_claimed.tasks || c.tasks, p_claimed.limited or c.limited, p_claimed.suspects or c.suspects,
-		p_claimed.last_attempts or c.last_attempts, p_claimed.promoted, p_claimed.paused or c.paused)::pgqueue._claimed;
+	return row(p_claimed.tasks || v_claimed.tasks, p_claimed.limited or v_claimed.limited, p_claimed.suspects or v_claimed.suspects,
+		p_claimed.last_attempts or v_claimed.last_attempts, p_claimed.promoted, p_claimed.paused or v_claimed.paused)::pgqueue._claimed;
 end
 $$;

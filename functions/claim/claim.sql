@@ -27,12 +27,12 @@ declare
 	v_lease_names text[]; -- all of the lease's types, if v_task_names may be fewer
 	v_batch_names text[];
 	v_batch record;
-	v_most integer := coalesce(claim.max_tasks, 1);
-	v_left integer := v_most;
+	v_max integer := coalesce(claim.max_tasks, 1);
+	v_remaining integer := v_max;
 	v_now timestamptz := pgqueue._now();
 	v_name text;
 	v_queue text;
-	v_round integer;
+	v_retries integer;
 	v_position pgqueue.claim_position;
 	v_ranges pgqueue._claim_range[];
 	v_cost bigint;
@@ -43,16 +43,16 @@ declare
 	v_task pgqueue.claimed_task;
 	v_woken text[];
 	v_suspects uuid[];
-	v_floor integer;
-	v_enough integer := 0; -- the claim ends when no more than this many tasks are left to find
+	v_suspect_floor integer;
+	v_stop_at integer := 0; -- the claim ends when no more than this many tasks are left to find
 	v_prefetch record;
 	v_bytes bigint := claim.prefetch_bytes;
-	v_quiet boolean;
+	v_polling boolean;
 begin
-	if v_left not between 1 and 10000 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_left);
-	elsif claim.prefetch not between 0 and v_most then
-		raise exception using errcode = '22023', message = format('prefetch is %s, it must be from 0 to max_tasks (%s)', claim.prefetch, v_most);
+	if v_remaining not between 1 and 10000 then
+		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_remaining);
+	elsif claim.prefetch not between 0 and v_max then
+		raise exception using errcode = '22023', message = format('prefetch is %s, it must be from 0 to max_tasks (%s)', claim.prefetch, v_max);
 	elsif v_bytes < 0 then
 		raise exception using errcode = '22023', message = format('prefetch_bytes is %s, it must not be negative', v_bytes);
 	end if;
@@ -69,9 +69,9 @@ begin
 			hint = 'Open a new one with pgqueue.open_lease().';
 	elsif num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- rare cases share one test
 		if v_suspects is not null then
-			select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_floor
+			select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_suspect_floor
 			from pgqueue._running_suspects(v_namespace, claim.lease_id, null) s;
-			if v_floor = 0 then -- they have all ended; later claims need not check again
+			if v_suspect_floor = 0 then -- they have all ended; later claims need not check again
 				update pgqueue.lease l
 				set suspects = null
 				where l.namespace = v_namespace and l.id = claim.lease_id and l.suspects = v_suspects;
@@ -82,63 +82,63 @@ begin
 		if claim.batch_of is not null and claim.prefetch > 0 then
 			raise exception using errcode = '22023', message = 'a batch cannot be prefetched: pass either batch_of or prefetch';
 		elsif claim.batch_of is not null and v_bytes is not null then
-			prefetch := v_most - 1; -- the byte limit applies to all but the first task
+			prefetch := v_max - 1; -- the byte limit applies to all but the first task
 		end if;
 		if claim.batch_wait > interval '0' then
-			v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
+			v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
 			v_cost := pgqueue._claim_reads(v_namespace);
-			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_most, claim.batch_wait, v_now, v_position.ranges);
+			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
-				v_enough := v_most; -- claim nothing
+				v_stop_at := v_max; -- claim nothing
 				v_cost := v_cost + 10 * v_batch.tasks; -- a position would not save reading these
 			end if;
 		end if;
 	end if;
 
-	v_position := pgqueue._position(v_namespace, v_queues, v_task_names, v_now);
+	v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
 	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
 	<<queues>>
 	foreach v_name in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_queue := nullif(v_name, '*');
-		v_round := 0;
+		v_retries := 0;
 		loop
-			exit queues when v_left <= v_enough;
-			if v_name = '*' and v_round = 0 then
+			exit queues when v_remaining <= v_stop_at;
+			if v_name = '*' and v_retries = 0 then
 				if v_queue is null then
 					v_rotation := pgqueue._take_rotation(v_namespace, '*', 0, v_task_names);
 				end if;
 				v_queue := pgqueue._next_queue(v_namespace, v_queue, v_rotation.lane, v_ranges, v_now);
 				exit when v_queue is null;
 			end if;
-			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_floor, v_left, v_now, v_ranges,
+			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_suspect_floor, v_remaining, v_now, v_ranges,
 				current_setting('transaction_isolation') <> 'read committed');
 			v_tasks := coalesce(v_found.tasks, '{}');
-			if cardinality(v_tasks) > v_left - claim.prefetch then
-				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_left - claim.prefetch, 0), v_bytes,
+			if cardinality(v_tasks) > v_remaining - claim.prefetch then
+				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_remaining - claim.prefetch, 0), v_bytes,
 					claim.batch_of is not null);
 				v_bytes := v_prefetch.bytes_left;
 				if v_prefetch.ids is not null then
-					v_enough := claim.prefetch;
-					v_tasks := pgqueue._put_back(v_namespace, v_tasks, v_prefetch.ids);
+					v_stop_at := claim.prefetch;
+					v_tasks := pgqueue._unclaim_some(v_namespace, v_tasks, v_prefetch.ids);
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
 			if v_found.promoted or v_found.paused or v_found.suspects or v_found.limited then -- rare cases share one test
 				if v_found.promoted then
-					perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+					perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 				end if;
 				if v_found.paused then
-					select h.tasks, h.woken into v_tasks, v_woken from pgqueue._hold_paused(v_namespace, v_tasks) h;
+					select h.tasks, h.woken into v_tasks, v_woken from pgqueue._unclaim_paused(v_namespace, v_tasks) h;
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 				if v_found.suspects then
-					select i.tasks, i.floor into v_tasks, v_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+					select i.tasks, i.floor into v_tasks, v_suspect_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
 					if claim.batch_of is not null then
-						v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_left = v_most);
+						v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_remaining = v_max);
 						v_tasks := v_batch.tasks;
 						if v_batch.complete then
-							v_enough := v_most - 1;
+							v_stop_at := v_max - 1;
 							perform pgqueue._notify(v_namespace, v_queue);
 						end if;
 					end if;
@@ -156,22 +156,22 @@ begin
 			else
 				return query select t.* from unnest(v_tasks) t;
 			end if;
-			v_left := v_left - cardinality(v_tasks);
+			v_remaining := v_remaining - cardinality(v_tasks);
 			if v_name = '*' and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
 			-- Tasks that may not start have made way for others. Look for these, unless the queue was exhausted, but only ten times.
 			if cardinality(v_tasks) < cardinality(v_found.tasks)
-				and (cardinality(v_found.tasks) - cardinality(v_tasks) = v_left or v_enough > 0 or v_woken is not null) then
-				v_round := v_round + 1;
-				if v_woken is not null or v_found.promoted or v_enough > 0 then -- this claim has requeued tasks
+				and (cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null) then
+				v_retries := v_retries + 1;
+				if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- this claim has requeued tasks
 					v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 				end if;
-				continue when v_round < 10;
+				continue when v_retries < 10;
 				perform pgqueue._notify(v_namespace, v_queue);
 			end if;
 			exit when v_name is distinct from '*';
-			v_round := 0;
+			v_retries := 0;
 		end loop;
 	end loop;
 	if v_served <> v_rotation.lane then
@@ -179,7 +179,7 @@ begin
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
 	end if;
 	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
-	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_most - v_left);
+	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_max - v_remaining);
 	if v_cost > 500 or v_position.searched_from is not null then -- a first position must be worth 500
 		-- A save costs about as much as 50 entries and one per range, or a search of 40 ms of arrivals.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
@@ -189,17 +189,17 @@ begin
 	end if;
 	if claim.wait_for is null then
 		return;
-	elsif claim.wait_for > interval '0' and v_left = v_most then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._announce(v_namespace, v_queues, claim.wait_for, v_ranges) q;
-	elsif claim.wait_for = interval '0' and (v_left < v_most or claim.polling) then
-		v_quiet := v_left > 0 and (claim.batch_of is null or v_left = v_most); -- a batch of any size fills a slot
-		if claim.polling and not v_quiet then -- a full worker turns notifications on only for the sake of other workers
+	elsif claim.wait_for > interval '0' and v_remaining = v_max then
+		perform pgqueue._notify(v_namespace, q) from pgqueue._register_waiter(v_namespace, v_queues, claim.wait_for, v_ranges) q;
+	elsif claim.wait_for = interval '0' and (v_remaining < v_max or claim.polling) then
+		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max); -- a batch of any size fills a slot
+		if claim.polling and not v_polling then -- a full worker turns notifications on only for the sake of other workers
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id
 				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);
-			v_quiet := not found;
+			v_polling := not found;
 		end if;
-		perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, v_quiet, coalesce(v_lease_names, v_task_names)) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, v_polling, coalesce(v_lease_names, v_task_names)) q;
 	end if;
 end
 $$;

@@ -18,7 +18,7 @@ declare
 	v_namespace text := pgqueue._authorized('list_unhandled', list_unhandled.namespace);
 	v_since timestamptz := pgqueue._now() - interval '5 seconds';
 	-- Under an old snapshot, the search for 1000 tasks could read the entries of all that were deleted since.
-	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._first_id(v_since - interval '10 seconds')
+	v_first uuid := case when pgqueue._cleanup_deferred(v_namespace) then pgqueue._min_id_at(v_since - interval '10 seconds')
 		else '00000000-0000-0000-0000-000000000000' end;
 begin
 	return query
@@ -28,7 +28,7 @@ begin
 		-- By id and not by queue: under an old snapshot the front of a queue is crowded with index entries of tasks that are gone.
 		select t.queue, t.name, t.claimable, t.run_after
 		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._first_id(v_since)
+		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._min_id_at(v_since)
 		order by t.id desc
 		limit 1000
 	) n

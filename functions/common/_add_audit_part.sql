@@ -1,5 +1,5 @@
 -- Inserts a part of an audit entry, and returns its ID and ctid. Without a key, it is an entry of its own.
-create or replace function pgqueue._add_audit_part(p_part pgqueue.audit_part, out id uuid, out place tid)
+create or replace function pgqueue._add_audit_part(p_part pgqueue.audit_part, out id uuid, out row_id tid)
 returns record
 language plpgsql
 volatile
@@ -13,6 +13,6 @@ begin
 		arguments)
 	values (p_part.namespace, v_id, coalesce(p_part.key, v_id), p_part.started_at, p_part.count, p_part.action, p_part.role_name,
 		p_part.login_name, p_part.actor, p_part.reason, p_part.selection, p_part.arguments)
-	returning p.id, p.ctid into id, place;
+	returning p.id, p.ctid into id, row_id;
 end
 $$;

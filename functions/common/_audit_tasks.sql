@@ -21,26 +21,26 @@ declare
 	v_previous constant text[] := string_to_array(pgqueue._audit_setting('audit_' || p_call.action, 100), ' ');
 	v_bulk_id constant text := pgqueue._audit_setting('bulk_id', 100);
 	v_transaction_id constant text := coalesce(v_previous[1], gen_random_uuid()::text);
-	v_part_place tid := v_previous[2]::tid;
-	v_task_place tid := v_previous[3]::tid;
+	v_part_ctid tid := v_previous[2]::tid;
+	v_task_ctid tid := v_previous[3]::tid;
 	v_key uuid := pgqueue._audit_key(p_call, coalesce(v_bulk_id, v_transaction_id));
 	v_open_since timestamptz;
 	v_part_id uuid;
 	v_number bigint;
 	v_arguments jsonb;
 begin
-	if v_task_place is not null then
-		v_open_since := v_now - pgqueue._audit_span();
+	if v_task_ctid is not null then
+		v_open_since := v_now - pgqueue._audit_max_duration();
 		select p.id, p.arguments, t.number into v_part_id, v_arguments, v_number
 		from pgqueue.audit_part p, pgqueue.audit_task t
-		where p.namespace = v_namespace and p.ctid = v_part_place and t.namespace = v_namespace and t.ctid = v_task_place
+		where p.namespace = v_namespace and p.ctid = v_part_ctid and t.namespace = v_namespace and t.ctid = v_task_ctid
 			and (p.key = v_key and t.part_id = p.id and p.started_at > v_open_since) is true;
 	end if;
 	if v_part_id is null and (v_bulk_id is not null or v_previous is not null) then
 		v_key := pgqueue._open_audit_key(v_namespace, v_key, v_now);
 		-- A transaction with one snapshot might not see the last task of a part that others have used.
 		if current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
-			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_place
+			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_ctid
 			from pgqueue.audit_part p
 			where p.namespace = v_namespace and p.key between v_key and v_key
 			order by p.key, p.id
@@ -57,7 +57,7 @@ begin
 	end if;
 	if v_part_id is null then
 		p_call.key := v_key;
-		select a.id, a.place into v_part_id, v_part_place from pgqueue._add_audit_part(p_call) a;
+		select a.id, a.row_id into v_part_id, v_part_ctid from pgqueue._add_audit_part(p_call) a;
 		v_arguments := p_call.arguments;
 	end if;
 	v_number := coalesce(v_number, 0);
@@ -70,7 +70,7 @@ begin
 	end if;
 	insert into pgqueue.audit_task as t (namespace, part_id, number, task_id, acted_at, arguments)
 	values (v_namespace, v_part_id, v_number + v_tasks, v_last_task_id, v_now, v_arguments)
-	returning t.ctid into v_task_place;
-	perform set_config('pgqueue.audit_' || p_call.action, concat_ws(' ', v_transaction_id, v_part_place, v_task_place), true);
+	returning t.ctid into v_task_ctid;
+	perform set_config('pgqueue.audit_' || p_call.action, concat_ws(' ', v_transaction_id, v_part_ctid, v_task_ctid), true);
 end
 $$;

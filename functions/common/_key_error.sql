@@ -22,6 +22,6 @@ begin
 	else
 		return null;
 	end if;
-	return pgqueue._refusal('PQ006', 'invalid_key: ' || v_message, jsonb_build_object('key_kind', p_kind, 'rule', v_rule));
+	return pgqueue._error_receipt('PQ006', 'invalid_key: ' || v_message, jsonb_build_object('key_kind', p_kind, 'rule', v_rule));
 end
 $$;

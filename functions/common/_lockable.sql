@@ -1,7 +1,7 @@
 -- A condition for SKIP LOCKED queries, which keeps them from locking a row that no longer matches; see "Skipping locked rows" in README.md.
 -- The arguments are the row's system columns. xmax is 0 if nothing has touched the row, and equals xmin if only its writer locked it.
-create or replace function pgqueue._lockable(p_xmin xid, p_xmax xid, p_table oid, p_place tid)
+create or replace function pgqueue._lockable(p_xmin xid, p_xmax xid, p_table oid, p_ctid tid)
 returns boolean
 language sql
 stable
-as $$ select case when p_xmax = '0' or p_xmax = p_xmin then true else pgqueue._unchanged(p_xmax, p_table, p_place) end $$;
+as $$ select case when p_xmax = '0' or p_xmax = p_xmin then true else pgqueue._is_latest_version(p_xmax, p_table, p_ctid) end $$;

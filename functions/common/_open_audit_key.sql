@@ -14,7 +14,7 @@ begin
 		where p.namespace = p_namespace and p.key between v_key and v_key
 		order by p.key, p.id
 		limit 1;
-		if not found or v_started_at > p_now - pgqueue._audit_span() then
+		if not found or v_started_at > p_now - pgqueue._audit_max_duration() then
 			return v_key;
 		end if;
 		v_key := encode(substring(sha256(uuid_send(v_key)) for 16), 'hex')::uuid;

@@ -1,4 +1,4 @@
--- Raises the error that a receipt carries (see _refusal). DETAIL holds error_detail as JSON, for clients to parse.
+-- Raises the error that a receipt carries (see _error_receipt). DETAIL holds error_detail as JSON, for clients to parse.
 create or replace function pgqueue._raise(p_receipt pgqueue.receipt)
 returns void
 language plpgsql

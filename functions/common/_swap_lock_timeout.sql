@@ -1,4 +1,4 @@
--- Sets lock_timeout like _limit_waits, but faster, and returns the previous value.
+-- Sets lock_timeout like _set_lock_timeout, but faster, and returns the previous value.
 create or replace function pgqueue._swap_lock_timeout(p_limit text)
 returns text
 language plpgsql
@@ -8,7 +8,7 @@ declare
 	v_previous constant text := current_setting('lock_timeout');
 begin
 	if current_setting('citus.version', true) is not null then
-		perform pgqueue._limit_waits(p_limit);
+		perform pgqueue._set_lock_timeout(p_limit);
 		return v_previous;
 	end if;
 	return case when set_config('lock_timeout', p_limit, true) is not null then v_previous end;

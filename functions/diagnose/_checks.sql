@@ -1,6 +1,6 @@
 -- The checks of diagnose, in output order. fine: the message if the check finds nothing, or null if the check does not apply.
 -- scope: DATABASE concerns all namespaces, NAMESPACE the tasks of one, and THOROUGH reads every task.
-create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out fine text)
+create or replace function pgqueue._checks(p_namespace text, out name text, out scope text, out ok_message text)
 returns setof record
 language sql
 stable
@@ -20,8 +20,8 @@ values
 	('expired_leases', 'NAMESPACE', 'Tasks with expired leases are being reclaimed.'),
 	('retention', 'NAMESPACE',
 		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, unless a queue or type overrides this.',
-		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k),
-		(select pgqueue._span(k.length) from pgqueue._retention(p_namespace, 'FAILED', '', '') k), p_namespace)),
+		(select pgqueue._format_duration(k.length) from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k),
+		(select pgqueue._format_duration(k.length) from pgqueue._retention(p_namespace, 'FAILED', '', '') k), p_namespace)),
 	('archiving', 'NAMESPACE', 'Finished tasks are archived on time.'),
 	('expired_windows', 'NAMESPACE', 'Expired windows are deleted.'),
 	('stale_locks', 'NAMESPACE', 'Stale active keys are deleted.'),

@@ -7,7 +7,7 @@ stable
 parallel safe
 as $$
 with autovacuum as (
-	select current_setting('autovacuum') = 'on' as enabled, current_setting('autovacuum_max_workers')::integer as most,
+	select current_setting('autovacuum') = 'on' as enabled, current_setting('autovacuum_max_workers')::integer as max_workers,
 		(select count(*) from pg_stat_activity a where a.backend_type = 'autovacuum worker') as busy
 ), candidate as (
 	select c.relname, pg_stat_get_dead_tuples(c.oid) as dead, coalesce(o.enabled, true) as enabled,
@@ -25,14 +25,14 @@ with autovacuum as (
 )
 select 'dead_rows', 'WARNING'::pgqueue.severity, null::text,
 	format('pgqueue.%s has %s dead rows, and autovacuum is not processing it: %s. Last vacuum: %s.', c.relname, c.dead, r.reason,
-		coalesce(pgqueue._span(c.vacuumed) || ' ago', 'never')),
+		coalesce(pgqueue._format_duration(c.vacuumed) || ' ago', 'never')),
 	format('`vacuum (analyze) pgqueue.%s`, and fix the cause.', c.relname)
 from candidate c
 cross join autovacuum a
 cross join lateral (
 	select case
 		when not a.enabled or not c.enabled then 'it is off'
-		when a.busy >= a.most then format('all its workers are busy elsewhere (autovacuum_max_workers is %s)', a.most)
+		when a.busy >= a.max_workers then format('all its workers are busy elsewhere (autovacuum_max_workers is %s)', a.max_workers)
 		when c.vacuumed > interval '1 day' then 'check the server log for the cause'
 	end as reason
 ) r

@@ -16,7 +16,7 @@ begin
 		format('Failure tasks of type %s did not succeed (%s FAILED or LOST), so the failures that they are for remain unhandled.',
 			f.name, sum(f.tasks)) collate "default",
 		format('`pgqueue errors` shows the cause. Fix it and retry them, or discard those that you have handled: %s.',
-			pgqueue._each_found('retry', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
+			pgqueue._bulk_command('retry', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
 	from (
 		select t.name, 1::bigint as tasks
 		from pgqueue.task_live t

@@ -9,45 +9,45 @@ with recent as not materialized (
 	select t.id, t.name, t.status, t.attempt, t.run_after, t.suspended_in = t.lease_number as suspended, t.started_at, t.finished_at,
 		pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
 	from pgqueue.task t
-	where t.namespace = p_namespace and t.id >= pgqueue._first_id(p_now - interval '1 day')
+	where t.namespace = p_namespace and t.id >= pgqueue._min_id_at(p_now - interval '1 day')
 ), failure as materialized (
 	select a.task_id as id from pgqueue.attempt a where a.namespace = p_namespace order by a.task_id desc limit 1
-), looked_at as (
+), sampled as (
 	(select * from recent r order by r.id desc limit 2000)
 	union
 	(select * from recent r where r.id <= (select f.id from failure f) order by r.id desc limit 1000)
 	union
 	(select * from recent r where r.id > (select f.id from failure f) order by r.id limit 1000)
-), tried as materialized (
-	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as for_good, l.unretried,
+), attempted as materialized (
+	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as permanent, l.unretried,
 		greatest(l.started_at, l.finished_at) as at
-	from looked_at l
+	from sampled l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
 		-- After a failure a READY task waits for its next attempt.
 		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.unretried
 			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.tried + d.deleted, n.name, n.for_good, e.error),
+	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted, n.name, n.permanent, e.error),
 	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
-		case when n.for_good > 0 then '{FAILED,LOST}' when n.unretried then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
-	|| case n.for_good
+		case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
+	|| case n.permanent
 		when 0 then case when n.unretried then 'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
 			else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
 		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
-			pgqueue._each_found('retry', '{FAILED,LOST}', n.name, p_namespace))
+			pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace))
 	end
 	|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`. '
 		'If payloads are wrong, run corrected copies with copy_task.', n.name, p_namespace)
 from (
-	select t.name, count(*) as tried, count(*) filter (where t.failed) as failed, count(*) filter (where t.for_good) as for_good,
+	select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
 		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since
-	from tried t
+	from attempted t
 	group by t.name
 ) n
 cross join lateral (
 	-- A short retention leaves only failures to sample. Add the successes that were deleted in the sample's period, and earlier ones up to its size.
-	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.tried), 0)::bigint as deleted
+	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks
 		from pgqueue.statistic s
@@ -63,7 +63,7 @@ cross join lateral (
 ) d
 left join lateral (
 	select regexp_replace(min(a.error), '^(.{200}).+', '\1...') as error
-	from (select t.id from tried t where t.name = n.name and t.failed order by t.id desc limit 100) f
+	from (select t.id from attempted t where t.name = n.name and t.failed order by t.id desc limit 100) f
 	cross join lateral (
 		select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id order by h.lease_number desc limit 1
 	) a
@@ -71,6 +71,6 @@ left join lateral (
 	order by count(*) desc, 1
 	limit 1
 ) e on true
-where n.failed >= 5 and 10 * n.failed >= n.tried + d.deleted
+where n.failed >= 5 and 10 * n.failed >= n.attempted + d.deleted
 order by n.failed desc, n.name
 $$;

@@ -6,7 +6,7 @@ stable
 as $$
 select distinct on (s.task_name) 'stuck_handlers', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Task %s of type %s is still running on worker %s, %s after its %s.', s.task_id, s.task_name, s.worker,
-		pgqueue._span(p_now - s.since), s.cause)
+		pgqueue._format_duration(p_now - s.since), s.cause)
 		|| coalesce(' Stuck handlers of this type: ' || nullif(count(*) over (partition by s.task_name), 1) || '.', ''),
 	format('Check the worker''s log for the stack. Restart the worker, or discard the task and free its keys while the handler keeps running: '
 		'`select pgqueue.cancel(%L, %L, force => true)`.', s.task_id, p_namespace)

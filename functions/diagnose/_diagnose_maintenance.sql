@@ -5,10 +5,10 @@ language plpgsql
 stable
 as $$
 declare
-	v_before uuid := pgqueue._expired_before(p_namespace, p_now - interval '1 day', p_retention, null);
-	v_overdue interval := (select max(k.cutoff - k.oldest) from pgqueue._expired_kinds(p_namespace, p_now, array[p_retention]) k);
+	v_before uuid := pgqueue._prunable_id_bound(p_namespace, p_now - interval '1 day', p_retention, null);
+	v_overdue interval := (select max(k.cutoff - k.oldest) from pgqueue._prunable_kinds(p_namespace, p_now, array[p_retention]) k);
 	v_an_hour_ago constant timestamptz := p_now - interval '1 hour';
-	v_old_id constant uuid := pgqueue._first_id(v_an_hour_ago);
+	v_old_id constant uuid := pgqueue._min_id_at(v_an_hour_ago);
 	v_old record;
 begin
 	for v_old in
@@ -29,7 +29,7 @@ begin
 	select 'expired_leases', 'WARNING'::pgqueue.severity, p_namespace,
 		format('%s stopped sending heartbeats%s %s ago, and the running tasks have not been reclaimed.',
 			case l.expired when 1 then '1 worker' else l.expired || ' workers' end, case when l.expired > 1 then ', the first' end,
-			pgqueue._span(p_now - l.since)),
+			pgqueue._format_duration(p_now - l.since)),
 		'`select pgqueue.reap_lost()`. Workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'
 	from (
 		select count(*) as expired, min(e.expires_at) as since
@@ -39,7 +39,7 @@ begin
 	where l.expired > 0
 	union all
 	select 'retention', 'WARNING', p_namespace,
-		format('Pruning is overdue: some tasks should have been deleted %s ago.', pgqueue._span(v_overdue)),
+		format('Pruning is overdue: some tasks should have been deleted %s ago.', pgqueue._format_duration(v_overdue)),
 		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
 	where v_overdue >= interval '1 day'
 	union all
@@ -58,7 +58,7 @@ begin
 	) + (select count(*) from (select from pgqueue.count_log c where c.namespace = p_namespace and c.id < v_old_id limit 1000) c)
 	union all
 	select 'expired_windows', 'WARNING', p_namespace,
-		format('There are windows that expired %s ago.', pgqueue._span(p_now - w.since)),
+		format('There are windows that expired %s ago.', pgqueue._format_duration(p_now - w.since)),
 		'`call pgqueue.maintain_all()`. Go workers prune automatically. Without them, schedule it, for example with pg_cron.'
 	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace and isfinite(x.expires_at)) w
 	where w.since <= p_now - interval '7 days'

@@ -12,7 +12,7 @@ begin
 	return query
 	select 'paused_queues', 'WARNING'::pgqueue.severity, p_namespace,
 		format('%s %s has been paused for %s and has waiting tasks.', case when p.kind = 'type' then 'Task type' else 'Fairness key' end,
-			p.key, pgqueue._span(p_now - p.paused_at))::text,
+			p.key, pgqueue._format_duration(p_now - p.paused_at))::text,
 		format('`select pgqueue.resume_tasks(%s => %L, namespace => %L)`',
 			case when p.kind = 'type' then 'task_name' else 'fairness_key' end, p.key, p_namespace)::text
 	from pgqueue.pause p

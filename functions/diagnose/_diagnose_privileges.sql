@@ -26,7 +26,7 @@ with privilege as (
 	from pg_class c
 	cross join lateral aclexplode(c.relacl) a
 	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
-), by_hand as (
+), manual as (
 	select case p.grantee when 0 then 'PUBLIC' else r.rolname end as role_name, p.grantee = 0 as public, count(*) as privileges,
 		min(lower(p.privilege_type) || ' on ' || p.object) as example,
 		string_agg(distinct format('`revoke all on %s from public`', p.scope), ', ') as revokes
@@ -53,7 +53,7 @@ select 'privileges', 'WARNING'::pgqueue.severity, null::text,
 		else format('`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. For a backup role: `grant pg_read_all_data to %I`.',
 			h.role_name, h.role_name)
 	end
-from (select * from by_hand o order by o.public desc, o.role_name) h
+from (select * from manual o order by o.public desc, o.role_name) h
 union all
 select 'privileges', 'WARNING', null,
 	format('Grants are recorded for %s, but the privileges are missing, as they are after a restore without them.',

@@ -6,7 +6,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_queues text[] := array(select q from pgqueue._every_queue(p_namespace) q);
+	v_queues text[] := array(select q from pgqueue._claimable_queues(p_namespace) q);
 begin
 	return query
 	with worker as materialized (
@@ -45,7 +45,7 @@ begin
 		where w.since is not null
 	)
 	select 'paused_queues', 'WARNING'::pgqueue.severity, p_namespace,
-		format('Queue %s has been paused for %s and has waiting tasks.', s.queue, pgqueue._span(p_now - s.paused_at)),
+		format('Queue %s has been paused for %s and has waiting tasks.', s.queue, pgqueue._format_duration(p_now - s.paused_at)),
 		format('`select pgqueue.resume_queue(%L, namespace => %L)`', s.queue, p_namespace)
 	from stuck s
 	where s.paused_at is not null
@@ -54,10 +54,10 @@ begin
 		case when s.since <= p_now - interval '5 minutes' then 'CRITICAL' else 'WARNING' end::pgqueue.severity, p_namespace,
 		format(case when s.served then 'No worker of queue %s can run %s' else 'No worker serves queue %s' end
 			|| ': a task has been due for %3$s.',
-			s.queue, s.types, pgqueue._span(p_now - s.since)),
+			s.queue, s.types, pgqueue._format_duration(p_now - s.since)),
 		format(case when s.served then 'Start a worker with a handler for %2$s. If a name is wrong, discard its tasks: %3$s.'
 			else 'Start a worker for queue %s.' end,
-			s.queue, s.types, pgqueue._each_found('discard', '{READY}', s.type, p_namespace))
+			s.queue, s.types, pgqueue._bulk_command('discard', '{READY}', s.type, p_namespace))
 			|| format(' If the queue is wrong, move the tasks, repeating until none is left: `select count(*) from pgqueue.find_tasks(''{READY}'', '
 				'queue => %L, %smax_tasks => 10000, time_limit => ''1 minute'', namespace => %L) f, '
 				'pgqueue.change_tasks(f.task_ids, queue => ''RIGHT_QUEUE'', namespace => %3$L)`.',

@@ -6,7 +6,7 @@ stable
 parallel safe
 as $$
 select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
-	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._span(p_now - s.next_at))
+	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._format_duration(p_now - s.next_at))
 		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'run_schedules is not being called.'),
 	case when s.error is null
 		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.',

@@ -36,11 +36,11 @@ begin
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Resource key %s blocks %s, due for %s: ', b.key,
-			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end, pgqueue._span(p_now - b.since))
+			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end, pgqueue._format_duration(p_now - b.since))
 		|| case c.kind
-			when 'closed' then format('it is closed for another %s.', pgqueue._span(l.closed_until - p_now))
-			when 'full' then format('its capacity is %s%s.', l.capacity, h.words)
-			when 'rate' then format('only %s may start within %s.', l.rate, pgqueue._span(l.per))
+			when 'closed' then format('it is closed for another %s.', pgqueue._format_duration(l.closed_until - p_now))
+			when 'full' then format('its capacity is %s%s.', l.capacity, h.detail)
+			when 'rate' then format('only %s may start within %s.', l.rate, pgqueue._format_duration(l.per))
 			else 'it has free capacity, but its tasks have not been woken.'
 		end,
 		case c.kind
@@ -48,7 +48,7 @@ begin
 				select string_agg(format('`select pgqueue.close_scope(%L, delay => ''0'', namespace => %L)`', s.key, p_namespace),
 					' and ' order by s.key)
 				from unnest(v_closed) s (key)
-				where s.key in (b.key, pgqueue._class(b.key))
+				where s.key in (b.key, pgqueue._key_class(b.key))
 			) || ' opens it.'
 			when 'room' then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically. Without them, call it every second.',
 				p_namespace)
@@ -59,7 +59,7 @@ begin
 				'namespace => ' || quote_literal(p_namespace)))
 		end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
-	cross join lateral pgqueue._rooms(p_namespace, array[row(b.key, '{}')::pgqueue._asking], p_now) l
+	cross join lateral pgqueue._resource_capacity(p_namespace, array[row(b.key, '{}')::pgqueue._asking], p_now) l
 	cross join lateral (
 		select case
 			when l.closed_until > p_now then 'closed'
@@ -70,8 +70,8 @@ begin
 	) c
 	left join lateral (
 		select format(', and task %s has run for %s on worker %s',
-			t ->> 'id', pgqueue._span(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as words
-		from jsonb_array_elements(pgqueue._running(p_namespace, l.holders)) t
+			t ->> 'id', pgqueue._format_duration(p_now - (t ->> 'started_at')::timestamptz), t ->> 'worker') as detail
+		from jsonb_array_elements(pgqueue._running_json(p_namespace, l.holders)) t
 		limit 1
 	) h on true
 	where c.kind <> 'room' or not v_woken;

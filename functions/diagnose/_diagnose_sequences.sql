@@ -13,20 +13,20 @@ declare
 	v_halted bigint;
 	v_next uuid;
 	v_expired boolean;
-	h pgqueue.halted_sequence;
+	v_sequence pgqueue.halted_sequence;
 begin
-	for h in select s.* from pgqueue._halted_sequences(p_namespace, null, 3) s loop
-		select pgqueue._past_expiry(t.expires_at, p_now) into v_expired from pgqueue.task t where t.namespace = p_namespace and t.id = h.task_id;
+	for v_sequence in select s.* from pgqueue._halted_sequences(p_namespace, null, 3) s loop
+		select pgqueue._past_expiry(t.expires_at, p_now) into v_expired from pgqueue.task t where t.namespace = p_namespace and t.id = v_sequence.task_id;
 		return next row('sequences', 'WARNING', p_namespace,
-			format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(h.sequence_key), h.task_id,
-				h.task_name, h.status, pgqueue._span(p_now - h.finished_at),
-				case h.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else h.tasks_behind || ' tasks wait' end),
+			format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(v_sequence.sequence_key), v_sequence.task_id,
+				v_sequence.task_name, v_sequence.status, pgqueue._format_duration(p_now - v_sequence.finished_at),
+				case v_sequence.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else v_sequence.tasks_behind || ' tasks wait' end),
 			format(case when v_expired
 				then 'It has expired. Continue without it: `select pgqueue.discard(%1$L, %2$L)`, or run it anyway: '
 					'`select pgqueue.retry(%1$L, %2$L, ignore_expiry => true)`.'
 				else 'Run it again with `select pgqueue.retry(%1$L, %2$L)`, or continue without it: `select pgqueue.discard(%1$L, %2$L)`. '
 					'If its payload is wrong, copy_task with discard_original runs a corrected copy in its place.' end,
-				h.task_id, p_namespace))::pgqueue.finding;
+				v_sequence.task_id, p_namespace))::pgqueue.finding;
 	end loop;
 	select count(*) into v_halted
 	from (select from pgqueue.sequence_entry e where e.namespace = p_namespace and e.halts and e.has_turn order by e.task_id limit 10000) s;

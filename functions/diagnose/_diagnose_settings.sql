@@ -5,12 +5,12 @@ language sql
 stable
 parallel safe
 as $$
-select 'settings', 'WARNING'::pgqueue.severity, null::text, format('%s is off: %s', s.name, s.harm),
+select 'settings', 'WARNING'::pgqueue.severity, null::text, format('%s is off: %s', s.name, s.effect),
 	format('Turn it on: `alter system set %s = on`, then `select pg_reload_conf()`. On a managed server, use the provider''s console.', s.name)
 from (values
 	('autovacuum', 'dead rows from finished tasks accumulate and slow down every call.'),
 	('track_counts', 'autovacuum cannot detect dead rows.'),
-	('track_activities', 'sessions that block the queue cannot be identified.')) s (name, harm)
+	('track_activities', 'sessions that block the queue cannot be identified.')) s (name, effect)
 where current_setting(s.name) = 'off'
 union all
 select 'settings', 'WARNING', null, format('autovacuum is off for table pgqueue.%s: nothing removes its dead rows.', c.relname),

@@ -35,7 +35,7 @@ with holder as (
 )
 select 'old_snapshots', 'WARNING'::pgqueue.severity, null::text,
 	format('%s holds a snapshot that is %s old. Vacuum cannot remove newer dead rows, so the tables grow, and archiving and pruning wait.',
-		h.name, coalesce(pgqueue._span(p_now - h.since), h.transactions || ' transactions')),
+		h.name, coalesce(pgqueue._format_duration(p_now - h.since), h.transactions || ' transactions')),
 	h.remedy
 from holder h
 where h.transactions is not null and (h.since <= p_now - interval '10 minutes' or h.since is null and h.transactions >= 1000000)

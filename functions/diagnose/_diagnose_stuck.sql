@@ -6,7 +6,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_substituted constant boolean := exists ( -- whether a substitute has replaced a stalled session (see _take_chore)
+	v_substituted constant boolean := exists ( -- whether a substitute has replaced a stalled session (see _lock_job)
 		select from pgqueue.chore c where c.namespace = p_namespace and c.name like 'wake %' and c.due_at > p_now - interval '1 minute');
 begin
 	return query
@@ -30,7 +30,7 @@ begin
 		limit 3)
 		union all
 		(select 'CRITICAL', o.task_id, format('it waits for resource key %s, which has been free since %s', o.key, o.free_since), null
-		from pgqueue._overlooked(p_namespace, p_now, 1000) o
+		from pgqueue._missed_wakeups(p_namespace, p_now, 1000) o
 		limit 3)
 		union all
 		(select 'WARNING', d.id, format('it was retried, but its %s has not succeeded', d.waits[1]),

@@ -16,14 +16,14 @@ declare
 	v_from integer[];
 	v_to integer[];
 	v_next integer[]; -- each task's next edge
-	v_place integer[]; -- each task's place in v_stack: 0 before its visit, -1 after
+	v_stack_index integer[]; -- each task's place in v_stack: 0 before its visit, -1 after
 	v_stack integer[];
 	v_size integer := 0;
 	v_path integer[];
 	v_depth integer := 0;
 	v_starts integer[]; -- where in v_stack the open components start
 	v_open integer := 0;
-	n integer;
+	v_node integer;
 begin
 	select array_agg(d.id), array_agg(pgqueue._waited_task(d.waits[1])) into v_ids, v_predecessors
 	from pgqueue._dependent_tasks(p_namespace, p_limit) d;
@@ -57,7 +57,7 @@ begin
 			cross join lateral {{ template "entry of" "i.id" }} e
 		) a;
 	end if;
-	select jsonb_object_agg(i.id, i.number), array_agg(0), array_agg(0) into v_numbers, v_next, v_place
+	select jsonb_object_agg(i.id, i.number), array_agg(0), array_agg(0) into v_numbers, v_next, v_stack_index
 	from unnest(v_ids) with ordinality i (id, number);
 	select array_agg(e.source order by e.source), array_agg((v_numbers -> e.target::text)::integer order by e.source) into v_from, v_to
 	from (select (v_numbers -> a.source::text)::integer as source, a.target from unnest(v_sources, v_targets) a (source, target)) e
@@ -65,31 +65,31 @@ begin
 	for v_edge in reverse coalesce(cardinality(v_from), 0) .. 1 loop
 		v_next[v_from[v_edge]] := v_edge;
 	end loop;
-	foreach n in array coalesce(v_from, '{}') loop
+	foreach v_node in array coalesce(v_from, '{}') loop
 		loop
-			if v_place[n] = 0 then
+			if v_stack_index[v_node] = 0 then
 				v_size := v_size + 1;
-				v_stack[v_size] := n;
-				v_place[n] := v_size;
+				v_stack[v_size] := v_node;
+				v_stack_index[v_node] := v_size;
 				v_open := v_open + 1;
 				v_starts[v_open] := v_size;
 				v_depth := v_depth + 1;
-				v_path[v_depth] := n;
+				v_path[v_depth] := v_node;
 			end if;
-			while v_place[n] > 0 and v_starts[v_open] > v_place[n] loop
+			while v_stack_index[v_node] > 0 and v_starts[v_open] > v_stack_index[v_node] loop
 				v_open := v_open - 1;
 			end loop;
 			exit when v_depth = 0;
-			n := v_path[v_depth];
-			if v_from[v_next[n]] = n then
-				v_next[n] := v_next[n] + 1;
-				n := v_to[v_next[n] - 1];
+			v_node := v_path[v_depth];
+			if v_from[v_next[v_node]] = v_node then
+				v_next[v_node] := v_next[v_node] + 1;
+				v_node := v_to[v_next[v_node] - 1];
 				continue;
 			end if;
 			v_depth := v_depth - 1;
-			continue when v_starts[v_open] <> v_place[n];
+			continue when v_starts[v_open] <> v_stack_index[v_node];
 			for v_at in v_starts[v_open] .. v_size loop
-				v_place[v_stack[v_at]] := -1;
+				v_stack_index[v_stack[v_at]] := -1;
 				continue when v_starts[v_open] = v_size;
 				task_id := v_ids[v_stack[v_at]];
 				details := format('it is in a dependency cycle of %s tasks that includes %s', v_size - v_starts[v_open] + 1,

@@ -144,7 +144,7 @@ begin
 		where w.namespace = v_namespace and w.expires_at <= w.accepted_at;
 		return query
 		select v_namespace, 'no task waits for a resource key that is free', o.task_id, format('%s is free since %s', o.key, o.free_since)
-		from pgqueue._overlooked(v_namespace, v_now) o
+		from pgqueue._missed_wakeups(v_namespace, v_now) o
 		union all
 		select v_namespace, 'no task waits for tasks that have ended', s.task_id, s.details
 		from pgqueue._stuck_tasks(v_namespace, v_now, null) s

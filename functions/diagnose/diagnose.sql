@@ -65,11 +65,11 @@ begin
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
 	return query
-	select c.name, coalesce(f.severity, 'OK'), f.namespace, coalesce(f.description, c.fine), f.remedy
-	from pgqueue._checks(coalesce(v_only, 'default')) with ordinality c (name, scope, fine, ordinal)
+	select c.name, coalesce(f.severity, 'OK'), f.namespace, coalesce(f.description, c.ok_message), f.remedy
+	from pgqueue._checks(coalesce(v_only, 'default')) with ordinality c (name, scope, ok_message, ordinal)
 	left join unnest(v_found) with ordinality f (check_name, severity, namespace, description, remedy, ordinal) on f.check_name = c.name
 	where (c.scope = 'NAMESPACE' or c.scope = 'THOROUGH' and diagnose.thorough or c.scope = 'DATABASE' and v_database)
-		and coalesce(f.description, c.fine) is not null
+		and coalesce(f.description, c.ok_message) is not null
 	order by coalesce(f.severity, 'OK') desc, c.ordinal, f.ordinal;
 end
 $$;

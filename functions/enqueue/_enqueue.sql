@@ -2,10 +2,10 @@
 -- existing task, that task is returned instead. A refusal is returned, not raised.
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
--- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded, and with p_snapshot if reads may be out of date.
+-- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded, and with p_fixed_snapshot if reads may be out of date.
 -- As in _resolve, each expression that a request reaches has a cost: measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(
-	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_snapshot boolean default false)
+	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_fixed_snapshot boolean default false)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -17,7 +17,7 @@ declare
 	v_expired record;
 	v_receipt pgqueue.receipt;
 	v_follows uuid;
-	v_begun timestamptz;
+	v_id_time timestamptz;
 	v_now timestamptz;
 	v_requeued_at timestamptz;
 	v_id uuid;
@@ -35,14 +35,14 @@ begin
 			select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
 			{{ template "resolve request" "before_active_key" }}
 		elsif r.group_id is not null then
-			return pgqueue._join(p_namespace, r, p_wait, p_guarded, p_snapshot);
+			return pgqueue._enqueue_into_group(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 		end if;
 		if (r.refusal).error_code is not null then
 			return r.refusal;
 		elsif r.window_hash is not null then
-			v_begun := pgqueue._now();
-			v_id := coalesce(r.task_id, pgqueue._new_id(v_begun));
-			v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_snapshot);
+			v_id_time := pgqueue._now();
+			v_id := coalesce(r.task_id, pgqueue._new_id(v_id_time));
+			v_receipt := pgqueue._take_window(p_namespace, r, v_id, p_fixed_snapshot);
 			if v_receipt.ordinal is not null then
 				return v_receipt;
 			end if;
@@ -55,24 +55,24 @@ begin
 		order by l.key desc limit 1;
 		if found then
 			select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
-			if v_holder.pending and not p_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
+			if v_holder.pending and not p_fixed_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
 					and v_holder.expires_at is null then
 				return v_holder.receipt;
 			end if;
 		end if;
-		v_begun := coalesce(v_begun, pgqueue._now());
-		v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_begun));
+		v_id_time := coalesce(v_id_time, pgqueue._now());
+		v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_id_time));
 		if not found then
 			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id) on conflict do nothing;
 			exit when found;
 		elsif not v_holder.pending then
-			exit when pgqueue._take_over(p_namespace, r.lock_key, v_holder.task_id, v_id);
+			exit when pgqueue._transfer_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
 		elsif v_holder.expires_at <= pgqueue._now() then
 			v_expired := pgqueue._take_expired_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
 			v_follows := v_expired.running;
 			exit when v_expired.taken;
 		else
-			v_receipt := pgqueue._duplicate(p_namespace, r, v_holder.receipt, v_id, p_snapshot);
+			v_receipt := pgqueue._handle_duplicate(p_namespace, r, v_holder.receipt, v_id, p_fixed_snapshot);
 			if v_receipt.disposition = 'CREATED' then
 				v_follows := v_holder.task_id;
 				exit;
@@ -84,10 +84,10 @@ begin
 
 	-- Until now another task may have had the keys, and the new one must be dated after it.
 	v_now := pgqueue._now();
-	if (v_now - v_begun < interval '1 millisecond') is not true then
+	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
-		if v_begun is not null then
-			perform pgqueue._restamp(p_namespace, r, v_id, v_now);
+		if v_id_time is not null then
+			perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
 		end if;
 	end if;
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
@@ -96,12 +96,12 @@ begin
 			if pgqueue._now() - v_now >= interval '1 millisecond' then -- it may have waited for another producer
 				v_now := pgqueue._now();
 				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
-				perform pgqueue._restamp(p_namespace, r, v_id, v_now);
+				perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
 			end if;
 			v_waits := pgqueue._append_to_sequences(p_namespace, array[r.sequence_key], array[v_id]);
 			v_waits_for := v_waits[1];
 		end if;
-		r.run_after := coalesce(r.run_after, pgqueue._later(coalesce(r.batch_time, v_now), r.delay));
+		r.run_after := coalesce(r.run_after, pgqueue._add_delay(coalesce(r.batch_time, v_now), r.delay));
 		r.scheduled_at := coalesce(r.scheduled_at, r.run_after);
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
@@ -109,7 +109,7 @@ begin
 			-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
-				r.expires_at := pgqueue._later(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
+				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
 			end if;
 			if r.awaits is not null or v_follows is not null then
 				v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);

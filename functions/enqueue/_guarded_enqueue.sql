@@ -7,11 +7,11 @@ language plpgsql
 volatile
 as $$
 declare
-	v_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	v_fixed_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_lock_timeout text := current_setting('lock_timeout');
 	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so it starts with the shortest timeout possible. That can
 	-- also abort a wait for an unrelated lock, in which case the call is repeated with a longer timeout.
-	v_patience integer := 1;
+	v_timeout_ms integer := 1;
 	v_receipt pgqueue.receipt;
 	v_fresh pgqueue.receipt;
 	v_context text;
@@ -23,13 +23,13 @@ begin
 	loop
 		begin
 			if not p_wait then
-				perform pgqueue._limit_waits(v_patience || 'ms');
+				perform pgqueue._set_lock_timeout(v_timeout_ms || 'ms');
 			end if;
-			v_receipt := pgqueue._enqueue(p_namespace, p_request, p_wait, true, v_snapshot);
+			v_receipt := pgqueue._enqueue(p_namespace, p_request, p_wait, true, v_fixed_snapshot);
 			if v_receipt.error_code = '40001' then
 				raise sqlstate 'PQP00'; -- rolls back a window key that was taken before the race was detected
 			elsif not p_wait then
-				perform pgqueue._limit_waits(v_lock_timeout);
+				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			end if;
 			exit;
 		exception
@@ -38,17 +38,17 @@ begin
 			when lock_not_available then
 				get stacked diagnostics v_context = pg_exception_context;
 				if pgqueue._waited_for_row(v_context) then
-					return pgqueue._race(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name, p_request.active_key, sqlerrm);
-				elsif p_wait or v_patience * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
-					return pgqueue._refusal('55P03', 'timed out waiting for a lock other than a key''s: ' || sqlerrm);
+					return pgqueue._race_error(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name, p_request.active_key, sqlerrm);
+				elsif p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
+					return pgqueue._error_receipt('55P03', 'timed out waiting for a lock other than a key''s: ' || sqlerrm);
 				end if;
-				v_patience := least(4 * v_patience, 1000);
+				v_timeout_ms := least(4 * v_timeout_ms, 1000);
 			when serialization_failure or unique_violation then
 				get stacked diagnostics v_context = pg_exception_context;
-				return pgqueue._race(
+				return pgqueue._race_error(
 					case
 						when v_context like '%._take_window(%' then 'window_changed'
-						when v_context like '%._take_over(%' or v_context like '%._take_expired_key(%' then 'holder_changed'
+						when v_context like '%._transfer_key(%' or v_context like '%._take_expired_key(%' then 'holder_changed'
 						when v_context similar to '%._(lock|append_to)_sequences\(%' then 'sequence_changed'
 						else 'key_taken'
 					end, p_request.task_name, p_request.active_key, sqlerrm);

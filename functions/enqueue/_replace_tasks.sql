@@ -1,5 +1,5 @@
 {{- $start := `case when i.start is null then i.kept_start
-				else greatest(least(i.start, pgqueue._later(t.created_at, i.at_most)), i.earliest) end` -}}
+				else greatest(least(i.start, pgqueue._add_delay(t.created_at, i.at_most)), i.earliest) end` -}}
 -- Gives LATEST requests to the READY tasks that hold their active keys, and returns the receipts of those that were replaced. A holder
 -- that has started, has expired or is locked is left out. The keys are distinct, and the caller has locked their rows.
 -- p_generations: a new ID for each request, which marks the payload as a different one.
@@ -17,17 +17,17 @@ declare
 	v_receipts pgqueue.receipt[];
 	v_started uuid[];
 	v_waits text[];
-	v record;
+	v_row record;
 begin
-	for v in
+	for v_row in
 		with locked as materialized (
-			select r.*, h.*, coalesce(r.run_after, pgqueue._later(v_now, r.delay)) as start,
+			select r.*, h.*, coalesce(r.run_after, pgqueue._add_delay(v_now, r.delay)) as start,
 				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start, -- the new payload inherits no wait
 				case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end as at_most
 			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
 			cross join lateral (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1) l
 			cross join lateral (
-				select o.ctid as place, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
+				select o.ctid as row_id, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
 					case when o.backoff_until < o.run_after then o.backoff_until when o.backoff_until is not null then o.run_after end as earliest
 				from pgqueue.task_live o
 				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and not pgqueue._past_expiry(o.expires_at, v_now)
@@ -41,7 +41,7 @@ begin
 			max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
 			suspended_in = nullif(t.suspended_in, t.lease_number),
 			run_after = {{ $start }},
-			expires_at = coalesce(i.expires_at, pgqueue._later(greatest(v_now, {{ $start }}), i.expires_after)),
+			expires_at = coalesce(i.expires_at, pgqueue._add_delay(greatest(v_now, {{ $start }}), i.expires_after)),
 			scheduled_at = coalesce(i.scheduled_at, i.start, t.scheduled_at),
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
@@ -52,26 +52,26 @@ begin
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
 				then t.requeued_at else v_now end
 		from locked i
-		where t.namespace = p_namespace and t.ctid = i.place
+		where t.namespace = p_namespace and t.ctid = i.row_id
 		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at, t.lease_number,
 			t.waits_for, t.also_waits_for, i.fairness_key
 	loop
-		v_receipts := array_append(v_receipts, row(v.ordinal, v.id, 'REPLACED', 'ACTIVE', false, v.queue, 'READY', v.priority, v.run_after,
-			v.attempt, v.created_at, null, null, null, null, null)::pgqueue.receipt);
-		if v.lease_number > 0 then
-			v_started := array_append(v_started, v.id);
+		v_receipts := array_append(v_receipts, row(v_row.ordinal, v_row.id, 'REPLACED', 'ACTIVE', false, v_row.queue, 'READY', v_row.priority, v_row.run_after,
+			v_row.attempt, v_row.created_at, null, null, null, null, null)::pgqueue.receipt);
+		if v_row.lease_number > 0 then
+			v_started := array_append(v_started, v_row.id);
 		end if;
-		if v.run_after < v.old_start or v.queue <> v.old_queue then
-			perform pgqueue._notify(p_namespace, q) from pgqueue._listened(p_namespace, v.queue, v_now, v.run_after) q;
+		if v_row.run_after < v_row.old_start or v_row.queue <> v_row.old_queue then
+			perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_row.queue, v_now, v_row.run_after) q;
 		end if;
-		if v.awaits is not null or pgqueue._is_wait(v.waits_for, 'key') then
+		if v_row.awaits is not null or pgqueue._is_wait(v_row.waits_for, 'key') then
 			-- The group changes, so a retried task no longer waits for one failed member: the group is decided again.
-			v_waits := pgqueue._waits(v.waits_for, v.also_waits_for);
+			v_waits := pgqueue._waits(v_row.waits_for, v_row.also_waits_for);
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
-			perform pgqueue._set_waits(p_namespace, v.id, v_waits || pgqueue._group_wait(v.id, v.awaits));
-		elsif pgqueue._is_wait(v.waits_for, 'pause') and v.waits_for <> pgqueue._pause_wait('fairness', v.fairness_key) then
+			perform pgqueue._set_waits(p_namespace, v_row.id, v_waits || pgqueue._group_wait(v_row.id, v_row.awaits));
+		elsif pgqueue._is_wait(v_row.waits_for, 'pause') and v_row.waits_for <> pgqueue._pause_wait('fairness', v_row.fairness_key) then
 			-- The task may have left a paused fairness key.
-			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v.id], v_now) a, unnest(a.woken) q;
+			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v_row.id], v_now) a, unnest(a.woken) q;
 		end if;
 	end loop;
 	if v_started is not null then

@@ -1,6 +1,6 @@
 -- For _enqueue: if the request's window is open, returns its receipt (see _window_receipt). Otherwise opens the window for p_task_id and
 -- returns null.
-create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_snapshot boolean)
+create or replace function pgqueue._take_window(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -17,20 +17,20 @@ begin
 		if not found then
 			insert into pgqueue.unique_window (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at, expires_at)
 			values (p_namespace, r.window_hash, p_task_id, r.fingerprint, r.policy_hash, r.task_name, r.window_key, v_now,
-				pgqueue._later(v_now, r.window_length))
+				pgqueue._add_delay(v_now, r.window_length))
 			on conflict do nothing;
 		else
 			select k.* into v_state from pgqueue._key_states(p_namespace, array[r.lock_key], array[r.window_hash], v_now) k;
 			if r.grouped and v_now < v_state.expires_at and (v_state.window_task).status is not null then
 				continue when not pgqueue._pin_tasks(p_namespace, array[(v_state.window_task).task_id]);
 			end if;
-			v_receipt := pgqueue._window_receipt(p_namespace, r, v_state, p_snapshot);
+			v_receipt := pgqueue._window_receipt(p_namespace, r, v_state, p_fixed_snapshot);
 			if v_receipt.ordinal is not null then
 				return v_receipt;
 			end if;
 			update pgqueue.unique_window w
 			set task_id = p_task_id, task_status = null, fingerprint = r.fingerprint, policy_hash = r.policy_hash, accepted_at = v_now,
-				expires_at = pgqueue._later(v_now, r.window_length)
+				expires_at = pgqueue._add_delay(v_now, r.window_length)
 			where w.namespace = p_namespace and w.key = r.window_hash and (w.expires_at <= v_now) is true;
 		end if;
 		exit when found;

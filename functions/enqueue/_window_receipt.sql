@@ -1,7 +1,7 @@
 -- The receipt that an open window gives a request: its task, which may be settled or pruned, or a refusal. Null if the window is not open.
--- p_snapshot: see _enqueue.
+-- p_fixed_snapshot: see _enqueue.
 create or replace function pgqueue._window_receipt(
-	p_namespace text, p_request pgqueue._request, p_state pgqueue._key_state, p_snapshot boolean)
+	p_namespace text, p_request pgqueue._request, p_state pgqueue._key_state, p_fixed_snapshot boolean)
 returns pgqueue.receipt
 language plpgsql
 volatile
@@ -12,19 +12,19 @@ declare
 	v_holder uuid := case when p_state.pending then p_state.holder_id end;
 	v_now constant timestamptz := pgqueue._now();
 begin
-	if p_snapshot and p_state.expires_at is not null and pgqueue._changed(p_namespace, null, r.window_hash) then
-		return pgqueue._race('window_changed', r.task_name, r.active_key);
+	if p_fixed_snapshot and p_state.expires_at is not null and pgqueue._changed_since_snapshot(p_namespace, null, r.window_hash) then
+		return pgqueue._race_error('window_changed', r.task_name, r.active_key);
 	elsif (v_now < p_state.expires_at) is not true then
 		return null;
 	elsif p_state.fingerprint <> r.fingerprint and r.window_key_only is not true
-			and not pgqueue._same_request(p_namespace, r, p_state.fingerprint, v_task.task_id) then
-		return pgqueue._refusal('PQ001',
+			and not pgqueue._matches_legacy_fingerprint(p_namespace, r, p_state.fingerprint, v_task.task_id) then
+		return pgqueue._error_receipt('PQ001',
 			format('uniqueness_conflict: window key %s of task %s was used for a different request, accepted as task %s',
 				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id),
 			jsonb_strip_nulls(jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at,
 				'differing_fields', pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id))), v_task.task_id);
 	elsif v_holder is null and p_state.beside is not null then
-		-- The holder has ended or expired, and an older task that was retried beside it inherits the key (see _take_over).
+		-- The holder has ended or expired, and an older task that was retried beside it inherits the key (see _transfer_key).
 		select t.id into v_holder
 		from unnest(p_state.beside) with ordinality b (id, ordinal)
 		cross join lateral (
@@ -34,10 +34,10 @@ begin
 		order by b.ordinal
 		limit 1;
 	end if;
-	if p_snapshot and v_holder is not null and pgqueue._changed(p_namespace, v_holder) then
-		return pgqueue._race('holder_changed', r.task_name, r.active_key, null, v_holder);
+	if p_fixed_snapshot and v_holder is not null and pgqueue._changed_since_snapshot(p_namespace, v_holder) then
+		return pgqueue._race_error('holder_changed', r.task_name, r.active_key, null, v_holder);
 	elsif v_holder <> v_task.task_id and r.on_duplicate is distinct from 'LATEST' and r.window_key_only is not true then
-		return pgqueue._refusal('PQ002',
+		return pgqueue._error_receipt('PQ002',
 			format('uniqueness_composition_conflict: window key %s of task %s points to task %s, while its active key is held by task %s',
 				to_jsonb(r.window_key), to_jsonb(r.task_name), v_task.task_id, v_holder),
 			jsonb_build_object('task_id', v_task.task_id, 'holder_id', v_holder), v_task.task_id, v_holder);

@@ -23,7 +23,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	r := pgqueue._item(open_group.task, 1);
+	r := pgqueue._parse_item(open_group.task, 1);
 	r.awaits := 'open';
 	r.group_id := open_group.group_id;
 	v_receipt := case when (r.refusal).error_code is null then pgqueue._enqueue(v_namespace, r, open_group.wait) else r.refusal end;

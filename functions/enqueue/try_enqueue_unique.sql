@@ -14,7 +14,7 @@ declare
 begin
 	if v_receipt.disposition = 'CREATED' then
 		perform pgqueue._notify(v_namespace, q)
-		from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
+		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	end if;
 	return v_receipt;
 end

@@ -10,7 +10,7 @@ as $$
 declare
 	v_hash bigint := 0::bigint;
 	v_slot integer := 0;
-	r pgqueue.rotation;
+	v_cursor pgqueue.rotation;
 begin
 	while not pg_try_advisory_xact_lock(hashtextextended('pgqueue rotation ' || p_namespace, v_slot * 64 + (hashtext(p_queue) & 63))) loop
 		v_slot := v_slot + 1;
@@ -21,18 +21,18 @@ begin
 	if current_setting('citus.version', true) is not null then -- an advisory lock covers one node, so each node has its own cursors
 		v_hash := v_hash + (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint;
 	end if;
-	select o.* into r
+	select o.* into v_cursor
 	from pgqueue.rotation o
 	where o.namespace = p_namespace and o.queue = p_queue and o.priority = p_priority and o.task_names_hash = v_hash and o.slot = v_slot
 	order by o.used_at desc
 	limit 1;
 	if not found then
 		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, 'u', 100, null, null, null, null, null)::pgqueue.rotation;
-	elsif r.limited_task_id is not null then
-		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = r.limited_task_id limit 1) is not null then
-			r.served := 100; -- the highest weight, so the turn is over
+	elsif v_cursor.limited_task_id is not null then
+		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id limit 1) is not null then
+			v_cursor.served := 100; -- the highest weight, so the turn is over
 		end if;
 	end if;
-	return r;
+	return v_cursor;
 end
 $$;

@@ -43,7 +43,7 @@ begin
 	cross join lateral (
 		select coalesce(
 			(select f.weight from pgqueue.fairness_weight f where f.namespace = v_namespace and f.key = r.fairness_key limit 1),
-			(select f.weight from pgqueue.fairness_weight f where f.namespace = v_namespace and f.key = pgqueue._class(r.fairness_key) limit 1),
+			(select f.weight from pgqueue.fairness_weight f where f.namespace = v_namespace and f.key = pgqueue._key_class(r.fairness_key) limit 1),
 			1) as weight
 	) w
 	where r.rank <= v_max

@@ -7,8 +7,8 @@ as $$
 declare
 	v_now timestamptz := pgqueue._now();
 begin
-	perform pgqueue._raise(e) from pgqueue._not_open(p_namespace, p_group_id) e where e.error_code is not null;
-	perform pgqueue._raise(e) from pgqueue._cannot_await(p_namespace, p_group_id, p_receipts) e where e.error_code is not null;
+	perform pgqueue._raise(e) from pgqueue._group_closed_error(p_namespace, p_group_id) e where e.error_code is not null;
+	perform pgqueue._raise(e) from pgqueue._sequence_cycle_error(p_namespace, p_group_id, p_receipts) e where e.error_code is not null;
 	perform pgqueue._insert_members(p_namespace,
 		-- One microsecond per receipt makes group_results return the members in this order.
 		array_agg(row(p_group_id, v_now + r.ordinality * interval '1 microsecond', r.task_id)::pgqueue._membership),

@@ -4,7 +4,7 @@
 -- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The
 -- check that commits last sees every change. Maintenance needs no such check itself, because only one session runs it at a time.
 --
--- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids), MAINTENANCE, or its SUBSTITUTE (see _take_chore), which does need checks.
+-- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids), MAINTENANCE, or its SUBSTITUTE (see _lock_job), which does need checks.
 -- p_budget: how many memberships to process before leaving the rest to maintenance. Each level counts as 4 more.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
@@ -19,28 +19,28 @@ set jit = off
 as $$
 declare
 	-- The lock timeout for _lock_group. An outcome's wait violates the lock order, so it is short and not repeated after a timeout.
-	v_patience text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
+	v_group_timeout text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
 	v_changed pgqueue._membership[];
-	v_near pgqueue._membership;
+	v_member pgqueue._membership;
 	v_superseded record;
 	v_decision record;
-	v_later uuid[];
+	v_deferred uuid[];
 begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE') and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
 		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance runs.
-		v_later := p_group_ids;
+		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by
 			from unnest(p_member_ids) i (id)
 			cross join lateral (select o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
 			where t.superseded_by is not null
 		loop
-			v_changed := pgqueue._pass_membership(p_namespace, v_superseded.id, v_superseded.superseded_by, greatest(p_budget, 1));
+			v_changed := pgqueue._transfer_memberships(p_namespace, v_superseded.id, v_superseded.superseded_by, greatest(p_budget, 1));
 			p_budget := p_budget - coalesce(cardinality(v_changed), 0);
-			v_later := v_later || array(select c.group_id from unnest(v_changed) c);
+			v_deferred := v_deferred || array(select c.group_id from unnest(v_changed) c);
 		end loop;
-		perform pgqueue._check_later(p_namespace, p_member_ids, true);
+		perform pgqueue._defer_group_check(p_namespace, p_member_ids, true);
 		if p_caller <> 'RETRY' then
 			p_member_ids := null;
 			p_group_ids := null;
@@ -50,7 +50,7 @@ begin
 		v_changed := pgqueue._record_members(p_namespace, p_member_ids, p_budget);
 		p_budget := p_budget - coalesce(cardinality(v_changed), 0) - 4;
 		p_member_ids := null;
-		for v_near in
+		for v_member in
 			select distinct on (n.group_id) n.*
 			from (
 				select c.* from unnest(v_changed) c
@@ -59,25 +59,25 @@ begin
 			) n
 			order by n.group_id, n.joined_at desc, n.task_id desc
 		loop
-			v_decision := pgqueue._decide_group(p_namespace, v_near, p_caller, v_patience,
-				p_caller = 'RETRY' and v_near.group_id = any (p_group_ids));
+			v_decision := pgqueue._decide_group(p_namespace, v_member, p_caller, v_group_timeout,
+				p_caller = 'RETRY' and v_member.group_id = any (p_group_ids));
 			woken := woken || v_decision.woken;
 			if v_decision.changed then
-				p_member_ids := p_member_ids || v_near.group_id;
+				p_member_ids := p_member_ids || v_member.group_id;
 			end if;
 			if v_decision.verdict = 'BUSY' then
-				v_patience := '0';
+				v_group_timeout := '0';
 			end if;
 			if v_decision.verdict = 'BUSY' or v_decision.verdict = 'UNDECIDED' and p_caller <> 'MAINTENANCE' then
-				v_later := v_later || v_near.group_id;
+				v_deferred := v_deferred || v_member.group_id;
 			end if;
 		end loop;
 		p_group_ids := null;
 		if current_setting('transaction_isolation') in ('repeatable read', 'serializable') and p_caller = 'RETRY' then
-			perform pgqueue._check_later(p_namespace, p_member_ids, true);
+			perform pgqueue._defer_group_check(p_namespace, p_member_ids, true);
 		end if;
 	end loop;
-	perform pgqueue._check_later(p_namespace, p_member_ids, true), pgqueue._check_later(p_namespace, v_later, false);
+	perform pgqueue._defer_group_check(p_namespace, p_member_ids, true), pgqueue._defer_group_check(p_namespace, v_deferred, false);
 	unfinished := p_budget <= 0;
 end
 $$;

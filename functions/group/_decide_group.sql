@@ -1,18 +1,18 @@
 -- Decides from the states of its members whether a group's task is released, discarded, revived or keeps waiting.
 --
--- p_near: the group, and a member that just changed. p_caller, p_patience: see _advance_groups and _lock_group.
+-- p_changed_member: the group, and a member that just changed. p_caller, p_lock_timeout: see _advance_groups and _lock_group.
 -- p_retried: an operator has just retried this task, so it waits for an unsuccessful member and is not discarded again.
 -- verdict: DONE, UNDECIDED, or BUSY if the call must be repeated.
 -- changed: the task's status changed, which affects the groups that it is a member of.
 create or replace function pgqueue._decide_group(
-	p_namespace text, p_near pgqueue._membership, p_caller text, p_patience text, p_retried boolean,
+	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, p_retried boolean,
 	out verdict text, out changed boolean, out woken text[])
 returns record
 language plpgsql
 volatile
 as $$
 declare
-	v_id constant uuid := p_near.group_id;
+	v_id constant uuid := p_changed_member.group_id;
 	v_locked boolean := false;
 	v_task record;
 	v_member text;
@@ -20,7 +20,7 @@ declare
 	v_end record;
 	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending, they
 	-- serialize on the lock of the group's task, and the last one sees all changes.
-	v_few constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
+	v_serialize_below constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
 	changed := false;
@@ -30,7 +30,7 @@ begin
 		where t.namespace = p_namespace and t.id = v_id;
 		v_member := pgqueue._find_wait(v_task.waits, 'member');
 		if not found then
-			select w.verdict, w.woken into verdict, woken from pgqueue._wake_parent(p_namespace, p_near, p_caller, p_patience) w;
+			select w.verdict, w.woken into verdict, woken from pgqueue._wake_parent(p_namespace, p_changed_member, p_caller, p_lock_timeout) w;
 			return;
 		elsif v_task.status = 'DISCARDED' then
 			changed := pgqueue._revive_dependent(p_namespace, v_id, v_task.waits, p_caller = 'RETRY');
@@ -42,10 +42,10 @@ begin
 			return;
 		elsif v_locked then
 			exit;
-		elsif p_caller <> 'RETRY' and v_member is null and pgqueue._pending_members(p_namespace, p_near, v_few + 1) > v_few then
+		elsif p_caller <> 'RETRY' and v_member is null and pgqueue._pending_members(p_namespace, p_changed_member, v_serialize_below + 1) > v_serialize_below then
 			return;
 		else
-			v_locked := pgqueue._lock_group(p_namespace, v_id, p_patience);
+			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);
 		end if;
 		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then -- see seal_group
 			verdict := 'BUSY';
@@ -65,11 +65,11 @@ begin
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
 		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
-		-- Omit the grouped flag, so that the caller's loop continues the cascade instead of a deep recursion through _ended.
+		-- Omit the grouped flag, so that the caller's loop continues the cascade instead of a deep recursion through _on_ended.
 		woken := array(
 			select q
 			from unnest(v_end.ended) e
-			cross join lateral pgqueue._ended(p_namespace,
+			cross join lateral pgqueue._on_ended(p_namespace,
 				array[row(e.task_id, e.lock_key, e.resource_keys, null, e.sequence_status)::pgqueue._ended_task]) q);
 		changed := true;
 	end if;

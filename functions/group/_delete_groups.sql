@@ -5,30 +5,30 @@ language plpgsql
 volatile
 as $$
 declare
-	v_left uuid[];
+	v_remaining uuid[];
 begin
 	delete from pgqueue.group_check c
 	where c.namespace = p_namespace and c.ctid = any (array(
-		select k.place
+		select k.row_id
 		from unnest(p_group_ids) i (id)
 		cross join lateral (
-			select o.ctid as place
+			select o.ctid as row_id
 			from pgqueue.group_check o
 			where o.namespace = p_namespace and o.task_id = i.id and not o.as_member
 			for update skip locked
 		) k));
 	delete from pgqueue.group_member m
 	where m.namespace = p_namespace and m.ctid = any (array(
-		select k.place
+		select k.row_id
 		from unnest(p_group_ids) i (id)
-		cross join lateral (select o.ctid as place from pgqueue.group_member o
+		cross join lateral (select o.ctid as row_id from pgqueue.group_member o
 			where o.namespace = p_namespace and o.group_id between i.id and i.id
 			order by o.group_id for update skip locked) k));
-	select array_agg(i.id) into v_left
+	select array_agg(i.id) into v_remaining
 	from unnest(p_group_ids) i (id)
 	cross join lateral (
 		select from pgqueue.group_member m where m.namespace = p_namespace and m.group_id between i.id and i.id order by m.group_id limit 1
 	) m;
-	perform pgqueue._check_later(p_namespace, v_left, false);
+	perform pgqueue._defer_group_check(p_namespace, v_remaining, false);
 end
 $$;

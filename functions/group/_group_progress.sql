@@ -9,13 +9,13 @@ begin
 	select count(*) filter (where k.state = 'UNTRACKED') > 100 or count(*) filter (where s.state = 'PENDING') > 0,
 		(array_agg(m.task_id order by m.joined_at, m.task_id) filter (where s.state = 'FAILED'))[1]
 	into pending, failed_id
-	from (values ('PENDING', 1), ('FAILED', 1), ('UNTRACKED', 101)) k (state, most)
+	from (values ('PENDING', 1), ('FAILED', 1), ('UNTRACKED', 101)) k (state, max_rows)
 	cross join lateral (
 		select o.joined_at, o.task_id
 		from pgqueue.group_member o
 		where o.namespace = p_namespace and o.state <> 'SUCCEEDED' and o.state = k.state and o.group_id = p_group_id
 		order by o.joined_at, o.task_id
-		limit k.most
+		limit k.max_rows
 	) m
 	left join lateral (
 		select pgqueue._member_state(o.status) as state

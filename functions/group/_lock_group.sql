@@ -1,6 +1,6 @@
 -- Locks a group's task if it is READY. Returns false if another transaction keeps it locked.
--- p_patience: the lock timeout, '0' to not wait at all, or null for the session's lock_timeout.
-create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_patience text)
+-- p_lock_timeout: the lock timeout, '0' to not wait at all, or null for the session's lock_timeout.
+create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_lock_timeout text)
 returns boolean
 language plpgsql
 volatile
@@ -11,18 +11,18 @@ begin
 	perform from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_group_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 	for no key update skip locked;
-	if found or p_patience = '0' then
+	if found or p_lock_timeout = '0' then
 		return found;
 	end if;
 	begin
-		perform pgqueue._limit_waits(coalesce(p_patience, v_lock_timeout));
+		perform pgqueue._set_lock_timeout(coalesce(p_lock_timeout, v_lock_timeout));
 		-- The caller also needs the lock if the other transaction has ended the task.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
 			-- The task was archived or claimed. The rollback releases any lock on a task that now belongs to a worker.
 			raise lock_not_available;
 		end if;
-		perform pgqueue._limit_waits(v_lock_timeout);
+		perform pgqueue._set_lock_timeout(v_lock_timeout);
 		return true;
 	exception when lock_not_available then
 		return false;

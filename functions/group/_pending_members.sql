@@ -1,6 +1,6 @@
--- Counts the PENDING members of a group, up to p_limit. It scans in both directions from p_near, the member that just ended, because there
+-- Counts the PENDING members of a group, up to p_limit. It scans in both directions from p_changed_member, the member that just ended, because there
 -- are few dead index entries near it.
-create or replace function pgqueue._pending_members(p_namespace text, p_near pgqueue._membership, p_limit integer)
+create or replace function pgqueue._pending_members(p_namespace text, p_changed_member pgqueue._membership, p_limit integer)
 returns bigint
 language plpgsql
 stable
@@ -11,15 +11,15 @@ begin
 		from (
 			(select
 			from pgqueue.group_member m
-			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_near.group_id
-				and (m.joined_at, m.task_id) >= (p_near.joined_at, p_near.task_id)
+			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_changed_member.group_id
+				and (m.joined_at, m.task_id) >= (p_changed_member.joined_at, p_changed_member.task_id)
 			order by m.joined_at, m.task_id
 			limit p_limit)
 			union all
 			(select
 			from pgqueue.group_member m
-			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_near.group_id
-				and (m.joined_at, m.task_id) < (p_near.joined_at, p_near.task_id)
+			where m.namespace = p_namespace and m.state = 'PENDING' and m.group_id = p_changed_member.group_id
+				and (m.joined_at, m.task_id) < (p_changed_member.joined_at, p_changed_member.task_id)
 			order by m.joined_at desc, m.task_id desc
 			limit p_limit)
 			limit p_limit

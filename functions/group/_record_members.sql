@@ -11,21 +11,21 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	v record;
+	v_row record;
 	v_old record;
 	v_id uuid;
 	v_changed pgqueue._membership[];
 	v_moved pgqueue._membership[];
 	v_followers uuid[];
-	v_left uuid[];
+	v_remaining uuid[];
 	v_now timestamptz := pgqueue._now();
 begin
-	select array_agg(i.id) as ids, array_agg(e.id is null) as gone, array_agg(t.superseded_by) as followers,
+	select array_agg(i.id) as ids, array_agg(e.id is null) as deleted, array_agg(t.superseded_by) as followers,
 		count(t.superseded_by) as superseded,
 		-- Null for a task that is locked, running or superseded.
 		array_agg(case when e.id is null or t.status is not null and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
-	into v
+	into v_row
 	from unnest(p_task_ids) i (id)
 	cross join lateral (
 		select from pgqueue.group_member m where m.namespace = p_namespace and m.task_id between i.id and i.id order by m.task_id limit 1
@@ -49,20 +49,20 @@ begin
 		limit 1
 		for no key update skip locked
 	) t on true;
-	if v.ids is null then
+	if v_row.ids is null then
 		return null;
-	elsif v.unflagged is not null then
-		foreach v_id in array v.unflagged loop
+	elsif v_row.unflagged is not null then
+		foreach v_id in array v_row.unflagged loop
 			update pgqueue.task t set grouped = true where t.namespace = p_namespace and t.id = v_id;
 		end loop;
 	end if;
 	with stale as materialized (
-		select s.place, i.state
-		from unnest(v.ids, v.states, v.gone) i (id, state, gone)
+		select s.row_id, i.state
+		from unnest(v_row.ids, v_row.states, v_row.deleted) i (id, state, deleted)
 		cross join lateral (
-			select o.ctid as place
+			select o.ctid as row_id
 			from pgqueue.group_member o
-			where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state <> i.state and not (i.gone and o.state = 'SUCCEEDED')
+			where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state <> i.state and not (i.deleted and o.state = 'SUCCEEDED')
 			order by o.task_id
 			for no key update skip locked
 		) s
@@ -71,29 +71,29 @@ begin
 		update pgqueue.group_member m
 		set state = s.state, changed_at = v_now
 		from stale s
-		where m.namespace = p_namespace and m.ctid = s.place
+		where m.namespace = p_namespace and m.ctid = s.row_id
 		returning m.group_id, m.joined_at, m.task_id
 	)
 	select coalesce(array_agg(row(c.group_id, c.joined_at, c.task_id)::pgqueue._membership), '{}') into v_changed from changed c;
-	if v.superseded > 0 then
-		for v_old in select i.id, i.follower from unnest(v.ids, v.followers) i (id, follower) where i.follower is not null loop
-			v_moved := pgqueue._pass_membership(p_namespace, v_old.id, v_old.follower, greatest(p_limit - cardinality(v_changed), 1));
+	if v_row.superseded > 0 then
+		for v_old in select i.id, i.follower from unnest(v_row.ids, v_row.followers) i (id, follower) where i.follower is not null loop
+			v_moved := pgqueue._transfer_memberships(p_namespace, v_old.id, v_old.follower, greatest(p_limit - cardinality(v_changed), 1));
 			continue when v_moved is null;
 			v_changed := v_changed || v_moved;
 			v_followers := v_followers || v_old.follower;
 		end loop;
 		v_changed := v_changed || pgqueue._record_members(p_namespace, v_followers, p_limit);
 	end if;
-	select array_agg(i.id) into v_left
-	from unnest(v.ids, v.states, v.gone) i (id, state, gone)
+	select array_agg(i.id) into v_remaining
+	from unnest(v_row.ids, v_row.states, v_row.deleted) i (id, state, deleted)
 	cross join lateral (
 		select from pgqueue.group_member o
 		where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state is distinct from i.state
-			and not (i.gone and o.state = 'SUCCEEDED')
+			and not (i.deleted and o.state = 'SUCCEEDED')
 		order by o.task_id
 		limit 1
 	) s;
-	perform pgqueue._check_later(p_namespace, v_left, true);
+	perform pgqueue._defer_group_check(p_namespace, v_remaining, true);
 	return v_changed;
 end
 $$;

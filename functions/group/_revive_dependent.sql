@@ -24,9 +24,9 @@ begin
 		v_revived := pgqueue._revive(p_namespace, p_group_id, 'MEMBER RETRIED');
 	else
 		begin
-			perform pgqueue._limit_waits('10ms');
+			perform pgqueue._set_lock_timeout('10ms');
 			v_revived := pgqueue._revive(p_namespace, p_group_id, 'MEMBER SUCCEEDED');
-			perform pgqueue._limit_waits(v_lock_timeout);
+			perform pgqueue._set_lock_timeout(v_lock_timeout);
 		exception when lock_not_available then
 			return null;
 		end;

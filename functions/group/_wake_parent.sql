@@ -3,7 +3,7 @@
 -- An outcome resumes a suspended parent if it can. Otherwise the verdict leaves a check, and maintenance passes the parent on to
 -- _sweep_steps, which waits until it is not running. So a child that ends between the parent's wait and its snooze is not missed.
 create or replace function pgqueue._wake_parent(
-	p_namespace text, p_near pgqueue._membership, p_caller text, p_patience text, out verdict text, out woken text[])
+	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record
 language plpgsql
 volatile
@@ -16,20 +16,20 @@ begin
 	verdict := 'UNDECIDED';
 	select m.parent_id into v_parent_id
 	from pgqueue.group_member m
-	where m.namespace = p_namespace and m.group_id between p_near.group_id and p_near.group_id
+	where m.namespace = p_namespace and m.group_id between p_changed_member.group_id and p_changed_member.group_id
 	order by m.group_id
 	limit 1;
 	if p_caller in ('MAINTENANCE', 'SUBSTITUTE') then
 		if v_parent_id is not null then
-			perform from pgqueue.step s where s.namespace = p_namespace and s.task_id = v_parent_id and s.group_id = p_near.group_id limit 1;
+			perform from pgqueue.step s where s.namespace = p_namespace and s.task_id = v_parent_id and s.group_id = p_changed_member.group_id limit 1;
 			if found then
-				perform pgqueue._check_steps_later(p_namespace, v_parent_id);
+				perform pgqueue._defer_step_check(p_namespace, v_parent_id);
 				verdict := 'DONE';
 				return;
 			end if;
 		end if;
 		if p_caller = 'MAINTENANCE' then
-			perform pgqueue._delete_groups(p_namespace, array[p_near.group_id]);
+			perform pgqueue._delete_groups(p_namespace, array[p_changed_member.group_id]);
 		end if;
 		return;
 	elsif v_parent_id is null or p_caller <> 'OUTCOME' then
@@ -40,17 +40,17 @@ begin
 	from pgqueue.task_live t
 	join pgqueue.step s on s.namespace = p_namespace and s.task_id = v_parent_id and s.lease_number = t.lease_number and s.state = 'WAITING'
 	where t.namespace = p_namespace and t.id = v_parent_id and t.status = 'READY' and t.suspended_in = t.lease_number and t.run_after > v_now
-		and s.group_id = p_near.group_id;
+		and s.group_id = p_changed_member.group_id;
 	if v_conditions is null then
 		return;
 	end if;
 	-- Unless this child ends a wait by itself, only the last few take turns on the parent, as in _decide_group.
 	perform from pgqueue.group_member m
-	where m.namespace = p_namespace and m.group_id = p_near.group_id and m.task_id = p_near.task_id
+	where m.namespace = p_namespace and m.group_id = p_changed_member.group_id and m.task_id = p_changed_member.task_id
 		and ('FIRST' = any (v_conditions) or 'FIRST_SUCCESS' = any (v_conditions) and m.state = 'SUCCEEDED');
-	if not found and pgqueue._pending_members(p_namespace, p_near, 17) > 16 then
+	if not found and pgqueue._pending_members(p_namespace, p_changed_member, 17) > 16 then
 		return;
-	elsif not pgqueue._lock_group(p_namespace, v_parent_id, p_patience) then
+	elsif not pgqueue._lock_group(p_namespace, v_parent_id, p_lock_timeout) then
 		verdict := 'BUSY';
 	elsif exists (select from pgqueue._open_waits(p_namespace, v_parent_id) w where w.decided) then
 		woken := array(select q from pgqueue._resume(p_namespace, v_parent_id, v_now) q);

@@ -19,7 +19,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('group_graph', group_graph.namespace);
 	v_max integer := coalesce(group_graph.max_tasks, 50);
-	v_wide integer := coalesce(group_graph.max_neighbors, 12);
+	v_max_neighbors integer := coalesce(group_graph.max_neighbors, 12);
 	v_ids uuid[] := array(select t.id from pgqueue.task t where t.namespace = v_namespace and t.id = group_graph.task_id);
 	v_truncated boolean[] := array[]::boolean[];
 	v_id uuid;
@@ -27,8 +27,8 @@ declare
 	v_dependents uuid[];
 	v_groups uuid[];
 begin
-	if v_max not between 1 and 200 or v_wide not between 1 and 200 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s and max_neighbors %s, each must be from 1 to 200', v_max, v_wide);
+	if v_max not between 1 and 200 or v_max_neighbors not between 1 and 200 then
+		raise exception using errcode = '22023', message = format('max_tasks is %s and max_neighbors %s, each must be from 1 to 200', v_max, v_max_neighbors);
 	end if;
 	while cardinality(v_truncated) < cardinality(v_ids) loop
 		v_id := v_ids[cardinality(v_truncated) + 1];
@@ -47,7 +47,7 @@ begin
 					select m.task_id from pgqueue.group_member m
 					where m.namespace = v_namespace and m.state = s.state and m.state <> 'SUCCEEDED' and m.group_id = g.id
 					order by m.joined_at, m.task_id
-					limit v_wide
+					limit v_max_neighbors
 				) f
 				union all
 				select f.task_id, 3
@@ -63,7 +63,7 @@ begin
 			select coalesce(m.parent_id, m.group_id) from pgqueue.group_member m
 			where m.namespace = v_namespace and m.task_id between v_id and v_id order by m.task_id limit v_max + 1);
 		v_ids := array(
-			select n.id from unnest(v_ids || v_members[:v_wide] || v_dependents[:v_wide]) with ordinality n (id, ordinal)
+			select n.id from unnest(v_ids || v_members[:v_max_neighbors] || v_dependents[:v_max_neighbors]) with ordinality n (id, ordinal)
 			group by n.id
 			order by min(n.ordinal)
 			limit v_max);

@@ -14,11 +14,11 @@
 				t.sequence_key,
 				t.expires_at, t.expired,
 				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
-{{- $tally := `pgqueue._uncounted(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
+{{- $tally := `pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
 -- Moves finished tasks, which the caller has locked, to task_history. The caller counts the entries that it returns.
 -- It deletes and inserts, because moving a row by an update fails the transactions that wait for it. The delete comes first, or a
 -- consumer of logical decoding that applies changes by ID would lose the task.
-create or replace function pgqueue._archive(p_namespace text, p_places tid[])
+create or replace function pgqueue._archive(p_namespace text, p_ctids tid[])
 returns pgqueue._tally[]
 language plpgsql
 strict
@@ -32,19 +32,19 @@ declare
 	v_tallies pgqueue._tally[];
 begin
 	select jsonb_object_agg(t.lease_id, l.worker) into v_workers
-	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_places)) t
+	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_ctids)) t
 	cross join lateral (select o.worker from pgqueue.lease o where o.namespace = p_namespace and o.id = t.lease_id limit 1) l;
 	if not pgqueue._distributed() then
 		-- The insert reads the deleted rows, which the statement's snapshot still sees. Returning them would spill payloads to a temporary
 		-- file.
 		with moved as (
 			delete from pgqueue.task_live t
-			where t.namespace = p_namespace and t.ctid = any (p_places)
+			where t.namespace = p_namespace and t.ctid = any (p_ctids)
 			returning {{ $tally }} as tally
 		), archived as (
 			{{ $insert }}
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.ctid = any (p_places) and (select count(*) from moved) > 0 -- runs the delete first
+			where t.namespace = p_namespace and t.ctid = any (p_ctids) and (select count(*) from moved) > 0 -- runs the delete first
 		)
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;
@@ -52,10 +52,10 @@ begin
 	-- Citus would send the rows of that statement to every node.
 	{{ $insert }}
 	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.ctid = any (p_places);
+	where t.namespace = p_namespace and t.ctid = any (p_ctids);
 	with moved as (
 		delete from pgqueue.task_live t
-		where t.namespace = p_namespace and t.ctid = any (p_places)
+		where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		returning {{ $tally }} as tally
 	)
 	select array_agg(m.tally) into v_tallies from moved m;

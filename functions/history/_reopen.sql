@@ -47,7 +47,7 @@ begin
 	else
 		update pgqueue.task_live t set counted = true where t.namespace = p_namespace and t.id = p_task_id;
 	end if;
-	perform pgqueue._count_later(p_namespace, array[pgqueue._uncounted(v_task.queue, v_task.name, v_task.status, -v_task.archived::integer,
+	perform pgqueue._log_tallies(p_namespace, array[pgqueue._new_tally(v_task.queue, v_task.name, v_task.status, -v_task.archived::integer,
 		v_task.archived or v_task.counted, v_task.created_at, v_task.finished_at, v_task.run_after, v_task.started_at)]);
 	return true;
 end

@@ -25,7 +25,7 @@ begin
 	v_delay := v_task.scheduled_at - v_task.created_at;
 	-- The task does not say how its start was requested, and '1 day' has another fingerprint than '24 hours'.
 	for v_first.run_after, v_first.delay in
-		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay), (null, pgqueue._nominal(v_delay))
+		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay), (null, pgqueue._normalize_interval(v_delay))
 	loop
 		continue when pgqueue._fingerprint(v_first) <> p_fingerprint;
 		return array(

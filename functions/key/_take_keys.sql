@@ -37,7 +37,7 @@ begin
 			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k -- _enqueue handles expired holders
 			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop
-			if pgqueue._take_over(p_namespace, v_stale.key, v_stale.holder_id, v_stale.id) then
+			if pgqueue._transfer_key(p_namespace, v_stale.key, v_stale.holder_id, v_stale.id) then
 				v_taken := v_taken || v_stale.id;
 			end if;
 		end loop;

@@ -20,13 +20,13 @@ declare
 	v_namespace text := pgqueue._authorized('explain_key', explain_key.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_lock constant uuid := pgqueue._lock_key(explain_key.task_name, explain_key.active_key);
-	v record;
-	v_answer pgqueue.key_explanation;
+	v_row record;
+	v_result pgqueue.key_explanation;
 begin
 	if explain_key.active_key is not null then
 		select l.task_id, t.status, t.created_at, t.run_after, t.finished_at, t.attempt, t.max_attempts, s.worker, s.expires_at,
 			t.expires_at as task_expires_at
-		into v
+		into v_row
 		from (
 			-- A free key usually has no row. Its last task is then looked for among the newest tasks only, because no index leads to it.
 			select coalesce(
@@ -40,50 +40,50 @@ begin
 		) l
 		left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = l.task_id limit 1) t on true
 		left join lateral (select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) s on true;
-		v_answer.kind := 'ACTIVE';
-		v_answer.task_id := v.task_id;
-		v_answer.status := v.status;
-		v_answer.held := coalesce(v.status in ('READY', 'RUNNING'), false) and not pgqueue._past_expiry(v.task_expires_at, v_now);
-		v_answer.since := case when v_answer.held then v.created_at end;
-		v_answer.worker := case when v.status = 'RUNNING' then v.worker end;
-		v_answer.explanation := case
-			when v.task_id is null then
-				'The key is free: none of the newest tasks had it.' || pgqueue._unknown_type(v_namespace, explain_key.task_name)
-			when v.status is null then format('The key is free: its last task %s was pruned.', v.task_id)
-			when not v_answer.held and v.finished_at is null then
-				format('The key is free: its last task %s expired at %s.', v.task_id, date_trunc('second', v.task_expires_at))
-			when not v_answer.held then format('The key is free: its last task %s is %s since %s%s.',
-				v.task_id, v.status, date_trunc('second', v.finished_at), ', last run by worker ' || v.worker)
-			when v.status = 'READY' then format(
+		v_result.kind := 'ACTIVE';
+		v_result.task_id := v_row.task_id;
+		v_result.status := v_row.status;
+		v_result.held := coalesce(v_row.status in ('READY', 'RUNNING'), false) and not pgqueue._past_expiry(v_row.task_expires_at, v_now);
+		v_result.since := case when v_result.held then v_row.created_at end;
+		v_result.worker := case when v_row.status = 'RUNNING' then v_row.worker end;
+		v_result.explanation := case
+			when v_row.task_id is null then
+				'The key is free: none of the newest tasks had it.' || pgqueue._unknown_type_hint(v_namespace, explain_key.task_name)
+			when v_row.status is null then format('The key is free: its last task %s was pruned.', v_row.task_id)
+			when not v_result.held and v_row.finished_at is null then
+				format('The key is free: its last task %s expired at %s.', v_row.task_id, date_trunc('second', v_row.task_expires_at))
+			when not v_result.held then format('The key is free: its last task %s is %s since %s%s.',
+				v_row.task_id, v_row.status, date_trunc('second', v_row.finished_at), ', last run by worker ' || v_row.worker)
+			when v_row.status = 'READY' then format(
 				'Task %s holds the key and %s %s for attempt %s of %s. The key is released when the task finishes, or by pgqueue.discard().',
-				v.task_id, case when v.run_after > v_now then 'waits until' else 'waits for a worker, due since' end,
-				date_trunc('second', v.run_after), v.attempt + 1, v.max_attempts)
+				v_row.task_id, case when v_row.run_after > v_now then 'waits until' else 'waits for a worker, due since' end,
+				date_trunc('second', v_row.run_after), v_row.attempt + 1, v_row.max_attempts)
 			else format(
 				'Task %s holds the key and is running on worker %s, attempt %s of %s. The key is released when the task finishes. If the worker is dead, the task is reclaimed after its lease expires at %s.',
-				v.task_id, coalesce(v.worker, 'unknown'), v.attempt, v.max_attempts, coalesce(date_trunc('second', v.expires_at)::text, 'an unknown time'))
-		end || coalesce(case when v_answer.held then
-			' The task expires at ' || date_trunc('second', v.task_expires_at) || ', which also releases it.' end, '');
-		return next v_answer;
+				v_row.task_id, coalesce(v_row.worker, 'unknown'), v_row.attempt, v_row.max_attempts, coalesce(date_trunc('second', v_row.expires_at)::text, 'an unknown time'))
+		end || coalesce(case when v_result.held then
+			' The task expires at ' || date_trunc('second', v_row.task_expires_at) || ', which also releases it.' end, '');
+		return next v_result;
 	end if;
 	if explain_key.window_key is not null then
-		v_answer := null;
-		select w.task_id, w.accepted_at, w.expires_at, t.status into v
+		v_result := null;
+		select w.task_id, w.accepted_at, w.expires_at, t.status into v_row
 		from pgqueue.unique_window w
 		left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = w.task_id limit 1) t on true
 		where w.namespace = v_namespace and w.key = pgqueue._window_key(explain_key.task_name, explain_key.window_key);
-		v_answer.kind := 'WINDOW';
-		v_answer.task_id := v.task_id;
-		v_answer.status := v.status;
-		v_answer.held := coalesce(v_now < v.expires_at, false);
-		v_answer.since := v.accepted_at;
-		v_answer.until := v.expires_at;
-		v_answer.explanation := case
-			when v.task_id is null then 'The key is free: no request has it.' || pgqueue._unknown_type(v_namespace, explain_key.task_name)
-			when not v_answer.held then format('The key is free: its window for task %s ended at %s.', v.task_id, date_trunc('second', v.expires_at))
+		v_result.kind := 'WINDOW';
+		v_result.task_id := v_row.task_id;
+		v_result.status := v_row.status;
+		v_result.held := coalesce(v_now < v_row.expires_at, false);
+		v_result.since := v_row.accepted_at;
+		v_result.until := v_row.expires_at;
+		v_result.explanation := case
+			when v_row.task_id is null then 'The key is free: no request has it.' || pgqueue._unknown_type_hint(v_namespace, explain_key.task_name)
+			when not v_result.held then format('The key is free: its window for task %s ended at %s.', v_row.task_id, date_trunc('second', v_row.expires_at))
 			else format('The key identifies the request accepted at %s as task %s (%s), until %s. pgqueue.forget_window() frees it earlier.',
-				date_trunc('second', v.accepted_at), v.task_id, coalesce(v.status::text, 'pruned'), date_trunc('second', v.expires_at))
+				date_trunc('second', v_row.accepted_at), v_row.task_id, coalesce(v_row.status::text, 'pruned'), date_trunc('second', v_row.expires_at))
 		end;
-		return next v_answer;
+		return next v_result;
 	end if;
 end
 $$;

@@ -10,9 +10,9 @@ declare
 	v_running uuid[];
 begin
 	begin
-		perform pgqueue._limit_waits(case when p_keep = '{}' then '500ms' else v_lock_timeout end);
+		perform pgqueue._set_lock_timeout(case when p_keep = '{}' then '500ms' else v_lock_timeout end);
 		perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for update;
-		perform pgqueue._limit_waits(v_lock_timeout);
+		perform pgqueue._set_lock_timeout(v_lock_timeout);
 	exception when lock_not_available then
 		if p_keep <> '{}' then
 			raise;
@@ -20,7 +20,7 @@ begin
 	end;
 	v_running := pgqueue._running_tasks(p_namespace, p_lease_id);
 	begin
-		perform pgqueue._limit_waits('500ms');
+		perform pgqueue._set_lock_timeout('500ms');
 		perform from unnest(v_running) r (id)
 		cross join lateral (
 			select from pgqueue.task_live t

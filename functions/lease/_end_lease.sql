@@ -15,7 +15,7 @@ language plpgsql
 volatile
 as $$
 declare
-	v_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
+	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_own_fences constant text := coalesce(current_setting('pgqueue.fenced_in_snapshot', true), '');
 	v_open boolean;
 	v_was_fenced boolean;
@@ -33,11 +33,11 @@ begin
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for update skip locked;
 	v_fenced := found;
 	v_idle := v_fenced and pgqueue._running_tasks(p_namespace, p_lease_id) = '{}';
-	if v_idle and (not v_snapshot or v_was_fenced and strpos(v_own_fences, p_lease_id::text) = 0) then
+	if v_idle and (not v_fixed_snapshot or v_was_fenced and strpos(v_own_fences, p_lease_id::text) = 0) then
 		v_closed_at := p_now;
 	elsif (case when v_open then not (v_idle or p_force) else v_was_fenced or not v_fenced end) then
 		raise no_data_found;
-	elsif v_snapshot then
+	elsif v_fixed_snapshot then
 		perform set_config('pgqueue.fenced_in_snapshot', v_own_fences || p_lease_id::text, true);
 	end if;
 	update pgqueue.lease l

@@ -10,6 +10,6 @@ declare
 		p_now, p_refund => true, p_fence => true);
 begin
 	statuses := v_end.statuses;
-	woken := array(select q from pgqueue._ended(p_namespace, v_end.ended) q);
+	woken := array(select q from pgqueue._on_ended(p_namespace, v_end.ended) q);
 end
 $$;

@@ -1,7 +1,7 @@
 -- Locks and returns up to p_limit running tasks of a lease, in ID order. It skips locked tasks, and those in p_except.
--- p_silence: how long the lease has gone without a heartbeat. Tasks with a longer lease of their own are left out; null includes them.
+-- p_heartbeat_age: how long the lease has gone without a heartbeat. Tasks with a longer lease of their own are left out; null includes them.
 create or replace function pgqueue._lock_running(
-	p_namespace text, p_lease_id uuid, p_silence interval, p_limit bigint, p_except uuid[])
+	p_namespace text, p_lease_id uuid, p_heartbeat_age interval, p_limit bigint, p_except uuid[])
 returns uuid[]
 language plpgsql
 volatile
@@ -19,7 +19,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = r.id and t.status = 'RUNNING' and (t.lease_id = p_lease_id) is true
 				and (t.id = any (p_except)) is not true
-				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_silence) is not true
+				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_heartbeat_age) is not true
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
 			for no key update skip locked

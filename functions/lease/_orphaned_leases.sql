@@ -45,7 +45,7 @@ begin
 		limit 5000
 	) k;
 	if v_ids is null and pg_stat_get_xact_tuples_returned('pgqueue.task_lease_idx'::regclass) - v_read > 2000 then
-		v_chore := pgqueue._take_chore(p_namespace, 'orphans', p_now);
+		v_chore := pgqueue._lock_job(p_namespace, 'orphans', p_now);
 		v_chore.due_at := p_now + interval '1 minute';
 		if v_chore.name is not null then
 			update pgqueue.chore c set due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;

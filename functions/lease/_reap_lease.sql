@@ -7,18 +7,18 @@ volatile
 as $$
 declare
 	v_lost constant boolean := coalesce(p_lease.expires_at, p_lease.lost_at) is not null;
-	v_silence constant interval := case when v_lost then p_now - p_lease.renewed_at end;
+	v_heartbeat_age constant interval := case when v_lost then p_now - p_lease.renewed_at end;
 	v_batch bigint := p_limit;
 	v_ids uuid[];
-	v_bad uuid[];
+	v_failed uuid[];
 	v_statuses pgqueue.task_status[] := array[]::pgqueue.task_status[];
 begin
-	if pgqueue._hold_expired(p_lease, p_now, v_silence) then
+	if pgqueue._lock_expired_lease(p_lease, p_now, v_heartbeat_age) then
 		-- All tasks together. After an error they go one by one, without those that fail.
 		while cardinality(v_statuses) < p_limit loop
 			begin
 				v_ids := null;
-				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_silence, v_batch, v_bad);
+				v_ids := pgqueue._lock_running(p_lease.namespace, p_lease.id, v_heartbeat_age, v_batch, v_failed);
 				exit when v_ids is null;
 				v_statuses := v_statuses || case when v_lost then pgqueue._reap_tasks(p_lease, v_ids, p_now)
 					else (pgqueue._hand_back(p_lease.namespace, v_ids, p_now)).statuses end;
@@ -27,7 +27,7 @@ begin
 				raise warning 'pgqueue.reap_lost: worker %, lease %, task %: % (%)', p_lease.worker, p_lease.id,
 					case when cardinality(v_ids) = 1 then v_ids[1]::text else 'any' end, sqlerrm, sqlstate;
 				exit when v_ids is null;
-				v_bad := v_bad || case when cardinality(v_ids) = 1 then v_ids end;
+				v_failed := v_failed || case when cardinality(v_ids) = 1 then v_ids end;
 				v_batch := 1;
 			end;
 		end loop;

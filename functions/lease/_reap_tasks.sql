@@ -27,7 +27,7 @@ begin
 		select t.*
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
-			select o.id, o.lease_number, o.attempt, o.max_attempts, o.started_at, o.crash_limit, o.ctid as place,
+			select o.id, o.lease_number, o.attempt, o.max_attempts, o.started_at, o.crash_limit, o.ctid as row_id,
 				(o.name = any (p_lease.batch_names) and o.crash_limit is distinct from 1) is true as refunded
 			from pgqueue.task_live o
 			where o.namespace = p_lease.namespace and o.id = i.id
@@ -36,7 +36,7 @@ begin
 	)
 	select array_agg(d.id), array_agg(case when d.attempt < d.max_attempts or d.refunded then 'READY' else 'LOST' end::pgqueue.task_status),
 		array_agg(d.lease_number), array_agg(d.attempt), array_agg(d.started_at), array_agg(d.id) filter (where d.crash_limit is not null),
-		array_agg(d.place) filter (where d.refunded),
+		array_agg(d.row_id) filter (where d.refunded),
 		array_agg(case
 			when d.refunded then (least(d.crash_limit, (select count(*)::integer from dead o where o.refunded)) + 3) / 4
 			when d.attempt + 1 >= d.max_attempts then 1 when d.crash_limit is null then 1000000
@@ -50,8 +50,8 @@ begin
 	if v_refunded is not null then
 		update pgqueue.task_live t
 		set attempt = t.attempt - 1
-		from unnest(v_refunded) r (place)
-		where t.namespace = p_lease.namespace and t.ctid = r.place;
+		from unnest(v_refunded) r (row_id)
+		where t.namespace = p_lease.namespace and t.ctid = r.row_id;
 	end if;
 	v_end := pgqueue._end_tasks(p_lease.namespace, v_ids, v_statuses, p_now, p_fence => true, p_crash_limits => v_limits);
 	if p_lease.suspects is not null then -- for _diagnose_crashes
@@ -60,7 +60,7 @@ begin
 			update pgqueue.lease l set suspects = v_suspects where l.namespace = p_lease.namespace and l.id = p_lease.id;
 		end if;
 	end if;
-	perform pgqueue._ended(p_lease.namespace, v_end.ended);
+	perform pgqueue._on_ended(p_lease.namespace, v_end.ended);
 	return v_end.statuses;
 end
 $$;

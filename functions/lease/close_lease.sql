@@ -20,7 +20,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_keep uuid[] := array_remove(coalesce(close_lease.keep, '{}'), null);
 	v_ids uuid[];
-	v_back record;
+	v_returned record;
 	v_queues text[];
 begin
 	perform from pgqueue.lease l where l.namespace = v_namespace and l.id = close_lease.lease_id and l.closed_at is null;
@@ -30,8 +30,8 @@ begin
 	perform pgqueue._await_lease(v_namespace, close_lease.lease_id, v_keep);
 	v_ids := pgqueue._lock_running(v_namespace, close_lease.lease_id, null, null, v_keep);
 	if v_ids is not null then
-		v_back := pgqueue._hand_back(v_namespace, v_ids, v_now);
-		perform pgqueue._notify(v_namespace, q) from unnest(v_back.woken) q;
+		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
 	end if;
 	-- A snapshot may lack the claim of a kept task.
 	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')
@@ -40,7 +40,7 @@ begin
 	end if;
 	-- The worker may have been the one that looked for tasks in place of others, who wait.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
-	perform pgqueue._notify(v_namespace, q) from pgqueue._hush(v_namespace, v_queues, false) q;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, false) q;
 	return coalesce(cardinality(v_ids), 0)::bigint;
 end
 $$;

@@ -45,7 +45,7 @@ begin
 	end if;
 	insert into pgqueue.lease (namespace, id, worker, length, queues, task_names, batch_names, details, opened_at, renewed_at, expires_at)
 	values (v_namespace, v_id, open_lease.worker, v_length, open_lease.queues, open_lease.task_names, open_lease.batch_names,
-		nullif(open_lease.details, 'null'), coalesce(v_opened_at, v_now), v_now, pgqueue._later(v_now, v_length));
+		nullif(open_lease.details, 'null'), coalesce(v_opened_at, v_now), v_now, pgqueue._add_delay(v_now, v_length));
 	return v_id;
 end
 $$;

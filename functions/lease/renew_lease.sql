@@ -15,7 +15,7 @@ declare
 	v_renewal pgqueue.lease_renewal;
 begin
 	update pgqueue.lease l
-	set renewed_at = v_now, expires_at = pgqueue._later(v_now, l.length)
+	set renewed_at = v_now, expires_at = pgqueue._add_delay(v_now, l.length)
 	where l.namespace = v_namespace and l.id = renew_lease.lease_id and l.expires_at is not null
 	returning l.expires_at into v_renewal.expires_at;
 	v_renewal.renewed := found;

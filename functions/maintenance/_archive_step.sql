@@ -17,12 +17,12 @@ declare
 	v_deferred boolean;
 	v_search record;
 	v_skipped bigint;
-	v_places tid[];
+	v_ctids tid[];
 	v_more boolean;
 	v_batch record;
 begin
 	if not pgqueue._never_finished(p_namespace) then
-		v_chore := pgqueue._take_chore(p_namespace, 'archive', p_due_by, '30 seconds');
+		v_chore := pgqueue._lock_job(p_namespace, 'archive', p_due_by, '30 seconds');
 	end if;
 	if v_chore.name is null then
 		return false;
@@ -36,9 +36,9 @@ begin
 		return false;
 	end if;
 	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);
-	v_skipped := pgqueue._skipped(p_namespace, 'archive');
+	v_skipped := pgqueue._failure_offset(p_namespace, 'archive');
 	with finished as materialized (
-		select t.ctid as place, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0) + coalesce(pg_column_size(t.progress), 0) as bytes
+		select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0) + coalesce(pg_column_size(t.progress), 0) as bytes
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
 			-- renew_lease reports a forced cancel for one lease length.
@@ -53,10 +53,10 @@ begin
 		limit p_max
 		for update skip locked
 	)
-	select array_agg(f.place) filter (where f.earlier < v_max_bytes), count(*) = p_max or coalesce(max(f.earlier) >= v_max_bytes, false) into v_places, v_more
-	from (select o.place, sum(o.bytes) over (rows unbounded preceding) - o.bytes as earlier from finished o) f;
-	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_places::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
-	v_more := pgqueue._continue_pass(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
+	select array_agg(f.row_id) filter (where f.bytes_before < v_max_bytes), count(*) = p_max or coalesce(max(f.bytes_before) >= v_max_bytes, false) into v_ctids, v_more
+	from (select o.row_id, sum(o.bytes) over (rows unbounded preceding) - o.bytes as bytes_before from finished o) f;
+	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
+	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
 	if v_chore.name = 'archive' then -- a substitute only logs its counts
 		v_more := true = any (array[v_more,

@@ -5,18 +5,18 @@ returns boolean
 language plpgsql
 as $$
 declare
-	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'count');
-	v_places tid[];
+	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'count');
+	v_ctids tid[];
 	v_full boolean;
 	v_batch record;
 begin
 	-- Estimate the number of tallies at 100 bytes each, because pg_column_size does not have to read the array.
-	select array_agg(l.place) filter (where l.earlier / 100 < p_max), count(*) = p_max or coalesce(max(l.earlier) / 100 >= p_max, false)
-	into v_places, v_full
+	select array_agg(l.row_id) filter (where l.bytes_before / 100 < p_max), count(*) = p_max or coalesce(max(l.bytes_before) / 100 >= p_max, false)
+	into v_ctids, v_full
 	from (
-		select o.place, sum(o.bytes) over (order by o.id) - o.bytes as earlier
+		select o.row_id, sum(o.bytes) over (order by o.id) - o.bytes as bytes_before
 		from (
-			select c.id, c.ctid as place, pg_column_size(c.tallies) as bytes
+			select c.id, c.ctid as row_id, pg_column_size(c.tallies) as bytes
 			from pgqueue.count_log c
 			where c.namespace = p_namespace
 			order by c.id
@@ -24,7 +24,7 @@ begin
 			limit p_max
 		) o
 	) l;
-	v_batch := pgqueue._run_batch(p_namespace, 'count', v_places::text[], p_now);
-	return pgqueue._continue_pass(p_namespace, 'count', v_skipped, v_full, cardinality(v_batch.failed));
+	v_batch := pgqueue._run_batch(p_namespace, 'count', v_ctids::text[], p_now);
+	return pgqueue._save_failure_offset(p_namespace, 'count', v_skipped, v_full, cardinality(v_batch.failed));
 end
 $$;

@@ -24,7 +24,7 @@ begin
 	if abs(v_deleted - coalesce((v_state ->> 'deleted')::bigint, 0)) < v_allowance then
 		return false;
 	end if;
-	v_waiting := pgqueue._snapshot_before((v_state ->> 'xid')::bigint) is true;
+	v_waiting := pgqueue._old_snapshot_exists((v_state ->> 'xid')::bigint) is true;
 	if v_waiting and v_state ? 'waiting' then
 		return true;
 	elsif v_waiting then
@@ -33,7 +33,7 @@ begin
 		v_position := jsonb_build_object('xid', pg_current_xact_id()::text::bigint, 'deleted', v_deleted,
 			'allowance', case when v_state ? 'waiting' then 2 * v_allowance else greatest(v_allowance / 2, v_min_allowance) end)::text;
 	end if;
-	if (pgqueue._take_chore(p_namespace, 'snapshot', 'infinity')).name is not null then
+	if (pgqueue._lock_job(p_namespace, 'snapshot', 'infinity')).name is not null then
 		update pgqueue.chore c set position = v_position where c.namespace = p_namespace and c.name = 'snapshot';
 	end if;
 	return v_waiting;

@@ -1,6 +1,6 @@
 -- Deletes archived tasks that the caller has locked, and returns their IDs. Members of a pending group are set aside instead, see task.kept_for.
 -- So is a task that halts a sequence, under its own ID. A retry or discard reopens it, which ends that.
-create or replace function pgqueue._delete_archived(p_namespace text, p_places tid[])
+create or replace function pgqueue._delete_archived(p_namespace text, p_ctids tid[])
 returns uuid[]
 language plpgsql
 strict
@@ -14,7 +14,7 @@ declare
 begin
 	if v_groups then
 		with needed as materialized (
-			select t.ctid as place, g.id
+			select t.ctid as row_id, g.id
 			from pgqueue.task_history t
 			cross join lateral (
 				select w.id
@@ -28,28 +28,28 @@ begin
 				order by m.task_id
 				limit 1
 			) g
-			where t.namespace = p_namespace and t.ctid = any (p_places)
+			where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		)
-		update pgqueue.task_history t set kept_for = n.id from needed n where t.namespace = p_namespace and t.ctid = n.place;
+		update pgqueue.task_history t set kept_for = n.id from needed n where t.namespace = p_namespace and t.ctid = n.row_id;
 	end if;
 	update pgqueue.task_history t
 	set kept_for = t.id
 	where t.namespace = p_namespace and t.ctid = any (array(
 		select h.ctid
 		from pgqueue.task_history h
-		where h.namespace = p_namespace and h.ctid = any (p_places) and h.sequence_key is not null
+		where h.namespace = p_namespace and h.ctid = any (p_ctids) and h.sequence_key is not null
 			and (select e.halts from {{ template "entry of" "h.id" }} e)));
 	-- Updated rows have left their places. Results can be large, so only those that a group needs are collected.
-	with gone as (
+	with deleted as (
 		delete from pgqueue.task_history t
-		where t.namespace = p_namespace and t.ctid = any (p_places)
+		where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		returning t.failure_task_id,
 			t.id, t.name, t.status, case when v_groups then t.result end as result, pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by, t.expired) as reason
 	)
 	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id),
 		array_agg(g.failure_task_id) filter (where g.failure_task_id is not null)
 	into v_deleted, v_ids, v_failure_tasks
-	from gone g
+	from deleted g
 	left join lateral (
 		select g.result
 		from pgqueue.group_member m
@@ -60,7 +60,7 @@ begin
 		limit 1
 	) n on true;
 	perform pgqueue._update_failure_records(p_namespace, v_failure_tasks);
-	perform pgqueue._deleted(p_namespace, v_deleted, v_ids);
+	perform pgqueue._on_deleted(p_namespace, v_deleted, v_ids);
 	return v_ids;
 end
 $$;

@@ -9,31 +9,31 @@ declare
 	v_period record;
 	v_pass text;
 	v_skipped bigint;
-	v_places tid[];
+	v_ctids tid[];
 	v_batch record;
 	v_more boolean := false;
 begin
 	for v_period in select p.seconds, p.kept_from from pgqueue._periods(p_now) p loop
 		v_pass := format('delete statistics %s', v_period.seconds);
-		v_skipped := pgqueue._skipped(p_namespace, v_pass);
-		v_places := array(
+		v_skipped := pgqueue._failure_offset(p_namespace, v_pass);
+		v_ctids := array(
 			select o.ctid from pgqueue.statistic o
 			where o.namespace = p_namespace and o.seconds = v_period.seconds and o.at < v_period.kept_from
 			order by o.at offset v_skipped limit p_max);
-		v_batch := pgqueue._run_batch(p_namespace, 'delete statistics', v_places::text[], p_now);
-		if pgqueue._continue_pass(p_namespace, v_pass, v_skipped, v_batch.changed + cardinality(v_batch.failed) = p_max,
+		v_batch := pgqueue._run_batch(p_namespace, 'delete statistics', v_ctids::text[], p_now);
+		if pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, v_batch.changed + cardinality(v_batch.failed) = p_max,
 				cardinality(v_batch.failed)) then
 			v_more := true;
 		end if;
 	end loop;
 	if not v_more then -- totals are deleted last, because _namespaces uses them to find the namespace
-		v_places := array(
+		v_ctids := array(
 			select unnest(array_agg(c.ctid))
 			from pgqueue.task_count c
 			where c.namespace = p_namespace
 			group by c.queue, c.name
 			having bool_and(c.kept = 0 and c.changed_at < v_idle_since));
-		perform pgqueue._run_batch(p_namespace, 'delete totals', v_places::text[], p_now);
+		perform pgqueue._run_batch(p_namespace, 'delete totals', v_ctids::text[], p_now);
 	end if;
 	return v_more;
 end

@@ -5,24 +5,24 @@ returns record
 language plpgsql
 as $$
 declare
-	v_places tid[];
+	v_ctids tid[];
 begin
-	select array_agg(t.place) filter (where t.unmarked), (array_agg(t.id))[p_max] into v_places, last_id
+	select array_agg(t.row_id) filter (where t.unmarked), (array_agg(t.id))[p_max] into v_ctids, last_id
 	from (
-		select o.id, o.ctid as place, o.lease_id is null and o.status not in ('READY', 'RUNNING') as unmarked
+		select o.id, o.ctid as row_id, o.lease_id is null and o.status not in ('READY', 'RUNNING') as unmarked
 		from pgqueue.task_live o
 		where o.namespace = p_namespace and o.id > coalesce(p_after, '00000000-0000-0000-0000-000000000000')
 		order by o.id
 		limit p_max
 	) t;
 	marked := false;
-	if v_places is not null then
-		v_places := array(
+	if v_ctids is not null then
+		v_ctids := array(
 			select o.ctid from pgqueue.task_live o
-			where o.namespace = p_namespace and o.ctid = any (v_places) and o.lease_id is null and o.status not in ('READY', 'RUNNING')
+			where o.namespace = p_namespace and o.ctid = any (v_ctids) and o.lease_id is null and o.status not in ('READY', 'RUNNING')
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			for no key update skip locked);
-		marked := (pgqueue._run_batch(p_namespace, 'mark finished', v_places::text[], null)).changed > 0;
+		marked := (pgqueue._run_batch(p_namespace, 'mark finished', v_ctids::text[], null)).changed > 0;
 	end if;
 end
 $$;

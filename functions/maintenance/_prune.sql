@@ -1,4 +1,4 @@
--- Deletes up to p_max tasks past their retention, up to p_max expired windows, and unused closed leases. p_overrides: see _override.
+-- Deletes up to p_max tasks past their retention, up to p_max expired windows, and unused closed leases. p_overrides: see _retention_override.
 -- p_exhaustive: delete fewer than p_max tasks only if no expired task is left, even in task_live. Otherwise the work is bounded, and
 -- unfinished reports whether more is ready.
 create or replace function pgqueue._prune(
@@ -18,8 +18,8 @@ declare
 	v_part record;
 	v_batch record;
 	v_ids uuid[];
-	v_places tid[];
-	v_skipped bigint := pgqueue._skipped(p_namespace, 'delete windows');
+	v_ctids tid[];
+	v_skipped bigint := pgqueue._failure_offset(p_namespace, 'delete windows');
 begin
 	tasks := bigint '0';
 	loop
@@ -28,33 +28,33 @@ begin
 		last_id := coalesce(v_part.last_id, last_id);
 		unfinished := v_part.unfinished;
 		exit when unfinished or not p_exhaustive;
-		v_ids := array(select e.id from pgqueue._expired(p_namespace, p_now, p_overrides, false, v_after, p_max - tasks) e);
+		v_ids := array(select e.id from pgqueue._prunable(p_namespace, p_now, p_overrides, false, v_after, p_max - tasks) e);
 		exit when v_ids = '{}';
 		v_after := v_ids[cardinality(v_ids)];
-		select array_agg(t.place) into v_places
+		select array_agg(t.row_id) into v_ctids
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			select o.ctid as place from pgqueue.task_live o
+			select o.ctid as row_id from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id and o.status not in ('READY', 'RUNNING')
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 			limit 1 for update skip locked
 		) t;
-		perform pgqueue._run_batch(p_namespace, 'archive', v_places::text[], p_now, p_substitute => true);
+		perform pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], p_now, p_substitute => true);
 	end loop;
-	v_places := array(
+	v_ctids := array(
 		select o.ctid from pgqueue.unique_window o
 		where o.namespace = p_namespace and o.expires_at <= p_now and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 		order by o.expires_at offset v_skipped limit p_max for update skip locked);
-	v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_places::text[], p_now);
+	v_batch := pgqueue._run_batch(p_namespace, 'delete windows', v_ctids::text[], p_now);
 	windows := v_batch.changed;
-	if pgqueue._continue_pass(p_namespace, 'delete windows', v_skipped, windows + cardinality(v_batch.failed) = p_max,
+	if pgqueue._save_failure_offset(p_namespace, 'delete windows', v_skipped, windows + cardinality(v_batch.failed) = p_max,
 			cardinality(v_batch.failed)) then
 		unfinished := true;
 	end if;
-	v_skipped := pgqueue._skipped(p_namespace, 'delete leases');
-	v_places := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
+	v_skipped := pgqueue._failure_offset(p_namespace, 'delete leases');
+	v_ctids := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
 		v_skipped, 10000);
-	v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_places::text[], p_now);
-	perform pgqueue._continue_pass(p_namespace, 'delete leases', v_skipped, cardinality(v_places) = 10000, cardinality(v_batch.failed));
+	v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_ctids::text[], p_now);
+	perform pgqueue._save_failure_offset(p_namespace, 'delete leases', v_skipped, cardinality(v_ctids) = 10000, cardinality(v_batch.failed));
 end
 $$;

@@ -9,14 +9,14 @@ volatile
 as $$
 declare
 	v_no_id constant uuid := uuid '00000000-0000-0000-0000-000000000000';
-	-- An entry's last call can be _audit_span after its start.
-	v_before constant uuid := pgqueue._first_id(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_span());
+	-- An entry's last call can be _audit_max_duration after its start.
+	v_before constant uuid := pgqueue._min_id_at(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_max_duration());
 	v_chore pgqueue.chore;
 	v_after jsonb; -- task_part and number: the last row of audit_task; part: that of audit_part
 	v_task_part uuid;
 	v_number bigint;
 	v_part uuid;
-	v_places tid[];
+	v_ctids tid[];
 	v_more boolean;
 begin
 	perform from pgqueue.chore c where c.namespace = p_namespace and c.name between 'audit' and 'audit' order by c.name desc limit 1;
@@ -24,7 +24,7 @@ begin
 		perform from pgqueue.audit_part p where p.namespace = p_namespace and p.id < v_before order by p.id limit 1;
 	end if;
 	if found then
-		v_chore := pgqueue._take_chore(p_namespace, 'audit', p_now);
+		v_chore := pgqueue._lock_job(p_namespace, 'audit', p_now);
 	end if;
 	if v_chore.name is null then
 		return false;
@@ -34,29 +34,29 @@ begin
 	v_number := coalesce((v_after ->> 'number')::bigint, 0);
 	v_part := coalesce((v_after ->> 'part')::uuid, v_no_id);
 
-	select array_agg(t.place), coalesce((array_agg(t.part_id order by t.part_id desc, t.number desc))[1], v_task_part),
+	select array_agg(t.row_id), coalesce((array_agg(t.part_id order by t.part_id desc, t.number desc))[1], v_task_part),
 		coalesce((array_agg(t.number order by t.part_id desc, t.number desc))[1], v_number)
-	into v_places, v_task_part, v_number
+	into v_ctids, v_task_part, v_number
 	from (
-		select o.ctid as place, o.part_id, o.number
+		select o.ctid as row_id, o.part_id, o.number
 		from pgqueue.audit_task o
 		where o.namespace = p_namespace and (o.part_id, o.number) > (v_task_part, v_number) and o.part_id < v_before
 		order by o.part_id, o.number
 		limit p_max
 	) t;
-	perform pgqueue._run_batch(p_namespace, 'delete audit tasks', v_places::text[], p_now);
-	v_more := coalesce(cardinality(v_places), 0) = p_max;
+	perform pgqueue._run_batch(p_namespace, 'delete audit tasks', v_ctids::text[], p_now);
+	v_more := coalesce(cardinality(v_ctids), 0) = p_max;
 	if not v_more then
-		select array_agg(p.place), coalesce((array_agg(p.id order by p.id desc))[1], v_part) into v_places, v_part
+		select array_agg(p.row_id), coalesce((array_agg(p.id order by p.id desc))[1], v_part) into v_ctids, v_part
 		from (
-			select o.ctid as place, o.id
+			select o.ctid as row_id, o.id
 			from pgqueue.audit_part o
 			where o.namespace = p_namespace and o.id > v_part and o.id < v_before
 			order by o.id
 			limit p_max
 		) p;
-		perform pgqueue._run_batch(p_namespace, 'delete audit parts', v_places::text[], p_now);
-		v_more := coalesce(cardinality(v_places), 0) = p_max;
+		perform pgqueue._run_batch(p_namespace, 'delete audit parts', v_ctids::text[], p_now);
+		v_more := coalesce(cardinality(v_ctids), 0) = p_max;
 	end if;
 
 	v_chore.position := case when v_more then jsonb_build_object('task_part', v_task_part, 'number', v_number, 'part', v_part)::text end;

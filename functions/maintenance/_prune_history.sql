@@ -1,4 +1,4 @@
--- Deletes up to p_max archived tasks that are past their retention, shortest retention first. p_overrides: see _override.
+-- Deletes up to p_max archived tasks that are past their retention, shortest retention first. p_overrides: see _retention_override.
 -- p_exhaustive: tasks that are set aside for a group do not count towards p_max. unfinished: it stopped at the limit.
 -- p_isolate: see _run_batch.
 create or replace function pgqueue._prune_history(
@@ -14,9 +14,9 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	v_left bigint := p_max;
+	v_remaining bigint := p_max;
 	v_kind record;
-	v_places tid[];
+	v_ctids tid[];
 	v_batch record;
 	v_pass text;
 	v_skipped bigint;
@@ -27,27 +27,27 @@ begin
 	tasks := bigint '0';
 	unfinished := false;
 	perform pgqueue._release_kept(p_namespace, p_max);
-	for v_kind in select k.* from pgqueue._expired_kinds(p_namespace, p_now, p_overrides) k order by k.cutoff desc, k.oldest loop
+	for v_kind in select k.* from pgqueue._prunable_kinds(p_namespace, p_now, p_overrides) k order by k.cutoff desc, k.oldest loop
 		v_pass := format('prune %s %L %L', v_kind.status, v_kind.queue, v_kind.name);
-		while v_left > 0 loop
-			v_skipped := pgqueue._skipped(p_namespace, v_pass);
-			v_places := array(
+		while v_remaining > 0 loop
+			v_skipped := pgqueue._failure_offset(p_namespace, v_pass);
+			v_ctids := array(
 				select t.ctid
 				from pgqueue.task_history t
 				where t.namespace = p_namespace and t.kept_for is null and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status
 					and t.finished_at between v_kind.oldest and v_kind.cutoff
 				order by t.finished_at
 				offset v_skipped
-				limit v_left
+				limit v_remaining
 				for update skip locked);
-			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_places::text[], p_now, p_isolate => p_isolate);
+			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_ctids::text[], p_now, p_isolate => p_isolate);
 			v_ids := coalesce(v_batch.deleted, '{}');
-			v_more := pgqueue._continue_pass(p_namespace, v_pass, v_skipped, cardinality(v_places) = v_left, cardinality(v_batch.failed));
-			exit when v_places = '{}';
+			v_more := pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, cardinality(v_ctids) = v_remaining, cardinality(v_batch.failed));
+			exit when v_ctids = '{}';
 			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null, null)::pgqueue._tally;
 			tasks := tasks + cardinality(v_ids);
 			last_id := coalesce(v_ids[cardinality(v_ids)], last_id);
-			v_left := v_left - case when p_exhaustive then cardinality(v_ids) else cardinality(v_places) - cardinality(v_batch.failed) end;
+			v_remaining := v_remaining - case when p_exhaustive then cardinality(v_ids) else cardinality(v_ctids) - cardinality(v_batch.failed) end;
 			exit when not v_more;
 			if not p_exhaustive then -- after failures, the next step continues with this kind
 				unfinished := true;
@@ -55,8 +55,8 @@ begin
 			end if;
 		end loop;
 	end loop;
-	perform pgqueue._count_later(p_namespace, v_tallies);
-	unfinished := unfinished or v_left <= 0;
+	perform pgqueue._log_tallies(p_namespace, v_tallies);
+	unfinished := unfinished or v_remaining <= 0;
 exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
 	if p_isolate then
 		raise;

@@ -5,8 +5,8 @@ returns void
 language plpgsql
 as $$
 declare
-	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'release kept');
-	v_places tid[];
+	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'release kept');
+	v_ctids tid[];
 	v_batch record;
 begin
 	with recursive holder (id) as (
@@ -21,18 +21,18 @@ begin
 		where (select true from pgqueue.task_live g where g.namespace = p_namespace and g.id = h.id and g.status in ('READY', 'RUNNING')) is null
 	)
 	select array(
-		select k.place
+		select k.row_id
 		from finished f
 		cross join lateral (
-			select t.ctid as place from pgqueue.task_history t
+			select t.ctid as row_id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for between f.id and f.id
 				and t.id <> f.id -- it halts a sequence, see _delete_archived
 			order by t.kept_for for no key update skip locked
 		) k
 		offset v_skipped
 		limit p_max)
-	into v_places;
-	v_batch := pgqueue._run_batch(p_namespace, 'release kept', v_places::text[], null);
-	perform pgqueue._continue_pass(p_namespace, 'release kept', v_skipped, cardinality(v_places) = p_max, cardinality(v_batch.failed));
+	into v_ctids;
+	v_batch := pgqueue._run_batch(p_namespace, 'release kept', v_ctids::text[], null);
+	perform pgqueue._save_failure_offset(p_namespace, 'release kept', v_skipped, cardinality(v_ctids) = p_max, cardinality(v_batch.failed));
 end
 $$;

@@ -1,11 +1,11 @@
--- Runs a job of _run_job on all items together. If their data causes an error, it narrows the batch down and leaves out the items that
+-- Runs a job of _run_operation on all items together. If their data causes an error, it narrows the batch down and leaves out the items that
 -- fail, with a warning, so that one bad row does not stop maintenance. failed: those items. Other errors reach the caller.
 --
 -- That takes a subtransaction, and a row that is locked outside it and deleted inside gets a multixact. Index scans cannot tell that such
 -- a row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try
 -- p_isolate => false first, in an exception block that includes their locks.
 create or replace function pgqueue._run_batch(
-	p_namespace text, p_job text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
+	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
 	p_isolate boolean default true,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint, out failed text[])
 returns record
@@ -25,13 +25,13 @@ begin
 	failed := array[]::text[];
 	if v_count > 0 and not p_isolate then
 		select j.woken, j.more is true, j.deleted, j.opens_at, coalesce(j.changed, 0) into woken, more, deleted, opens_at, changed
-		from pgqueue._run_job(p_namespace, p_job, p_items, p_numbers, p_now, p_substitute) j;
+		from pgqueue._run_operation(p_namespace, p_operation, p_items, p_numbers, p_now, p_substitute) j;
 		return;
 	end if;
 	while v_first <= v_count loop
 		v_size := v_last - v_first + 1;
 		begin
-			v_part := pgqueue._run_job(p_namespace, p_job, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now, p_substitute);
+			v_part := pgqueue._run_operation(p_namespace, p_operation, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now, p_substitute);
 			woken := woken || v_part.woken;
 			more := more or v_part.more is true;
 			deleted := deleted || v_part.deleted;
@@ -52,7 +52,7 @@ begin
 	end loop;
 	if v_error is not null then
 		raise warning 'pgqueue: maintenance job "%" skipped % of % items in namespace %, first %',
-			p_job, cardinality(failed), v_count, to_jsonb(p_namespace), v_error;
+			p_operation, cardinality(failed), v_count, to_jsonb(p_namespace), v_error;
 	end if;
 end
 $$;

@@ -12,9 +12,9 @@ declare
 		row('00000000-0000-0000-0000-000000000000', '-infinity', '00000000-0000-0000-0000-000000000000')::pgqueue._membership,
 		case when p_after like '{%' then p_after::jsonb else '{}' end);
 	v_now timestamptz := pgqueue._now();
-	v_first_id uuid := pgqueue._first_id(v_now);
-	v_skipped_checks constant bigint := pgqueue._skipped(p_namespace, 'group checks');
-	v_skipped_members constant bigint := pgqueue._skipped(p_namespace, 'group members');
+	v_first_id uuid := pgqueue._min_id_at(v_now);
+	v_skipped_checks constant bigint := pgqueue._failure_offset(p_namespace, 'group checks');
+	v_skipped_members constant bigint := pgqueue._failure_offset(p_namespace, 'group members');
 	v_checks record;
 	v_untracked uuid[];
 	v_deleted uuid[];
@@ -64,12 +64,12 @@ begin
 	woken := v_batch.woken;
 	unfinished := v_batch.more;
 	if v_batch.failed <> '{}' then
-		perform pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)), true),
-			pgqueue._check_later(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)), false);
+		perform pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)), true),
+			pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)), false);
 	end if;
-	perform pgqueue._continue_pass(p_namespace, 'group checks', v_skipped_checks, v_checks.taken = 1000,
+	perform pgqueue._save_failure_offset(p_namespace, 'group checks', v_skipped_checks, v_checks.taken = 1000,
 			(select count(*) from unnest(v_checks.members || v_checks.groups) i where i::text = any (v_batch.failed))),
-		pgqueue._continue_pass(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
+		pgqueue._save_failure_offset(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
 			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
 		-- Checks that were blocked by a lock have been inserted again. If all were, repeating the step immediately would be a busy loop.

@@ -67,7 +67,7 @@ begin
 		-- What a pass leaves behind: tasks that were locked, or were held by a transaction that had not seen the resume.
 		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
 		if v_reasons <> '{}' then
-			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._held_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);
+			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._paused_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);
 			woken := woken || v_job.woken;
 			unfinished := v_job.changed > 0;
 		end if;

@@ -20,7 +20,7 @@ begin
 	if not found then
 		return;
 	end if;
-	v_skipped := pgqueue._skipped(p_namespace, 'sequence checks');
+	v_skipped := pgqueue._failure_offset(p_namespace, 'sequence checks');
 	v_checks := array(
 		select e.ctid
 		from pgqueue.sequence_entry e
@@ -30,7 +30,7 @@ begin
 		limit 1000);
 	if p_search then
 		-- Keys are hashes, so a random start covers all of them in time.
-		select array_agg(e.place) into v_deleted
+		select array_agg(e.row_id) into v_deleted
 		from (
 			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key limit 100)
 			union all
@@ -39,7 +39,7 @@ begin
 			limit 100
 		) k
 		cross join lateral (
-			select o.ctid as place, o.task_id from pgqueue.sequence_entry o
+			select o.ctid as row_id, o.task_id from pgqueue.sequence_entry o
 			where o.namespace = p_namespace and o.key = k.key
 			order by o.number
 			limit 1
@@ -50,7 +50,7 @@ begin
 	v_batch := pgqueue._run_batch(p_namespace, 'check sequences', (v_checks || v_deleted)::text[], p_now);
 	woken := v_batch.woken;
 	-- A check stays for as long as a producer or the next task is locked, so such checks are passed over like failed ones.
-	unfinished := pgqueue._continue_pass(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
+	unfinished := pgqueue._save_failure_offset(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
 		greatest(cardinality(v_checks) - v_batch.changed, 0));
 	unfinished := unfinished or v_batch.more;
 end

@@ -1,5 +1,5 @@
 -- Processes step_check: resumes tasks whose snooze missed a signal, and deletes the steps and signals that a deletion missed. Running and
--- locked tasks are left for a later step. A substitute (see _take_chore) skips deleted tasks, because they have no row whose lock would
+-- locked tasks are left for a later step. A substitute (see _lock_job) skips deleted tasks, because they have no row whose lock would
 -- serialize two sessions.
 -- woken: the queues to notify, or null if it found no READY task. unfinished: more work is ready.
 create or replace function pgqueue._sweep_steps(
@@ -9,18 +9,18 @@ language plpgsql
 volatile
 as $$
 declare
-	v_skipped constant bigint := pgqueue._skipped(p_namespace, 'step checks');
+	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'step checks');
 	v_checks tid[];
 	v_ready uuid[];
 	v_deleted uuid[];
 	v_batch record;
 	v_failed uuid[];
 begin
-	select array_agg(k.place), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
+	select array_agg(k.row_id), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
 		array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
 	into v_checks, v_ready, v_deleted, unfinished
 	from (
-		select c.ctid as place, c.task_id, t.status
+		select c.ctid as row_id, c.task_id, t.status
 		from pgqueue.step_check c
 		left join lateral (
 			select o.status
@@ -42,6 +42,6 @@ begin
 	if v_checks is not null then
 		delete from pgqueue.step_check c where c.namespace = p_namespace and c.ctid = any (v_checks) and c.task_id <> all (v_failed);
 	end if;
-	unfinished := pgqueue._continue_pass(p_namespace, 'step checks', v_skipped, unfinished, cardinality(v_failed));
+	unfinished := pgqueue._save_failure_offset(p_namespace, 'step checks', v_skipped, unfinished, cardinality(v_failed));
 end
 $$;

@@ -11,7 +11,7 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(p_namespace, 'wake', p_due_by, '2 seconds');
+	v_chore pgqueue.chore := pgqueue._lock_job(p_namespace, 'wake', p_due_by, '2 seconds');
 	v_substitute boolean := v_chore.name <> 'wake';
 	v_search pgqueue.chore;
 	v_searching boolean := true;
@@ -28,7 +28,7 @@ begin
 		return;
 	end if;
 	if p_due_by < 'infinity' and not v_substitute and pgqueue._cleanup_deferred(p_namespace) then
-		v_search := pgqueue._take_chore(p_namespace, 'search', v_now);
+		v_search := pgqueue._lock_job(p_namespace, 'search', v_now);
 		v_searching := v_search.name is not null;
 	end if;
 	v_expired := pgqueue._discard_expired(p_namespace, v_now,

@@ -21,7 +21,7 @@ begin
 	end if;
 	return query
 	select e.name, e.status, count(*)
-	from pgqueue._expired(v_namespace, v_now, array[preview_prune.retention, preview_prune.failed_retention], true,
+	from pgqueue._prunable(v_namespace, v_now, array[preview_prune.retention, preview_prune.failed_retention], true,
 		'00000000-0000-0000-0000-000000000000') e
 	group by 1, 2
 	order by 1, 2;

@@ -16,7 +16,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('prune_step', prune_step.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_chore pgqueue.chore := pgqueue._take_chore(v_namespace, 'prune', v_now, '30 seconds');
+	v_chore pgqueue.chore := pgqueue._lock_job(v_namespace, 'prune', v_now, '30 seconds');
 	v_part record;
 	v_more_audit boolean;
 	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);

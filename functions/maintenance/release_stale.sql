@@ -18,7 +18,7 @@ declare
 	v_max integer := coalesce(release_stale.max_keys, 10000);
 	v_namespace text;
 	v_start uuid := gen_random_uuid();
-	v_places tid[];
+	v_ctids tid[];
 	v_total bigint := 0::bigint;
 begin
 	if v_max < 1 then
@@ -26,7 +26,7 @@ begin
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(pgqueue._authorized('release_stale', release_stale.namespace, null)) n loop
 		-- Keys are hashes, so starting at a random key and wrapping around eventually covers the whole table without a stored position.
-		with looked_at as (
+		with sampled as (
 			(select l.key, l.task_id, 1 as part
 			from pgqueue.unique_lock l where l.namespace = v_namespace and l.key >= v_start
 			order by l.key limit v_max)
@@ -38,25 +38,25 @@ begin
 			limit v_max
 		), free as materialized (
 			select k.key, k.task_id
-			from looked_at k
+			from sampled k
 			where (
 				select true from pgqueue.task_live t
 				where t.namespace = v_namespace and t.id = k.task_id and t.status in ('READY', 'RUNNING')) is null
 		)
-		select array_agg(l.place) into v_places
+		select array_agg(l.row_id) into v_ctids
 		from free f
 		-- LIMIT 1 and the array force index lookups. Without statistics, the planner could choose a join that scans a table for each key.
 		cross join lateral (
-			select u.ctid as place
+			select u.ctid as row_id
 			from pgqueue.unique_lock u
 			where u.namespace = v_namespace and u.key = f.key and u.task_id = f.task_id
 				and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
 			limit 1
 			for update skip locked
 		) l;
-		v_total := v_total + (pgqueue._run_batch(v_namespace, 'delete keys', v_places::text[], null)).changed;
-		perform pgqueue._release_resource_keys(v_namespace, v_max);
-		perform pgqueue._release_rotations(v_namespace, v_max);
+		v_total := v_total + (pgqueue._run_batch(v_namespace, 'delete keys', v_ctids::text[], null)).changed;
+		perform pgqueue._prune_resource_keys(v_namespace, v_max);
+		perform pgqueue._prune_rotations(v_namespace, v_max);
 	end loop;
 	return v_total;
 end

@@ -13,33 +13,33 @@ declare
 	v_groups uuid[];
 	v_parents uuid[];
 begin
-	with gone as (
+	with deleted as (
 		delete from pgqueue.step s
 		where s.namespace = p_namespace and s.ctid = any (array(
-			select k.place
+			select k.row_id
 			from unnest(p_task_ids) i (id)
-			cross join lateral (select o.ctid as place from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id offset 0) k))
+			cross join lateral (select o.ctid as row_id from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id offset 0) k))
 		returning s.task_id, s.group_id, s.kind
 	)
-	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from gone g where g.kind = 'CHILDREN';
+	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
 	if v_groups is not null then
 		perform pgqueue._delete_groups(p_namespace, v_groups);
 		-- A parent that starts over stays pending, so _release_kept would not return its former children to pruning.
 		update pgqueue.task_history t
 		set kept_for = null
 		where t.namespace = p_namespace and t.ctid = any (array(
-			select k.place
+			select k.row_id
 			from unnest(v_parents) i (id)
 			cross join lateral (
-				select o.ctid as place from pgqueue.task_history o
+				select o.ctid as row_id from pgqueue.task_history o
 				where o.namespace = p_namespace and o.kept_for between i.id and i.id
 				order by o.kept_for for no key update skip locked
 			) k));
 	end if;
 	delete from pgqueue.signal s
 	where s.namespace = p_namespace and s.ctid = any (array(
-		select k.place
+		select k.row_id
 		from unnest(p_task_ids) i (id)
-		cross join lateral (select o.ctid as place from pgqueue.signal o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+		cross join lateral (select o.ctid as row_id from pgqueue.signal o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
 end
 $$;

@@ -1,4 +1,4 @@
--- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _ended.
+-- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _on_ended.
 -- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key, or could not start
 -- before its expiry. A suspended task may be resumed early, so only the time decides whether it has expired.
 -- It enqueues failure tasks, which copy the error: the caller has already recorded the attempt.
@@ -26,16 +26,16 @@ declare
 	v_expired uuid[];
 begin
 	with item as materialized (
-		select i.ordinal, t.place, i.crash_limit, s.status, f.id as follower, x.expired,
+		select i.ordinal, t.row_id, i.crash_limit, s.status, f.id as follower, x.expired,
 			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
 			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
 			-- It is counted now, because archiving would count it by its status.
 			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
-				pgqueue._uncounted(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
+				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
-			select o.ctid as place, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
+			select o.ctid as row_id, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
 				o.name, o.queue, o.status, o.attempt, o.lease_number, o.backoff_until, o.counted, o.created_at, o.run_after, o.started_at,
 				o.expires_at, o.suspended_in = o.lease_number as suspended
 			from pgqueue.task_live o
@@ -84,9 +84,9 @@ begin
 			requeued_at = case when i.status = 'READY' then p_now else t.requeued_at end,
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
-		where t.namespace = p_namespace and t.ctid = i.place
+		where t.namespace = p_namespace and t.ctid = i.row_id
 		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
-		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
+		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired
 	)
@@ -99,7 +99,7 @@ begin
 	into statuses, ended, v_tallies, v_failed, v_failure_types, v_lease_numbers, v_expired
 	from written w;
 	if v_tallies is not null then
-		perform pgqueue._count_later(p_namespace, v_tallies);
+		perform pgqueue._log_tallies(p_namespace, v_tallies);
 	end if;
 	if v_failed is not null then
 		perform pgqueue._enqueue_failure_tasks(p_namespace, v_failed, v_failure_types, v_lease_numbers);

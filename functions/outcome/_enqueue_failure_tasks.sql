@@ -57,8 +57,8 @@ begin
 	if v_rejected is not null then
 		-- The recursion ends, because declare_task allows no loop.
 		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]), v_now);
-		perform pgqueue._notify(p_namespace, q) from pgqueue._ended(p_namespace, v_end.ended) q;
+		perform pgqueue._notify(p_namespace, q) from pgqueue._on_ended(p_namespace, v_end.ended) q;
 	end if;
-	perform pgqueue._notify(p_namespace, q) from unnest(v_queues) n (queue), pgqueue._listened(p_namespace, n.queue, v_now, v_now) q;
+	perform pgqueue._notify(p_namespace, q) from unnest(v_queues) n (queue), pgqueue._queues_to_notify(p_namespace, n.queue, v_now, v_now) q;
 end
 $$;

@@ -34,7 +34,7 @@ begin
 			detail = jsonb_build_object('task_id', p_task_id, 'expires_at', v_expires_at)::text,
 			hint = 'Enqueue a new task, or retry this one with ignore_expiry to run it anyway.';
 	elsif v_lock is not null then
-		v_retried.key_holder_id := pgqueue._reclaim_key(p_namespace, v_lock, p_task_id);
+		v_retried.key_holder_id := pgqueue._reacquire_key(p_namespace, v_lock, p_task_id);
 		v_retried.holds_key := v_retried.key_holder_id is null;
 	end if;
 	if v_sequence_key is not null then

@@ -49,7 +49,7 @@ begin
 		update pgqueue.failure_record r set outdated = true where r.namespace = p_namespace and r.task_id = v_id;
 		if v_status = 'READY' then
 			perform pgqueue._notify(p_namespace, q)
-			from pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', v_now) e, pgqueue._ended(p_namespace, e.ended) q;
+			from pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', v_now) e, pgqueue._on_ended(p_namespace, e.ended) q;
 		end if;
 		return true;
 	elsif not p_by_operator then

@@ -17,7 +17,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('complete', complete.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_away record;
+	v_deleted record;
 	v_ended pgqueue._ended_task[];
 begin
 	-- A separate IF, because most tasks have no result and the next expression is expensive to compile.
@@ -27,9 +27,9 @@ begin
 		end if;
 	end if;
 	if exists (select from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0') then
-		v_away := pgqueue._complete_away(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
-		if v_away.done is not null then
-			perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
+		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
+		if v_deleted.done is not null then
+			perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
 			return 'OK'::pgqueue.write_result;
 		end if;
 	end if;
@@ -37,21 +37,21 @@ begin
 	set status = 'SUCCESSFUL', finished_at = v_now, result = complete.result
 	where t.namespace = v_namespace and t.id = complete.task_id and t.lease_number = complete.lease_number
 		and t.status = 'RUNNING'
-	returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) into v_ended;
+	returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) into v_ended;
 	if not found then
 		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
 		-- The task was LOST, but its worker has finished it after all. With a retention of 0, the update finds no row.
-		v_away := pgqueue._complete_away(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
-		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
+		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
 		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', counted = false, finished_at = v_now, result = complete.result
 		where t.namespace = v_namespace and t.id = complete.task_id
-		returning pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) into v_ended;
+		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) into v_ended;
 	end if;
 	if v_ended is not null then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
 	end if;
 	return 'OK'::pgqueue.write_result;
 end

@@ -18,11 +18,11 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('complete_many', complete_many.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_away record;
+	v_deleted record;
 	v_done uuid[];
 	v_error text;
 	v_ended pgqueue._ended_task[];
-	v_left record;
+	v_item record;
 	v_lock_timeout text;
 begin
 	if cardinality(complete_many.task_ids) <> cardinality(complete_many.lease_numbers)
@@ -35,9 +35,9 @@ begin
 	end if;
 	perform from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0' limit 1;
 	if found then
-		v_away := pgqueue._complete_away(v_namespace, complete_many.task_ids, complete_many.lease_numbers, complete_many.results);
-		perform pgqueue._notify(v_namespace, q) from unnest(v_away.woken) q;
-		v_done := v_away.done;
+		v_deleted := pgqueue._complete_and_delete(v_namespace, complete_many.task_ids, complete_many.lease_numbers, complete_many.results);
+		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
+		v_done := v_deleted.done;
 		if cardinality(v_done) = cardinality(complete_many.task_ids) then
 			if v_lock_timeout is not null then
 				v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
@@ -46,36 +46,36 @@ begin
 		end if;
 	end if;
 	with item as materialized (
-		select c.place, u.lease_number, u.result
+		select c.row_id, u.lease_number, u.result
 		from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)
 		-- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
-		cross join lateral (select t.ctid as place from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
+		cross join lateral (select t.ctid as row_id from pgqueue.task_live t where t.namespace = v_namespace and t.id = u.id limit 1) c
 		where pgqueue._size_error('result', u.result) is null
 		order by u.id -- every batch outcome locks in this order, to prevent deadlocks
 	), done as (
 		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', finished_at = v_now, result = i.result
 		from item i
-		where t.namespace = v_namespace and t.ctid = i.place and t.lease_number = i.lease_number and t.status = 'RUNNING'
-		returning t.id, pgqueue._gives_back(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) as ended
+		where t.namespace = v_namespace and t.ctid = i.row_id and t.lease_number = i.lease_number and t.status = 'RUNNING'
+		returning t.id, pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped, t.sequence_key) as ended
 	)
 	select v_done || array_agg(d.id), array_agg(d.ended) filter (where d.ended is not null)
 	into v_done, v_ended
 	from done d;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_ended) q;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_ended) q;
 	if cardinality(complete_many.task_ids) > coalesce(cardinality(v_done), 0) then
 		-- Handle the remaining tasks one by one. The statement above misses a row that was updated concurrently, because its ctid changed, and a
 		-- LOST task, which may be archived. A result that is too large fails only its own task's attempt.
-		for v_left in
+		for v_item in
 			select u.id, u.lease_number, u.result
 			from unnest(complete_many.task_ids, complete_many.lease_numbers, complete_many.results) u (id, lease_number, result)
 			where u.id <> all (coalesce(v_done, '{}'))
 			order by u.id
 		loop
-			v_error := pgqueue._size_error('result', v_left.result);
-			if (case when v_error is null then pgqueue.complete(v_left.id, v_left.lease_number, v_left.result, v_namespace)
-				else (pgqueue.fail(v_left.id, v_left.lease_number, v_error, namespace => v_namespace)).result end) = 'LEASE_LOST' then
-				return next v_left.id;
+			v_error := pgqueue._size_error('result', v_item.result);
+			if (case when v_error is null then pgqueue.complete(v_item.id, v_item.lease_number, v_item.result, v_namespace)
+				else (pgqueue.fail(v_item.id, v_item.lease_number, v_error, namespace => v_namespace)).result end) = 'LEASE_LOST' then
+				return next v_item.id;
 			end if;
 		end loop;
 	end if;

@@ -55,7 +55,7 @@ begin
 		perform pgqueue._reopen(v_namespace, v_lost.id, '{LOST}', v_lost.number);
 	end loop;
 	select array_agg(e.status order by i.ordinal), array_agg(case when e.status <> 'DISCARDED' then
-			pgqueue._later(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.failures)), interval '3650 days')) end order by i.ordinal),
+			pgqueue._add_delay(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.failures)), interval '3650 days')) end order by i.ordinal),
 		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, coalesce(l.worker, t.worker), t.started_at, v_now,
 			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt) filter (where t.id is not null)
 	into v_statuses, v_run_afters, v_attempts
@@ -85,7 +85,7 @@ begin
 	set outcome = excluded.outcome, finished_at = excluded.finished_at, error = excluded.error, error_type = excluded.error_type,
 		error_trace = excluded.error_trace;
 	v_end := pgqueue._end_tasks(v_namespace, fail_many.task_ids, v_statuses, v_now, v_run_afters);
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_end.ended) q;
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;

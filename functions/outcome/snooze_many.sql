@@ -39,7 +39,7 @@ begin
 		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
-	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._later(v_now, least(i.delay, interval '3650 days'))),
+	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._add_delay(v_now, least(i.delay, interval '3650 days'))),
 		array_agg(i.id) filter (where t.suspended_in = i.number)
 	into v_done, v_statuses, v_run_afters, v_suspended
 	from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
@@ -50,7 +50,7 @@ begin
 		limit 1
 	) t;
 	v_end := pgqueue._end_tasks(v_namespace, v_done, v_statuses, v_now, v_run_afters, p_refund => true);
-	perform pgqueue._notify(v_namespace, q) from pgqueue._ended(v_namespace, v_end.ended) q;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._on_ended(v_namespace, v_end.ended) q;
 	if v_suspended is not null then
 		perform pgqueue._notify(v_namespace, q) from unnest(v_suspended) s (id), pgqueue._resume(v_namespace, s.id, v_now) q;
 	end if;

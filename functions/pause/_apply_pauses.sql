@@ -30,10 +30,10 @@ declare
 	v_dues timestamptz[];
 begin
 	with locked as materialized (
-		select l.place, {{ template "pause of" "l" }} as reason
+		select l.row_id, {{ template "pause of" "l" }} as reason
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
-			select o.ctid as place, o.name, o.fairness_key
+			select o.ctid as row_id, o.name, o.fairness_key
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = i.id
 				and case when {{ template "pause is outdated" "o" }}
@@ -45,7 +45,7 @@ begin
 		update pgqueue.task_live t
 		set waits_for = l.reason, claimable = pgqueue._claimable(t.status, l.reason), requeued_at = p_now
 		from locked l
-		where t.namespace = p_namespace and t.ctid = l.place
+		where t.namespace = p_namespace and t.ctid = l.row_id
 		returning t.queue, t.run_after, t.claimable
 	)
 	select coalesce(sum(q.tasks), 0)::bigint, array_agg(q.queue) filter (where q.due is not null),
@@ -53,6 +53,6 @@ begin
 	into changed, v_queues, v_dues
 	from (select w.queue, count(*) as tasks, min(w.run_after) filter (where w.claimable) as due from written w group by w.queue) q;
 	woken := array(
-		select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._listened(p_namespace, q.queue, p_now, q.due) l);
+		select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
 end
 $$;

@@ -24,7 +24,7 @@ begin
 	if not found then
 		return false;
 	end if;
-	v_ids := pgqueue._held_tasks(v_namespace, array[pgqueue._pause_wait(v_kind, v_key)], 2000);
+	v_ids := pgqueue._paused_tasks(v_namespace, array[pgqueue._pause_wait(v_kind, v_key)], 2000);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._apply_pauses(v_namespace, v_ids, v_now) a, unnest(a.woken) q;
 	perform pgqueue._audit(v_namespace, 'resume_tasks',
 		jsonb_build_object('task_name', resume_tasks.task_name, 'fairness_key', resume_tasks.fairness_key));

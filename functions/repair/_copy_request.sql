@@ -37,7 +37,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = regexp_replace(v_error, '^item 1', 'options');
 	end if;
-	r := pgqueue._item(v_item, 1);
+	r := pgqueue._parse_item(v_item, 1);
 	if r.task_name is distinct from v_name then
 		v_name := r.task_name;
 		select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;

@@ -15,10 +15,10 @@ declare
 	v_inherits boolean;
 	v_waits text[];
 begin
-	select e.place, e.key, e.has_turn, e.halts into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
+	select e.row_id, e.key, e.has_turn, e.halts into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
 	v_inherits := v_entry.key = pgqueue._sequence_id(v_sequence_key);
 	if v_inherits then
-		update pgqueue.sequence_entry e set task_id = v_copy_id, halts = false where e.namespace = p_namespace and e.ctid = v_entry.place;
+		update pgqueue.sequence_entry e set task_id = v_copy_id, halts = false where e.namespace = p_namespace and e.ctid = v_entry.row_id;
 		r.task_id := v_copy_id;
 		r.sequence_key := null; -- or the enqueue would append another entry
 	end if;
@@ -27,7 +27,7 @@ begin
 	end if;
 	if pgqueue._reopen(p_namespace, p_task_id, v_statuses) then
 		woken := array(
-			select q from pgqueue._end_tasks(p_namespace, array[p_task_id], '{DISCARDED}', p_now) e, pgqueue._ended(p_namespace, e.ended) q);
+			select q from pgqueue._end_tasks(p_namespace, array[p_task_id], '{DISCARDED}', p_now) e, pgqueue._on_ended(p_namespace, e.ended) q);
 	end if;
 	receipt := pgqueue._enqueue(p_namespace, r, false);
 	if receipt.disposition <> 'CREATED' then

@@ -31,8 +31,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('change_tasks', change_tasks.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_ids uuid[] := pgqueue._repair_ids(change_tasks.task_ids);
-	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('change_tasks',
+	v_ids uuid[] := pgqueue._check_repair_ids(change_tasks.task_ids);
+	v_error_receipt pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('change_tasks',
 		p_queue => change_tasks.queue, p_priority => change_tasks.priority, p_run_after => change_tasks.run_after,
 		p_delay => change_tasks.delay, p_max_attempts => change_tasks.max_attempts));
 	v_arguments jsonb := jsonb_strip_nulls(jsonb_build_object('queue', change_tasks.queue, 'priority', change_tasks.priority,
@@ -45,12 +45,12 @@ declare
 	v_queues text[];
 	v_dues timestamptz[];
 begin
-	if v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
+	if v_error_receipt.error_code is not null then
+		perform pgqueue._raise(v_error_receipt);
 	elsif v_arguments = '{}' then
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
-	v_due := coalesce(change_tasks.run_after, pgqueue._later(v_now, change_tasks.delay));
+	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
 	-- Reopening counts an outcome under the queue in which it happened, and takes the task out of that queue's stored tasks.
 	v_settled := array(
 		select t.id
@@ -67,11 +67,11 @@ begin
 	end loop;
 
 	with locked as materialized (
-		select l.place, l.waits_for
+		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
 			-- Only due tasks wait for a resource key, and at a position that depends on these columns. The next claim checks it again.
-			select o.ctid as place, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
+			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}
 			limit 1
@@ -84,7 +84,7 @@ begin
 			lane = case when v_due is null then t.lane else pgqueue._lane(t.fairness_key, v_due <= v_now) end,
 			waits_for = l.waits_for, claimable = pgqueue._claimable(t.status, l.waits_for), requeued_at = v_now
 		from locked l
-		where t.namespace = v_namespace and t.ctid = l.place
+		where t.namespace = v_namespace and t.ctid = l.row_id
 		returning t.id, t.status, t.queue, t.run_after, t.claimable
 	), woken as (
 		select c.queue, min(c.run_after) as due from changed c where c.claimable group by c.queue
@@ -95,7 +95,7 @@ begin
 	from changed c;
 	perform pgqueue._notify(v_namespace, l)
 	from unnest(v_queues, v_dues) q (name, due)
-	cross join lateral pgqueue._listened(v_namespace, q.name, v_now, q.due) l;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, q.name, v_now, q.due) l;
 	perform pgqueue._audit(v_namespace, 'change_tasks', v_arguments, v_changed);
 
 	v_ids := array(select unnest(v_ids) except select unnest(v_changed));

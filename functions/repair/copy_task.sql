@@ -84,7 +84,7 @@ begin
 		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
 		on conflict do nothing; -- only a row newer than the snapshot can conflict, and this makes it a serialization failure
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
+	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',
 		jsonb_build_object('copy_id', v_copy_id, 'discard_original', copy_task.discard_original,
 			'edit', case when copy_task.payload is not null then 'payload' when copy_task.patch is not null then 'patch' end,

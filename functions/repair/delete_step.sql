@@ -40,7 +40,7 @@ begin
 		where t.namespace = v_namespace and t.id = delete_step.task_id and t.status = 'READY' and t.suspended_in = t.lease_number
 		returning t.queue into v_queue;
 		if found then
-			perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+			perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 		end if;
 	end if;
 	if v_deleted then

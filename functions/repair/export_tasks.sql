@@ -16,7 +16,7 @@ declare
 	v_namespace text := pgqueue._authorized('export_tasks', export_tasks.namespace);
 	v_now timestamptz := pgqueue._now();
 begin
-	perform pgqueue._repair_ids(export_tasks.task_ids);
+	perform pgqueue._check_repair_ids(export_tasks.task_ids);
 	return query select r.* from pgqueue._task_requests(v_namespace, export_tasks.task_ids, v_now) r;
 end
 $$;

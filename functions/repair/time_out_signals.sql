@@ -17,7 +17,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('time_out_signals', time_out_signals.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_ids uuid[] := pgqueue._repair_ids(time_out_signals.task_ids);
+	v_ids uuid[] := pgqueue._check_repair_ids(time_out_signals.task_ids);
 	v_error text := case when time_out_signals.name is not null then pgqueue._name_error('name', time_out_signals.name, 200) end;
 	v_locked uuid[];
 	v_changed uuid[];
@@ -42,7 +42,7 @@ begin
 		update pgqueue.step e
 		set deadline = v_now
 		where e.namespace = v_namespace and e.ctid = any (array(
-			select w.place
+			select w.row_id
 			from unnest(v_locked) i (id)
 			cross join lateral {{ template "signal waits of" "i.id" }} w
 			where w.deadline > v_now and {{ $named }}))
@@ -53,15 +53,15 @@ begin
 		update pgqueue.task_live t
 		set run_after = least(t.run_after, v_now), requeued_at = v_now
 		where t.namespace = v_namespace and t.ctid = any (array(
-			select l.place
+			select l.row_id
 			from unnest(v_changed) i (id)
-			cross join lateral (select o.ctid as place from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id limit 1) l))
+			cross join lateral (select o.ctid as row_id from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id limit 1) l))
 		returning t.queue
 	)
 	select array_agg(distinct r.queue) into v_queues from resumed r;
 	perform pgqueue._notify(v_namespace, l)
 	from unnest(v_queues) q (queue)
-	cross join lateral pgqueue._listened(v_namespace, q.queue, v_now, v_now) l;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, q.queue, v_now, v_now) l;
 	perform pgqueue._audit(v_namespace, 'time_out_signals', jsonb_build_object('name', time_out_signals.name), v_changed);
 
 	v_ids := array(select unnest(v_ids) except select unnest(v_changed));

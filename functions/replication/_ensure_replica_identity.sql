@@ -18,9 +18,9 @@ begin
 	end if;
 	v_lock_timeout := current_setting('lock_timeout');
 	begin
-		perform pgqueue._limit_waits('50ms');
+		perform pgqueue._set_lock_timeout('50ms');
 		alter table pgqueue.task_live replica identity full;
-		perform pgqueue._limit_waits(v_lock_timeout);
+		perform pgqueue._set_lock_timeout(v_lock_timeout);
 	exception when lock_not_available or object_in_use then
 		return false;
 	end;

@@ -14,7 +14,7 @@ begin
 	if r.fairness_key is null and y.fairness_key is not null then
 		v_keys := pgqueue._template_keys(y.fairness_key, r.payload);
 		if (cardinality(v_keys) = 1 and v_keys[1] <> '') is not true then
-			r.refusal := pgqueue._template_failure('fairness_key', y.fairness_key, r.task_name);
+			r.refusal := pgqueue._template_error('fairness_key', y.fairness_key, r.task_name);
 			return r;
 		end if;
 		r.fairness_key := v_keys[1];
@@ -27,7 +27,7 @@ begin
 		v_keys := v_keys || pgqueue._template_keys(v_template, r.payload);
 	end loop;
 	if array_position(v_keys, null) is not null then
-		r.refusal := pgqueue._refusal('PQ005',
+		r.refusal := pgqueue._error_receipt('PQ005',
 			format('key_selector_failed: resource_keys %s of task %s: a path finds nothing in the payload, or no string, number or boolean',
 				to_jsonb(y.resource_keys), to_jsonb(r.task_name)),
 			jsonb_build_object('what', 'resource_keys', 'selector', y.resource_keys));

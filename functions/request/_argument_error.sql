@@ -39,19 +39,19 @@ declare
 	v_key text;
 begin
 	if v_message is null and num_nonnulls(p_request.backoff, p_request.max_backoff, p_request.timeout, p_request.lease) > 0 then
-		select pgqueue._length_error(l.name, l.value) into v_message
+		select pgqueue._duration_error(l.name, l.value) into v_message
 		from (values ('backoff', p_request.backoff), ('max_backoff', p_request.max_backoff), ('timeout', p_request.timeout),
 			('lease', p_request.lease))
 			l (name, value)
-		where pgqueue._length_error(l.name, l.value) is not null
+		where pgqueue._duration_error(l.name, l.value) is not null
 		limit 1;
 	end if;
 	if v_message is not null then
-		return pgqueue._refusal(case when p_namespace is null or p_request.task_name is null then '22004' else '22023' end, v_message);
+		return pgqueue._error_receipt(case when p_namespace is null or p_request.task_name is null then '22004' else '22023' end, v_message);
 	end if;
 	foreach v_key in array coalesce(p_request.resource_keys, '{}') loop
 		if v_key ~ '\*' then
-			return pgqueue._refusal('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes', to_jsonb(v_key)),
+			return pgqueue._error_receipt('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes', to_jsonb(v_key)),
 				jsonb_build_object('key_kind', 'resource key', 'rule', 'star'));
 		end if;
 		if v_key is null or (pgqueue._key_error('resource key', v_key)).error_code is not null then

@@ -13,7 +13,7 @@ begin
 	if p_selector is null then
 		key := p_given;
 		if key is null then
-			refusal := pgqueue._refusal('PQ004', format('uniqueness_required: task %s must carry %s', to_jsonb(p_task_name), p_what),
+			refusal := pgqueue._error_receipt('PQ004', format('uniqueness_required: task %s must carry %s', to_jsonb(p_task_name), p_what),
 				jsonb_build_object('what', p_what));
 		end if;
 		return;
@@ -28,7 +28,7 @@ begin
 		end;
 	end if;
 	if jsonb_array_length(v_found) is distinct from 1 and v_found is distinct from '[]' then
-		refusal := pgqueue._refusal('PQ005',
+		refusal := pgqueue._error_receipt('PQ005',
 			format('key_selector_failed: selector %s of %s for task %s: %s', p_selector, p_what, to_jsonb(p_task_name),
 				coalesce(v_failed, format('it selects %s values, and must select one', jsonb_array_length(v_found)))),
 			jsonb_build_object('what', p_what, 'selector', p_selector::text));
@@ -39,11 +39,11 @@ begin
 		key := v_found ->> 0;
 	end if;
 	if key is null then
-		refusal := pgqueue._refusal('PQ004',
+		refusal := pgqueue._error_receipt('PQ004',
 			format('uniqueness_required: selector %s of %s for task %s finds nothing in the payload', p_selector, p_what, to_jsonb(p_task_name)),
 			jsonb_build_object('what', p_what, 'selector', p_selector::text));
 	elsif p_given <> key then
-		refusal := pgqueue._mismatch(p_task_name, p_what, p_given, key);
+		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);
 	end if;
 end
 $$;

@@ -7,8 +7,8 @@ parallel safe
 as $$
 begin
 	if p_expires_at is null then
-		if pgqueue._length(p_expires_after) = 0 then
-			return pgqueue._length_error('expires_after', p_expires_after);
+		if pgqueue._duration_ms(p_expires_after) = 0 then
+			return pgqueue._duration_error('expires_after', p_expires_after);
 		end if;
 	elsif p_expires_after is not null then
 		return format('expires_at (%s) and expires_after (%s) are mutually exclusive', p_expires_at, p_expires_after);

@@ -5,6 +5,6 @@ language sql
 stable
 parallel safe
 as $$
-select case when p_expires_at is null then jsonb_build_object('expires_after', pgqueue._length(p_expires_after))
+select case when p_expires_at is null then jsonb_build_object('expires_after', pgqueue._duration_ms(p_expires_after))
 	else jsonb_build_object('expires_at', floor(extract(epoch from p_expires_at) * 1000)) end
 $$;

@@ -58,7 +58,7 @@ create or replace function pgqueue._new_request(
 	p_on_duplicate text default null, p_delay_at_most interval default null, p_group_id uuid default null,
 	p_fairness_key text default null, p_sequence_key text default null, p_continue_sequence boolean default null,
 	p_expires_at timestamptz default null, p_expires_after interval default null, p_window_key_only boolean default null,
-	p_unique boolean default false, p_grouped boolean default null, p_ordinal integer default 1, p_refusal pgqueue.receipt default null)
+	p_unique boolean default false, p_grouped boolean default null, p_ordinal integer default 1, p_error_receipt pgqueue.receipt default null)
 returns pgqueue._request
 language sql
 immutable
@@ -66,7 +66,7 @@ parallel safe
 as $$
 select row(p_task_name, p_payload, p_queue, p_priority, p_run_after, p_delay, p_active_key, p_window_key, p_window_length, p_max_attempts,
 	p_backoff, p_max_backoff, p_timeout, p_lease, p_resource_keys, p_metadata, p_scheduled_at, p_on_duplicate, p_delay_at_most, p_group_id,
-	p_grouped, null, p_unique, p_ordinal, null, p_refusal, p_fairness_key, null, null, null, null, null, null, null,
+	p_grouped, null, p_unique, p_ordinal, null, p_error_receipt, p_fairness_key, null, null, null, null, null, null, null,
 	p_sequence_key, p_continue_sequence,
 	p_expires_at, p_expires_after, p_window_key_only, null)::pgqueue._request
 $$;

@@ -7,6 +7,6 @@ stable
 parallel safe
 as $$
 select nullif(jsonb_strip_nulls(jsonb_build_object(
-	'backoff', nullif(pgqueue._length(p_backoff), 5000), 'max_backoff', nullif(pgqueue._length(p_max_backoff), 3600000),
-	'timeout', pgqueue._length(p_timeout), 'lease', pgqueue._length(p_lease))), '{}')
+	'backoff', nullif(pgqueue._duration_ms(p_backoff), 5000), 'max_backoff', nullif(pgqueue._duration_ms(p_max_backoff), 3600000),
+	'timeout', pgqueue._duration_ms(p_timeout), 'lease', pgqueue._duration_ms(p_lease))), '{}')
 $$;

@@ -6,7 +6,7 @@ is behind its own IF, and the checks here only decide whether to call _argument_
 {{- define "resolve request" -}}
 <<resolving>>
 declare
-	v_asked text; -- on_duplicate as the caller passed it
+	v_given_on_duplicate text; -- on_duplicate as the caller passed it
 	v_key text;
 	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
@@ -41,7 +41,7 @@ begin
 			r := pgqueue._resolve_sequence(r, y);
 		end if;
 		if r.window_key_only and r.window_key is null and y.window_required is not true then
-			r.refusal := coalesce(r.refusal, pgqueue._refusal('PQ007', 'invalid_window: window_key_only is given without window_key'));
+			r.refusal := coalesce(r.refusal, pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
 		elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
 			r := pgqueue._resolve_expiry(r, y.expires_after);
 		end if;
@@ -55,8 +55,8 @@ begin
 				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at) < '10000-01-01 UTC') is not false;
 		end if;
 		if num_nonnulls(r.on_duplicate, r.delay_at_most, y.on_duplicate) > 0 then
-			v_asked := r.on_duplicate;
-			r.on_duplicate := coalesce(nullif(v_asked, 'BY_PAYLOAD'), y.on_duplicate);
+			v_given_on_duplicate := r.on_duplicate;
+			r.on_duplicate := coalesce(nullif(v_given_on_duplicate, 'BY_PAYLOAD'), y.on_duplicate);
 			v_valid := v_valid and (r.on_duplicate = any ('{REUSE,LATEST}')) is not false
 				and (r.delay_at_most is null or (r.delay <= r.delay_at_most and r.on_duplicate = 'LATEST') is true);
 		end if;
@@ -73,7 +73,7 @@ begin
 			end loop;
 		end if;
 		v_key_rules := num_nonnulls(r.window_key, r.window_length, r.refusal, y.window_length, y.active_selector) > 0
-			or v_asked is not null and (r.active_key is null or v_asked = 'BY_PAYLOAD');
+			or v_given_on_duplicate is not null and (r.active_key is null or v_given_on_duplicate = 'BY_PAYLOAD');
 	end if;
 	if v_valid and v_key_rules is not true and (r.active_key is not null or (r."unique" or y.active_required) is not true) then
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
@@ -82,7 +82,7 @@ begin
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
 	if (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
-		r := pgqueue._resolve_keys(p_namespace, r, y, v_asked);
+		r := pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
 end;
 {{- end -}}

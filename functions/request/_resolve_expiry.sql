@@ -10,13 +10,13 @@ declare
 	v_error text := pgqueue._expiry_error(r.expires_at, r.expires_after, r.run_after);
 begin
 	if v_error is not null then
-		r.refusal := coalesce(r.refusal, pgqueue._refusal('22023', v_error));
+		r.refusal := coalesce(r.refusal, pgqueue._error_receipt('22023', v_error));
 		return r;
 	end if;
 	r.expires_after := case when r.expires_at is null then coalesce(r.expires_after, p_default) end;
 	r.policy := coalesce(r.policy, '{}') || pgqueue._expiry_policy(r.expires_at, r.expires_after);
 	if r.tick is not null then
-		r.expires_at := pgqueue._later(coalesce(pgqueue._later(r.tick, r.delay), r.tick), r.expires_after);
+		r.expires_at := pgqueue._add_delay(coalesce(pgqueue._add_delay(r.tick, r.delay), r.tick), r.expires_after);
 		r.expires_after := null;
 	end if;
 	return r;

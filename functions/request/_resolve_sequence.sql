@@ -12,7 +12,7 @@ begin
 	if r.sequence_key is null and y.sequence_key is not null then
 		v_keys := pgqueue._template_keys(y.sequence_key, r.payload);
 		if (cardinality(v_keys) = 1 and v_keys[1] <> '') is not true then
-			r.refusal := coalesce(r.refusal, pgqueue._template_failure('sequence_key', y.sequence_key, r.task_name));
+			r.refusal := coalesce(r.refusal, pgqueue._template_error('sequence_key', y.sequence_key, r.task_name));
 			return r;
 		end if;
 		r.sequence_key := v_keys[1];
@@ -23,7 +23,7 @@ begin
 			r.policy := coalesce(r.policy, '{}') || '{"continue_sequence": true}';
 		end if;
 	elsif r.continue_sequence then
-		r.refusal := coalesce(r.refusal, pgqueue._refusal('22023', 'continue_sequence is true, which needs a sequence_key'));
+		r.refusal := coalesce(r.refusal, pgqueue._error_receipt('22023', 'continue_sequence is true, which needs a sequence_key'));
 	end if;
 	return r;
 end

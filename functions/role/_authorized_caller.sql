@@ -11,7 +11,7 @@ declare
 	v_caller name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
 	v_grant record;
 begin
-	perform pgqueue._refuse_maintenance(p_function);
+	perform pgqueue._reject_restricted_operation(p_function);
 	if pg_has_role(v_caller, current_user, 'usage') then
 		return p_namespace;
 	end if;

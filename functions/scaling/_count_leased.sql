@@ -44,7 +44,7 @@ begin
 		limit p_limit
 	) s;
 	if p_expired then
-		v_unpaused := pgqueue._unpaused(p_namespace, v_queues);
+		v_unpaused := pgqueue._unpaused_queues(p_namespace, v_queues);
 		v_queues := array(select q from unnest(v_queues) q where q = any (v_unpaused));
 	end if;
 	return greatest(cardinality(v_queues), case when v_read = p_limit then v_serving else 0 end);

@@ -1,9 +1,9 @@
 -- How many of these tasks their resource keys would admit now. p_tasks: a JSON array with the keys of each task, in claim order. The count
--- may stop at p_enough.
+-- may stop at p_target.
 --
 -- A task with several keys is assumed to use a slot of each unless one is full already. So the result can be too low, but is 0 only if no
 -- task can start.
-create or replace function pgqueue._count_within_limits(p_namespace text, p_tasks jsonb, p_enough bigint, p_now timestamptz)
+create or replace function pgqueue._count_within_limits(p_namespace text, p_tasks jsonb, p_target bigint, p_now timestamptz)
 returns bigint
 language plpgsql
 stable
@@ -14,14 +14,14 @@ declare
 	v_free jsonb;
 	v_count bigint;
 begin
-	-- Reading a key's state is the main cost, so first try whether the first p_enough tasks can all start.
-	foreach v_size in array array[p_enough, jsonb_array_length(p_tasks)] loop
+	-- Reading a key's state is the main cost, so first try whether the first p_target tasks can all start.
+	foreach v_size in array array[p_target, jsonb_array_length(p_tasks)] loop
 		v_keys := array(
 			select distinct k.key
 			from jsonb_array_elements(p_tasks) with ordinality t (keys, ordinal)
 			cross join lateral jsonb_array_elements_text(t.keys) k (key)
 			where t.ordinal <= v_size);
-		select jsonb_object_agg(r.key, r.free) into v_free from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r;
+		select jsonb_object_agg(r.key, r.free) into v_free from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r;
 		select count(*) into v_count
 		from (
 			select
@@ -38,7 +38,7 @@ begin
 			group by f.ordinal
 			having bool_and(f.fits)
 		) admitted;
-		exit when v_count >= p_enough or v_size >= jsonb_array_length(p_tasks);
+		exit when v_count >= p_target or v_size >= jsonb_array_length(p_tasks);
 	end loop;
 	return v_count;
 end

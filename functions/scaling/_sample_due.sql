@@ -11,7 +11,7 @@ language plpgsql
 volatile
 as $$
 declare
-	v_position constant pgqueue.claim_position := pgqueue._position(p_namespace, p_queues, null, p_now);
+	v_position constant pgqueue.claim_position := pgqueue._load_position(p_namespace, p_queues, null, p_now);
 	v_cost bigint := pgqueue._claim_reads(p_namespace);
 	v_ranges pgqueue._claim_range[] := v_position.ranges;
 	v_queues text[] := p_queues;
@@ -22,7 +22,7 @@ begin
 	if '*' = any (p_queues) then
 		v_queues := array(select r.queue from unnest(coalesce(v_ranges, pgqueue._find_ranges(p_namespace, '{*}', null, p_now, null, false))) r);
 	end if;
-	v_queues := pgqueue._unpaused(p_namespace, v_queues);
+	v_queues := pgqueue._unpaused_queues(p_namespace, v_queues);
 	v_ranges := coalesce(v_ranges, pgqueue._find_ranges(p_namespace, v_queues, null, p_now, p_limit, true));
 	v_share := greatest(p_limit / greatest(cardinality(v_ranges), 1), 1);
 	select count(*) filter (where s.startable and s.resource_keys is null),

@@ -7,7 +7,7 @@ stable
 as $$
 declare
 	v_keys text[];
-	v_rooms pgqueue._room[];
+	v_capacities pgqueue._room[];
 	v_queues text[] := p_queues;
 	v_queue text;
 	v_ids uuid[];
@@ -35,32 +35,32 @@ begin
 				) w);
 		end if;
 	end if;
-	v_rooms := array(select r from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r where r.waiting and r.free > 0);
-	if cardinality(v_rooms) = 0 then
+	v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r where r.waiting and r.free > 0);
+	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;
 	-- _first_waiters reads one task for each free slot.
-	v_rooms := array(
-		select jsonb_populate_record(r, jsonb_build_object('free', least(r.free, 1 + p_limit / cardinality(v_rooms))))
-		from unnest(v_rooms) r
+	v_capacities := array(
+		select jsonb_populate_record(r, jsonb_build_object('free', least(r.free, 1 + p_limit / cardinality(v_capacities))))
+		from unnest(v_capacities) r
 		order by r.key);
 	if v_queues is null then
-		with recursive line (key, queue) as (
-			select r.key, text '' collate "C" from unnest(v_rooms) r where r.floors is null
+		with recursive key_queue (key, queue) as (
+			select r.key, text '' collate "C" from unnest(v_capacities) r where r.floors is null
 			union all
 			select l.key, n.queue
-			from line l
+			from key_queue l
 			cross join lateral (
 				select t.queue from pgqueue.task_live t
 				where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(l.key) and t.queue > l.queue
 				order by t.queue limit 1
 			) n
 		)
-		select array_agg(distinct l.queue) into v_queues from line l where l.queue <> '';
-		v_queues := v_queues || array(select f.queue from unnest(v_rooms) r cross join lateral unnest(r.floors) f);
+		select array_agg(distinct l.queue) into v_queues from key_queue l where l.queue <> '';
+		v_queues := v_queues || array(select f.queue from unnest(v_capacities) r cross join lateral unnest(r.floors) f);
 	end if;
-	foreach v_queue in array pgqueue._unpaused(p_namespace, v_queues) loop
-		v_ids := v_ids || (pgqueue._first_waiters(p_namespace, v_queue, v_rooms)).ids;
+	foreach v_queue in array pgqueue._unpaused_queues(p_namespace, v_queues) loop
+		v_ids := v_ids || (pgqueue._first_waiters(p_namespace, v_queue, v_capacities)).ids;
 		exit when cardinality(v_ids) >= p_limit;
 	end loop;
 	return (

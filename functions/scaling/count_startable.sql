@@ -44,7 +44,7 @@ begin
 		v_count := greatest(v_count, 1); -- a worker sets the blocked tasks aside, which uncovers those behind them
 	end if;
 	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_now);
-	v_unpaused := pgqueue._unpaused(v_namespace, coalesce(v_queues, v_scheduled));
+	v_unpaused := pgqueue._unpaused_queues(v_namespace, coalesce(v_queues, v_scheduled));
 	v_count := v_count + (select count(*) from unnest(v_scheduled) q where q = any (v_unpaused))
 		+ pgqueue._count_leased(v_namespace, v_queues, true, v_max + 10000, v_now);
 	if count_startable.include_running then

@@ -21,7 +21,7 @@ begin
 	end;
 	v_error := coalesce(v_error,
 		case when v_every < interval '1 second' then 'it must be a second or more' when not isfinite(v_every) then 'it must be finite' end);
-	v_error := coalesce('@every is ' || to_jsonb(p_text)::text || ', ' || v_error, pgqueue._length_error('@every', v_every));
+	v_error := coalesce('@every is ' || to_jsonb(p_text)::text || ', ' || v_error, pgqueue._duration_error('@every', v_every));
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;

@@ -1,6 +1,6 @@
--- Expands a field of a cron expression to its sorted values. p_names: names for the values, starting with that of p_least.
+-- Expands a field of a cron expression to its sorted values. p_names: names for the values, starting with that of p_min.
 -- L is encoded as a negative value: -1 for the last day of the month, and -1 to -7 for the month's last Monday to Sunday.
-create or replace function pgqueue._cron_field(p_name text, p_field text, p_least integer, p_most integer, p_names text[] default '{}')
+create or replace function pgqueue._cron_field(p_name text, p_field text, p_min integer, p_max integer, p_names text[] default '{}')
 returns integer[]
 language plpgsql
 immutable
@@ -19,21 +19,21 @@ begin
 			v_values := v_values || -1;
 			continue;
 		elsif v_weekdays and lower(v_item) ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)l$' then
-			v_values := v_values || -coalesce(nullif(pgqueue._cron_value(left(lower(v_item), -1), p_least, p_names), 0), 7);
+			v_values := v_values || -coalesce(nullif(pgqueue._cron_value(left(lower(v_item), -1), p_min, p_names), 0), 7);
 			continue;
 		end if;
 		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
-		v_from := case when v_part[1] is null then p_least else pgqueue._cron_value(v_part[1], p_least, p_names) end;
+		v_from := case when v_part[1] is null then p_min else pgqueue._cron_value(v_part[1], p_min, p_names) end;
 		v_to := case
 			-- Sunday is 7 at the end of a range, as in fri-sun. Stored expressions may use "sun" in any field.
 			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
-			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_least, p_names)
-			when v_part[1] is null then p_most
+			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_min, p_names)
+			when v_part[1] is null then p_max
 			when v_part[3] is null then v_from
 			when v_weekdays then greatest(v_from, 6) -- mon/2 ends on Saturday, as in robfig/cron
-			else p_most
+			else p_max
 		end;
-		if v_part is null or v_part[3]::integer = 0 or (v_from between p_least and v_to and v_to <= p_most) is not true then
+		if v_part is null or v_part[3]::integer = 0 or (v_from between p_min and v_to and v_to <= p_max) is not true then
 			raise exception using errcode = '22023',
 				message = format('%s %s is not valid in a cron expression%s', p_name, to_jsonb(v_item), case
 					when v_weekdays and lower(v_item) = 'l' then ': L alone could mean Saturday or Sunday'
@@ -41,9 +41,9 @@ begin
 					when v_part[2] is not null and v_from > v_to then ': the range runs backwards'
 				end),
 				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.',
-					p_least, p_most,
+					p_min, p_max,
 					case when p_names <> '{}' then format(' or %s to %s', left(p_names[1], 3), left(p_names[cardinality(p_names)], 3)) end,
-					p_least + 1, p_least + 5, p_least + 1, p_least + 5);
+					p_min + 1, p_min + 5, p_min + 1, p_min + 5);
 		end if;
 		v_values := v_values || array(select generate_series(v_from, v_to, coalesce(v_part[3]::integer, 1)));
 	end loop;

@@ -14,10 +14,10 @@ begin
 		return 'Zone ' || to_jsonb(coalesce(v_parts[1], v_zone))::text || ' has no effect, because an interval counts elapsed time.';
 	end if;
 	select string_agg(format('The step in %s %s exceeds the field''s %s values, so only its first value matches.',
-		f.name, to_jsonb(i.item), f.size), ' ' order by f.place)
+		f.name, to_jsonb(i.item), f.size), ' ' order by f.field_number)
 	into v_steps
-	from (values (1, 'minute', 60), (2, 'hour', 24), (3, 'day of month', 31), (4, 'month', 12), (5, 'day of week', 7)) f (place, name, size)
-	cross join lateral unnest(string_to_array(split_part(v_parts[2], ' ', f.place), ',')) i (item)
+	from (values (1, 'minute', 60), (2, 'hour', 24), (3, 'day of month', 31), (4, 'month', 12), (5, 'day of week', 7)) f (field_number, name, size)
+	cross join lateral unnest(string_to_array(split_part(v_parts[2], ' ', f.field_number), ',')) i (item)
 	where substring(i.item from '/([0-9]{1,4})$')::integer > f.size;
 	return nullif(concat_ws(' ', v_steps || ' For a fixed interval, use @every.', case when lower(v_zone) <> lower(v_parts[1]) then
 		format('Zone %s has no effect, because the expression sets %s.', to_jsonb(v_zone), to_jsonb(v_parts[1])) end), '');

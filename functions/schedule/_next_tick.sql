@@ -28,7 +28,7 @@ begin
 	if (v_after >= '0001-01-01 UTC' and v_after < '9900-01-01 UTC') is not true then
 		raise exception using errcode = '22023', message = format('after is %s, it must be a time in the years 1 to 9899', v_after);
 	elsif v_parts[3] is not null then
-		return pgqueue._later(v_after, pgqueue._cron_every(v_parts[3]));
+		return pgqueue._add_delay(v_after, pgqueue._cron_every(v_parts[3]));
 	elsif cardinality(v_fields) is distinct from 5 then
 		raise exception using errcode = '22023',
 			message = format('cron is %s, it must have five fields%s', coalesce(to_jsonb(p_cron)::text, 'null'),

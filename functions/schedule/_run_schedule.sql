@@ -8,21 +8,21 @@ volatile
 as $$
 declare
 	s pgqueue.schedule := p_schedule;
-	v_oldest timestamptz := p_now - pgqueue._nominal(least(greatest(s.catch_up, interval '1 minute'), interval '1000 years'));
+	v_oldest timestamptz := p_now - pgqueue._normalize_interval(least(greatest(s.catch_up, interval '1 minute'), interval '1000 years'));
 	v_next timestamptz;
 	v_receipt pgqueue.receipt;
 begin
 	s.error := null;
 	begin
 		if s.catch_up is null then
-			s.next_at := pgqueue._latest_at(s, p_now);
+			s.next_at := pgqueue._schedule_latest_tick(s, p_now);
 		elsif s.next_at < v_oldest then
-			s.next_at := pgqueue._next_at(s, v_oldest);
+			s.next_at := pgqueue._schedule_next_tick(s, v_oldest);
 		end if;
 		if s.next_at <= p_now then
-			v_next := pgqueue._next_at(s, s.next_at);
+			v_next := pgqueue._schedule_next_tick(s, s.next_at);
 			v_receipt := pgqueue._enqueue(s.namespace,
-				pgqueue._item(s.task || jsonb_build_object('scheduled_at', s.next_at, 'tick', s.next_at), 1), false);
+				pgqueue._parse_item(s.task || jsonb_build_object('scheduled_at', s.next_at, 'tick', s.next_at), 1), false);
 			s.error := v_receipt.error_message;
 			if s.error is null then
 				s.last_at := s.next_at;

@@ -25,13 +25,13 @@ begin
 			when s.task -> 'after' not in ('null', '[]') then 'task has after, but a scheduled task has no earlier items to wait for'
 		end,
 		pgqueue._cron_length_error(s.cron),
-		pgqueue._length_error('every', s.every),
+		pgqueue._duration_error('every', s.every),
 		pgqueue._items_error(jsonb_build_array(s.task)));
 	if v_error is not null then
 		return v_error;
 	end if;
 	-- Use the type only where it relaxes a rule. Its requirements may change before the first run, so each run checks those.
-	r := pgqueue._item(s.task, 1);
+	r := pgqueue._parse_item(s.task, 1);
 	select y.* into v_type from pgqueue.task_type y where y.namespace = s.namespace and y.name = r.task_name;
 	r.on_duplicate := coalesce(nullif(r.on_duplicate, 'BY_PAYLOAD'), v_type.on_duplicate);
 	return coalesce((r.refusal).error_message,

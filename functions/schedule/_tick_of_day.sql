@@ -15,21 +15,21 @@ declare
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
 	-- The tick is in this hour or the next listed one. On a day that does not have 24 hours, it can also come from up to two hours away.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
-	v_around integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone = interval '24 hours'
+	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone = interval '24 hours'
 		then 0 else 2 end;
 begin
 	return (
 		select min(t.tick)
 		from unnest(p_hours) h
 		cross join unnest(p_minutes) m
-		cross join lateral (select p_day + make_interval(hours => h, mins => m) as shown offset 0) c
+		cross join lateral (select p_day + make_interval(hours => h, mins => m) as local_time offset 0) c
 		cross join lateral (
-			select c.shown at time zone p_zone as tick
+			select c.local_time at time zone p_zone as tick
 			union all
 			-- The first occurrence of a repeated time.
-			select (c.shown - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour
+			select (c.local_time - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour
 		) t
-		where h between v_hour - v_around and v_next + v_around and t.tick > p_after
-			and (not p_every_hour or t.tick at time zone p_zone = c.shown));
+		where h between v_hour - v_dst_margin and v_next + v_dst_margin and t.tick > p_after
+			and (not p_every_hour or t.tick at time zone p_zone = c.local_time));
 end
 $$;

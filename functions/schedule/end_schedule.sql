@@ -14,7 +14,7 @@ declare
 begin
 	delete from pgqueue.schedule s where s.namespace = v_namespace and s.name = end_schedule.name;
 	if not found then
-		perform pgqueue._unknown_schedule(end_schedule.name);
+		perform pgqueue._raise_unknown_schedule(end_schedule.name);
 	end if;
 	perform pgqueue._audit(v_namespace, 'end_schedule', jsonb_build_object('name', end_schedule.name));
 end

@@ -15,7 +15,7 @@ declare
 begin
 	select s.due_at into v_due_at from pgqueue.schedule s where s.namespace = v_namespace and s.name = pause_schedule.name for update;
 	if not found then
-		perform pgqueue._unknown_schedule(pause_schedule.name);
+		perform pgqueue._raise_unknown_schedule(pause_schedule.name);
 	elsif v_due_at is not null then
 		update pgqueue.schedule s set due_at = null where s.namespace = v_namespace and s.name = pause_schedule.name;
 		perform pgqueue._audit(v_namespace, 'pause_schedule', jsonb_build_object('name', pause_schedule.name));

@@ -15,9 +15,9 @@ declare
 begin
 	select k.* into s from pgqueue.schedule k where k.namespace = v_namespace and k.name = resume_schedule.name for update;
 	if not found then
-		perform pgqueue._unknown_schedule(resume_schedule.name);
+		perform pgqueue._raise_unknown_schedule(resume_schedule.name);
 	elsif s.due_at is null then
-		s.next_at := pgqueue._next_at(s, pgqueue._now());
+		s.next_at := pgqueue._schedule_next_tick(s, pgqueue._now());
 		update pgqueue.schedule k set next_at = s.next_at, due_at = s.next_at, error = null, errors = 0
 		where k.namespace = v_namespace and k.name = s.name;
 		perform pgqueue._audit(v_namespace, 'resume_schedule', jsonb_build_object('name', s.name));

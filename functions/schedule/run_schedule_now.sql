@@ -15,13 +15,13 @@ declare
 	v_receipt pgqueue.receipt;
 begin
 	if v_task is null then
-		perform pgqueue._unknown_schedule(run_schedule_now.name);
+		perform pgqueue._raise_unknown_schedule(run_schedule_now.name);
 	end if;
-	v_receipt := pgqueue._enqueue(v_namespace, pgqueue._item(v_task, 1), true);
+	v_receipt := pgqueue._enqueue(v_namespace, pgqueue._parse_item(v_task, 1), true);
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	end if;
 	if v_receipt.disposition <> 'REUSED' then
 		perform pgqueue._audit(v_namespace, 'run_schedule_now', jsonb_build_object('name', run_schedule_now.name), array[v_receipt.task_id]);

@@ -37,7 +37,7 @@ begin
 		v_queues := v_queues || pgqueue._run_schedule(v_schedule, v_now);
 	end loop;
 	perform pgqueue._notify(v_namespace, l) from (select distinct q from unnest(v_queues) q where q is not null) d
-	cross join lateral pgqueue._listened(v_namespace, d.q, v_now, v_now) l;
+	cross join lateral pgqueue._queues_to_notify(v_namespace, d.q, v_now, v_now) l;
 	if v_due <> '{}' then
 		return interval '0';
 	end if;

@@ -1,34 +1,34 @@
 -- Inserts the rows of resource keys that have none, and returns those keys. It already records the tasks as holders: most of them will
 -- start, and one that does not uses no slot.
 --
--- An uncommitted insert of the same key by another claim blocks the statement for at most p_patience. The list is then bisected, so that
+-- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. The list is then bisected, so that
 -- only the contended keys are omitted.
-create or replace function pgqueue._add_resource_keys(p_namespace text, p_asking pgqueue._asking[], p_fence bigint,
-	p_patience text default '50ms')
+create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint,
+	p_lock_timeout text default '50ms')
 returns pgqueue._asking[]
 language plpgsql
 volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
-	v_half constant integer := cardinality(p_asking) / 2;
+	v_half constant integer := cardinality(p_requests) / 2;
 	v_added pgqueue._asking[];
 begin
-	perform pgqueue._limit_waits(p_patience);
+	perform pgqueue._set_lock_timeout(p_lock_timeout);
 	with added as (
 		insert into pgqueue.resource_key (namespace, key, holders, fence)
-		select p_namespace, a.key, a.tasks, p_fence from unnest(p_asking) a
+		select p_namespace, a.key, a.tasks, p_fence from unnest(p_requests) a
 		on conflict do nothing
 		returning key, holders
 	)
 	select array_agg(row(a.key, a.holders)::pgqueue._asking) into v_added from added a;
-	perform pgqueue._limit_waits(v_lock_timeout);
+	perform pgqueue._set_lock_timeout(v_lock_timeout);
 	return v_added;
 exception when lock_not_available then
 	if v_half = 0 then
 		return null;
 	end if;
-	return pgqueue._add_resource_keys(p_namespace, p_asking[:v_half], p_fence, '1ms')
-		|| pgqueue._add_resource_keys(p_namespace, p_asking[v_half + 1:], p_fence, '1ms');
+	return pgqueue._add_resource_keys(p_namespace, p_requests[:v_half], p_fence, '1ms')
+		|| pgqueue._add_resource_keys(p_namespace, p_requests[v_half + 1:], p_fence, '1ms');
 end
 $$;

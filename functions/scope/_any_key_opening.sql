@@ -13,7 +13,7 @@ begin
 		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, v_keys[1000], 1000) k);
 		exit when v_keys = '{}';
 		select array_agg(r.key) into v_opening
-		from pgqueue._rooms(p_namespace, pgqueue._idle_asking(v_keys), p_now) r
+		from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r
 		where r.free > 0 or r.opens_at - p_now < interval '1 second';
 		perform from unnest(v_opening) k (key)
 		cross join lateral (

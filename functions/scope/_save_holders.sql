@@ -1,8 +1,8 @@
 -- Adds the tasks that start (asking) to the holders of resource keys whose rows the caller has locked. A key's eighth write moves its state
 -- to resource_state. That write also updates its row in resource_key, so a transaction whose snapshot lacks the move fails to lock the key.
--- p_min_writes, p_max_writes: over p_rooms, to skip statements that would change nothing.
+-- p_min_writes, p_max_writes: over p_capacities, to skip statements that would change nothing.
 create or replace function pgqueue._save_holders(
-	p_namespace text, p_rooms pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
+	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
 returns void
 language plpgsql
 volatile
@@ -11,13 +11,13 @@ begin
 	if p_max_writes >= 8 then
 		update pgqueue.resource_state s
 		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1, epoch = (r.writes + 1) / 8
-		from unnest(p_rooms) r
+		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes >= 8;
 	end if;
 	if p_min_writes < 8 then
 		update pgqueue.resource_key s
 		set holders = r.holders || r.asking, fence = p_fence, writes = r.writes + 1
-		from unnest(p_rooms) r
+		from unnest(p_capacities) r
 		where s.namespace = p_namespace and s.ctid = r.place and r.writes < 8
 			and (s.fence <> p_fence or s.holders <> r.asking); -- _add_resource_keys has usually written these values already
 		if p_max_writes >= 7 then
@@ -26,7 +26,7 @@ begin
 			from pgqueue.resource_key k
 			where k.namespace = p_namespace and k.ctid = any (array(
 				select o.place
-				from unnest(p_rooms) r
+				from unnest(p_capacities) r
 				cross join lateral (select u.ctid as place from pgqueue.resource_key u where u.namespace = p_namespace and u.key = r.key limit 1) o
 				where r.writes = 7));
 		end if;

@@ -2,7 +2,7 @@
 -- fence: the fencing token for the last of p_tasks tasks. Tokens start at the current time in microseconds, or above the keys' last token,
 -- so that they exceed those of all tasks that started with these keys before.
 create or replace function pgqueue._take_resource_keys(
-	p_namespace text, p_asking pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
+	p_namespace text, p_requests pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
 returns record
 language plpgsql
 volatile
@@ -13,7 +13,7 @@ begin
 	select coalesce(array_agg(a) filter (where l.fence is not null), '{}'), array_agg(a) filter (where k.found is null),
 		greatest(max(l.fence), (extract(epoch from p_now) * 1000000)::bigint) + p_tasks
 	into taken, v_new, fence
-	from unnest(p_asking) a
+	from unnest(p_requests) a
 	left join lateral (select true as found from pgqueue.resource_key o where o.namespace = p_namespace and o.key = a.key limit 1) k on true
 	left join lateral (
 		select o.fence

@@ -19,7 +19,7 @@ declare
 		pgqueue._scope_error(v_namespace, close_scope.key),
 		case when num_nonnulls(close_scope.until, close_scope.delay) <> 1 then 'pass either until or delay'
 			when close_scope.until >= '10000-01-01 UTC' or close_scope.delay > interval '1000 years' then 'it must open within 1000 years' end);
-	v_until timestamptz := coalesce(close_scope.until, pgqueue._later(v_now, close_scope.delay));
+	v_until timestamptz := coalesce(close_scope.until, pgqueue._add_delay(v_now, close_scope.delay));
 	v_lock_timeout text;
 begin
 	if v_error is not null then
@@ -37,7 +37,7 @@ begin
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
-	if pgqueue._by_operator() then
+	if pgqueue._called_by_operator() then
 		perform pgqueue._audit(v_namespace, 'close_scope', jsonb_build_object('key', close_scope.key, 'until', v_until));
 	end if;
 end

@@ -15,7 +15,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('declare_scope', declare_scope.namespace);
 	v_error text := coalesce(
-		-- The row * (see _rooms) can be removed, but not declared.
+		-- The row * (see _resource_capacity) can be removed, but not declared.
 		case when declare_scope.key = '*' and num_nonnulls(declare_scope.capacity, declare_scope.rate) = 0
 			then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,
@@ -25,7 +25,7 @@ declare
 			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1
 				then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
 		end,
-		pgqueue._length_error('per', declare_scope.per));
+		pgqueue._duration_error('per', declare_scope.per));
 	v_changed boolean;
 begin
 	if v_error is not null then

@@ -17,7 +17,7 @@ begin
 	where t.namespace = v_namespace and t.id = guard.task_id and t.lease_number = guard.lease_number and t.status = 'RUNNING'
 	for share;
 	if not found then
-		perform pgqueue._lease_lost(guard.task_id, guard.lease_number);
+		perform pgqueue._raise_lease_lost(guard.task_id, guard.lease_number);
 	end if;
 end
 $$;

@@ -20,7 +20,7 @@ declare
 	v_lasts tid[];
 begin
 	select array_agg(i.key), array_agg(l.number + i.rank), array_agg(i.id), array_agg(i.rank = 1 and l.empty),
-		array_agg(l.place) filter (where i.rank = 1 and l.empty), array_agg(l.place) filter (where i.rank = 1 and not l.empty)
+		array_agg(l.row_id) filter (where i.rank = 1 and l.empty), array_agg(l.row_id) filter (where i.rank = 1 and not l.empty)
 	into v_keys, v_numbers, v_ids, v_turns, v_vacant, v_lasts
 	from (
 		select u.key, u.id, row_number() over (partition by u.key order by u.ordinal) as rank
@@ -28,7 +28,7 @@ begin
 		where u.key is not null
 	) i
 	cross join lateral (
-		select o.ctid as place, o.number, o.has_turn and o.task_id is null as empty
+		select o.ctid as row_id, o.number, o.has_turn and o.task_id is null as empty
 		from pgqueue.sequence_entry o
 		where o.namespace = p_namespace and o.key = i.key
 		order by o.number desc

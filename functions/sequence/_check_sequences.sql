@@ -1,13 +1,13 @@
 -- The maintenance job for entries that have the turn but no task: passes the turn on, or retires the sequence if it is empty.
 -- changed: how many sequences it moved. more: some have more vacant entries to skip. woken: see _pass_turns; null if no turn was passed.
 create or replace function pgqueue._check_sequences(
-	p_namespace text, p_places tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
+	p_namespace text, p_ctids tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
 returns record
 language plpgsql
 volatile
 as $$
 declare
-	v_reach constant integer := greatest(10000 / cardinality(p_places), 10);
+	v_max_skip constant integer := greatest(10000 / cardinality(p_ctids), 10);
 	v_keys uuid[];
 	v_before bigint[];
 	v_numbers bigint[];
@@ -17,19 +17,19 @@ begin
 	from (
 		select o.key, o.number
 		from pgqueue.sequence_entry o
-		where o.namespace = p_namespace and o.ctid = any (p_places) and o.has_turn
+		where o.namespace = p_namespace and o.ctid = any (p_ctids) and o.has_turn
 			and (select true from pgqueue.task t where t.namespace = p_namespace and t.id = o.task_id limit 1) is null
 			and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 		for no key update skip locked
 	) e;
-	v_numbers := pgqueue._skip_vacant_entries(p_namespace, v_keys, v_before, v_reach, p_now);
-	p_places := array(
+	v_numbers := pgqueue._skip_vacant_entries(p_namespace, v_keys, v_before, v_max_skip, p_now);
+	p_ctids := array(
 		select (select o.ctid from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number)
 		from unnest(v_keys, v_numbers) with ordinality h (key, number, ordinal)
 		order by h.ordinal);
-	select p.passed, p.woken into v_done, woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, p_places, p_now) p;
+	select p.passed, p.woken into v_done, woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, p_ctids, p_now) p;
 	v_done := v_done || pgqueue._retire_sequences(p_namespace, v_keys, v_numbers, p_now);
-	select count(*) filter (where i.number > i.before or i.key = any (v_done)), bool_or(i.number - i.before = v_reach) into changed, more
+	select count(*) filter (where i.number > i.before or i.key = any (v_done)), bool_or(i.number - i.before = v_max_skip) into changed, more
 	from unnest(v_keys, v_before, v_numbers) i (key, before, number);
 end
 $$;

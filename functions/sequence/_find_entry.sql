@@ -1,15 +1,15 @@
 {{- /* Citus cannot call a function that reads a table within a query on another one. Such queries use this subquery, with a task's ID. */ -}}
 {{- define "entry of" -}}
-(select o.ctid as place, o.key, o.number, o.has_turn, o.halts from pgqueue.sequence_entry o
+(select o.ctid as row_id, o.key, o.number, o.has_turn, o.halts from pgqueue.sequence_entry o
 		where o.namespace = p_namespace and o.task_id between {{ . }} and {{ . }} order by o.task_id limit 1)
 {{- end -}}
 
 -- A task's entry in its sequence; no row if it has none.
 create or replace function pgqueue._find_entry(p_namespace text, p_task_id uuid)
-returns table (place tid, key uuid, number bigint, has_turn boolean, halts boolean)
+returns table (row_id tid, key uuid, number bigint, has_turn boolean, halts boolean)
 language sql
 stable
 parallel safe
 as $$
-select e.place, e.key, e.number, e.has_turn, e.halts from {{ template "entry of" "p_task_id" }} e
+select e.row_id, e.key, e.number, e.has_turn, e.halts from {{ template "entry of" "p_task_id" }} e
 $$;

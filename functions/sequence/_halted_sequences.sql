@@ -6,9 +6,9 @@ stable
 as $$
 declare
 	v_after constant uuid := coalesce(p_after, '00000000-0000-0000-0000-000000000000');
-	v record;
+	v_row record;
 begin
-	for v in
+	for v_row in
 		select t.sequence_key, e.task_id, t.name, t.status, t.finished_at, e.key, e.number
 		from pgqueue.sequence_entry e
 		cross join lateral (
@@ -20,8 +20,8 @@ begin
 		order by e.task_id
 		limit p_max
 	loop
-		return next row(v.sequence_key, v.task_id, v.name, v.status, v.finished_at,
-			pgqueue._count_entries(p_namespace, v.key, v.number + 1))::pgqueue.halted_sequence;
+		return next row(v_row.sequence_key, v_row.task_id, v_row.name, v_row.status, v_row.finished_at,
+			pgqueue._count_entries(p_namespace, v_row.key, v_row.number + 1))::pgqueue.halted_sequence;
 	end loop;
 end
 $$;

@@ -1,4 +1,4 @@
--- For _ended: tasks that have ended give up their places, or keep them and so halt their sequences. Returns the queues to notify.
+-- For _on_ended: tasks that have ended give up their places, or keep them and so halt their sequences. Returns the queues to notify.
 --
 -- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a member. Any other discard was asked
 -- for, and so is the discard of a task that halts its sequence already.
@@ -14,14 +14,14 @@ declare
 	v_vacated tid[];
 	v_keys uuid[];
 	v_numbers bigint[];
-	v_places tid[];
+	v_ctids tid[];
 	v_passed uuid[];
 	v_woken text[];
 begin
-	select array_agg(e.place) filter (where h.halts and not e.halts), array_agg(e.place) filter (where h.halts is null and not e.has_turn),
+	select array_agg(e.row_id) filter (where h.halts and not e.halts), array_agg(e.row_id) filter (where h.halts is null and not e.has_turn),
 		array_agg(e.key) filter (where h.halts is null and e.has_turn), array_agg(e.number) filter (where h.halts is null and e.has_turn),
-		array_agg(e.place) filter (where h.halts is null and e.has_turn)
-	into v_halting, v_vacated, v_keys, v_numbers, v_places
+		array_agg(e.row_id) filter (where h.halts is null and e.has_turn)
+	into v_halting, v_vacated, v_keys, v_numbers, v_ctids
 	from unnest(p_tasks) i
 	cross join lateral {{ template "entry of" "i.task_id" }} e
 	left join lateral (
@@ -46,17 +46,17 @@ begin
 		return null;
 	elsif current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		begin
-			select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_places, v_now) p;
+			select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 		exception when serialization_failure then
 			v_passed := null; -- a next task has changed since the snapshot, which is no reason for the outcome to fail
 		end;
 	else
-		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_places, v_now) p;
+		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 	end if;
 	if cardinality(v_passed) is distinct from cardinality(v_keys) then -- the entries that passed their turn are deleted
 		update pgqueue.sequence_entry e
 		set task_id = null, halts = false, check_at = v_now
-		where e.namespace = p_namespace and e.ctid = any (v_places);
+		where e.namespace = p_namespace and e.ctid = any (v_ctids);
 	end if;
 	return v_woken;
 end

@@ -2,7 +2,7 @@
 -- It leaves out a sequence whose next task is not committed, is locked, or follows more than 100 vacant entries, and never waits.
 -- passed: the keys of the other sequences. woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
-	p_namespace text, p_keys uuid[], p_numbers bigint[], p_places tid[], p_now timestamptz, out passed uuid[], out woken text[])
+	p_namespace text, p_keys uuid[], p_numbers bigint[], p_ctids tid[], p_now timestamptz, out passed uuid[], out woken text[])
 returns record
 language plpgsql
 volatile
@@ -11,10 +11,10 @@ declare
 	v_entries tid[];
 	v_tasks tid[];
 begin
-	select array_agg(h.number), array_agg(h.place), array_agg(n.place), array_agg(r.place) into p_numbers, p_places, v_entries, v_tasks
-	from unnest(p_keys, p_numbers, p_places) h (key, number, place)
+	select array_agg(h.number), array_agg(h.row_id), array_agg(n.row_id), array_agg(r.row_id) into p_numbers, p_ctids, v_entries, v_tasks
+	from unnest(p_keys, p_numbers, p_ctids) h (key, number, row_id)
 	cross join lateral (
-		select o.ctid as place, o.task_id, o.halts
+		select o.ctid as row_id, o.task_id, o.halts
 		from pgqueue.sequence_entry o
 		where o.namespace = p_namespace and o.key = h.key and o.number between h.number + 1 and h.number + 101
 			and (o.task_id is not null) is true
@@ -22,7 +22,7 @@ begin
 		limit 1
 	) n
 	left join lateral (
-		select t.ctid as place
+		select t.ctid as row_id
 		from pgqueue.task_live t
 		where not n.halts and t.namespace = p_namespace and t.id = n.task_id and t.status = 'READY'
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
@@ -37,7 +37,7 @@ begin
 		limit 1
 		for no key update skip locked
 	) d on true
-	where r.place is not null or d.id is not null;
+	where r.row_id is not null or d.id is not null;
 	if v_entries is null then
 		return;
 	end if;
@@ -45,18 +45,18 @@ begin
 	with turned as (
 		update pgqueue.sequence_entry e
 		set has_turn = true
-		from unnest(p_numbers, p_places, v_entries, v_tasks) i (first_number, first_place, place, task)
-		where e.namespace = p_namespace and e.ctid = i.place
-		returning e.key, i.first_number, i.first_place, e.number, i.task
+		from unnest(p_numbers, p_ctids, v_entries, v_tasks) i (first_number, first_row_id, row_id, task)
+		where e.namespace = p_namespace and e.ctid = i.row_id
+		returning e.key, i.first_number, i.first_row_id, e.number, i.task
 	), removed as (
 		delete from pgqueue.sequence_entry e
 		where e.namespace = p_namespace and e.ctid = any (array(
-			select u.first_place from turned u
+			select u.first_row_id from turned u
 			union all
-			select p.place
+			select p.row_id
 			from turned u
 			cross join lateral (
-				select o.ctid as place from pgqueue.sequence_entry o
+				select o.ctid as row_id from pgqueue.sequence_entry o
 				where o.namespace = p_namespace and o.key = u.key and o.number between u.first_number + 1 and u.number - 1
 				order by o.number
 			) p

@@ -10,11 +10,11 @@ declare
 	v_entry record;
 begin
 	p_waits := array_remove(p_waits, v_reason);
-	select e.place, e.has_turn into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
+	select e.row_id, e.has_turn into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
 	if not found then
 		return p_waits || array_remove(pgqueue._append_to_sequences(p_namespace, array[p_sequence_key], array[p_task_id]), null);
 	end if;
-	update pgqueue.sequence_entry e set halts = false where e.namespace = p_namespace and e.ctid = v_entry.place;
+	update pgqueue.sequence_entry e set halts = false where e.namespace = p_namespace and e.ctid = v_entry.row_id;
 	return case when v_entry.has_turn then p_waits else p_waits || v_reason end;
 end
 $$;

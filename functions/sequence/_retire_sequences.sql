@@ -17,10 +17,10 @@ begin
 		from unnest(p_keys, p_numbers) h (key, number)
 		where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null
 	)
-	select array_agg(h.key), array_agg(h.number), array_agg(l.place) into p_keys, p_numbers, v_locks
+	select array_agg(h.key), array_agg(h.number), array_agg(l.row_id) into p_keys, p_numbers, v_locks
 	from last h
 	cross join lateral (
-		select o.ctid as place
+		select o.ctid as row_id
 		from pgqueue.sequence_lock o
 		where o.namespace = p_namespace and o.key between h.key and h.key
 		order by o.key desc
@@ -31,12 +31,12 @@ begin
 		return null;
 	end if;
 	-- In a statement of its own, so that it sees the entries of every producer that had these locks before.
-	select array_agg(h.key), array_agg(e.place) filter (where not e.idle), array_agg(e.place) filter (where e.idle),
-		array_agg(h.lock_place) filter (where e.idle)
+	select array_agg(h.key), array_agg(e.row_id) filter (where not e.idle), array_agg(e.row_id) filter (where e.idle),
+		array_agg(h.lock_row_id) filter (where e.idle)
 	into p_keys, v_emptied, v_expired, v_locks
-	from unnest(p_keys, p_numbers, v_locks) h (key, number, lock_place)
+	from unnest(p_keys, p_numbers, v_locks) h (key, number, lock_row_id)
 	cross join lateral (
-		select o.ctid as place, o.idle from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
+		select o.ctid as row_id, o.idle from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
 	-- The new number fails a producer whose snapshot still shows a task in the entry. No check would release a task that it put behind.

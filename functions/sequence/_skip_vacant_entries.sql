@@ -1,7 +1,7 @@
--- Moves the turn from entries without a task, which the caller has locked, past at most p_reach further ones. An entry whose task was
+-- Moves the turn from entries without a task, which the caller has locked, past at most p_max_skip further ones. An entry whose task was
 -- deleted by hand counts as vacant. Returns the numbers of the entries that have the turn now, in input order.
 create or replace function pgqueue._skip_vacant_entries(
-	p_namespace text, p_keys uuid[], p_numbers bigint[], p_reach integer, p_now timestamptz)
+	p_namespace text, p_keys uuid[], p_numbers bigint[], p_max_skip integer, p_now timestamptz)
 returns bigint[]
 language plpgsql
 volatile
@@ -10,34 +10,34 @@ declare
 	v_numbers bigint[];
 begin
 	with run as materialized (
-		select h.ordinal, h.key, h.number as first_number, l.number as last_number, l.place, l.number > h.number or l.occupied as changes
+		select h.ordinal, h.key, h.number as first_number, l.number as last_number, l.row_id, l.number > h.number or l.occupied as changes
 		from unnest(p_keys, p_numbers) with ordinality h (key, number, ordinal)
 		left join lateral (
 			select o.number
 			from pgqueue.sequence_entry o
-			where o.namespace = p_namespace and o.key = h.key and o.number between h.number + 1 and h.number + p_reach
+			where o.namespace = p_namespace and o.key = h.key and o.number between h.number + 1 and h.number + p_max_skip
 				and (select true from pgqueue.task t where t.namespace = p_namespace and t.id = o.task_id limit 1)
 			order by o.number
 			limit 1
 		) n on true
 		cross join lateral (
-			select o.ctid as place, o.number, o.task_id is not null as occupied
+			select o.ctid as row_id, o.number, o.task_id is not null as occupied
 			from pgqueue.sequence_entry o
-			where o.namespace = p_namespace and o.key = h.key and o.number between h.number and coalesce(n.number - 1, h.number + p_reach)
+			where o.namespace = p_namespace and o.key = h.key and o.number between h.number and coalesce(n.number - 1, h.number + p_max_skip)
 			order by o.number desc
 			limit 1
 		) l
 	), moved as (
 		update pgqueue.sequence_entry e
 		set task_id = null, halts = false, has_turn = true, check_at = p_now
-		where e.namespace = p_namespace and e.ctid = any (array(select r.place from run r where r.changes))
+		where e.namespace = p_namespace and e.ctid = any (array(select r.row_id from run r where r.changes))
 	), removed as (
 		delete from pgqueue.sequence_entry e
 		where e.namespace = p_namespace and e.ctid = any (array(
-			select p.place
+			select p.row_id
 			from run r
 			cross join lateral (
-				select o.ctid as place from pgqueue.sequence_entry o
+				select o.ctid as row_id from pgqueue.sequence_entry o
 				where o.namespace = p_namespace and o.key = r.key and o.number between r.first_number and r.last_number - 1
 				order by o.number
 			) p

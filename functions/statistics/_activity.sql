@@ -9,7 +9,7 @@ as $$
 declare
 	v_period record;
 	v_covered timestamptz := timestamptz 'infinity'; -- the statistics cover the time from here on
-	v_first_id uuid := pgqueue._first_id(p_since);
+	v_first_id uuid := pgqueue._min_id_at(p_since);
 	v_covered_id uuid;
 begin
 	-- Use the longest period that divides the step, then shorter periods for the time before its first row.
@@ -32,7 +32,7 @@ begin
 		group by 1, 2, 3, 4, 5;
 		v_covered := v_period.first_at;
 	end loop;
-	v_covered_id := pgqueue._first_id(v_covered + interval '1 millisecond');
+	v_covered_id := pgqueue._min_id_at(v_covered + interval '1 millisecond');
 	return query
 	with entry as (
 		select t.queue, t.name, t.status, case when t.counted is null or t.created_at < v_covered then t.created_at end as created_at,

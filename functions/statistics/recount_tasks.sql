@@ -26,7 +26,7 @@ begin
 		coalesce(sum(abs(m.missing)), 0)::bigint
 	into v_corrections, v_tasks
 	from pgqueue._miscounted(v_namespace) m;
-	perform pgqueue._count_later(v_namespace, v_corrections);
+	perform pgqueue._log_tallies(v_namespace, v_corrections);
 	perform pgqueue._audit(v_namespace, 'recount_tasks', p_count => v_tasks);
 	return v_tasks;
 end

@@ -14,13 +14,13 @@ declare
 	v_count bigint;
 	v_number integer;
 	v_total bigint;
-	v_unretained boolean;
+	v_zero_retention boolean;
 	v_old record;
 begin
 	loop
 		select count(*) + 1, coalesce(max(s.number), 0) + 1, sum(s.bytes) + v_bytes,
 			exists (select from pgqueue.retention r where r.namespace = p_namespace and r.retention = interval '0')
-		into v_count, v_number, v_total, v_unretained
+		into v_count, v_number, v_total, v_zero_retention
 		from pgqueue.step s
 		where s.namespace = p_namespace and s.task_id = p_task_id;
 		insert into pgqueue.step (
@@ -47,8 +47,8 @@ begin
 		delete from pgqueue.step s where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name and s.state = 'FAILED';
 	end loop;
 	perform pgqueue._check_step_limits('steps', v_count, v_total);
-	if v_unretained then -- a completion with an older snapshot would delete the task without this step
-		perform pgqueue._check_steps_later(p_namespace, p_task_id);
+	if v_zero_retention then -- a completion with an older snapshot would delete the task without this step
+		perform pgqueue._defer_step_check(p_namespace, p_task_id);
 	end if;
 	return true;
 end

@@ -30,11 +30,11 @@ begin
 	where t.namespace = p_namespace and t.id = p_task_id and t.lease_number = p_lease_number and t.status = 'RUNNING'
 	for no key update;
 	if not found then
-		perform pgqueue._lease_lost(p_task_id, p_lease_number);
+		perform pgqueue._raise_lease_lost(p_task_id, p_lease_number);
 	end if;
 	v_now := pgqueue._now();
 	perform pgqueue._add_step(
-		p_namespace, p_task_id, p_lease_number, p_name, p_kind, 'WAITING', v_now, null, pgqueue._later(v_now, p_length), p_signals,
+		p_namespace, p_task_id, p_lease_number, p_name, p_kind, 'WAITING', v_now, null, pgqueue._add_delay(v_now, p_length), p_signals,
 		p_group_id, p_until);
 	select s.state, s.result, s.deadline, s.signals into v_state, v_value, v_deadline, v_signals
 	from pgqueue.step s
@@ -42,7 +42,7 @@ begin
 	if v_state <> 'WAITING' then
 		return row(v_state, case when v_state = 'DONE' then v_signals[1] end, v_value, null)::pgqueue.signal_wait;
 	elsif v_deadline is null then -- delete_step_errors has reopened it
-		v_deadline := pgqueue._later(v_now, p_length);
+		v_deadline := pgqueue._add_delay(v_now, p_length);
 		update pgqueue.step s set deadline = v_deadline where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
 	end if;
 

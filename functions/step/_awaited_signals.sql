@@ -1,7 +1,7 @@
 {{- /* The undecided waits for signals at which the task with this ID is suspended. It needs v_namespace. */ -}}
 {{- define "signal waits of" -}}
 (
-			select s.ctid as place, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
+			select s.ctid as row_id, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
 			from (
 				select u.id, u.lease_number, coalesce(u.generation, u.id) as generation
 				from pgqueue.task_live u

@@ -20,7 +20,7 @@ begin
 	where t.namespace = p_namespace and t.id = p_task_id
 	returning t.queue into v_queue;
 	if v_due = p_now then
-		return query select q from pgqueue._listened(p_namespace, v_queue, p_now, p_now) q;
+		return query select q from pgqueue._queues_to_notify(p_namespace, v_queue, p_now, p_now) q;
 	end if;
 end
 $$;

@@ -5,13 +5,13 @@ language plpgsql
 volatile
 as $$
 declare
-	v_limit text := current_setting('lock_timeout');
+	v_lock_timeout text := current_setting('lock_timeout');
 begin
-	perform pgqueue._limit_waits('50ms');
+	perform pgqueue._set_lock_timeout('50ms');
 	insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at)
 	values (p_namespace, p_task_id, p_generation, p_name, 0, p_now)
 	on conflict do nothing;
-	perform pgqueue._limit_waits(v_limit);
+	perform pgqueue._set_lock_timeout(v_lock_timeout);
 exception when lock_not_available then
 	return;
 end

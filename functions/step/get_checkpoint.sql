@@ -31,7 +31,7 @@ begin
 	where t.namespace = v_namespace and t.id = get_checkpoint.task_id and t.lease_number = get_checkpoint.lease_number
 		and t.status = 'RUNNING';
 	if not found then
-		perform pgqueue._lease_lost(get_checkpoint.task_id, get_checkpoint.lease_number);
+		perform pgqueue._raise_lease_lost(get_checkpoint.task_id, get_checkpoint.lease_number);
 	end if;
 	return v_checkpoint;
 end

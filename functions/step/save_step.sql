@@ -24,7 +24,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	perform pgqueue._hold_steps(v_namespace, save_step.task_id, save_step.lease_number);
+	perform pgqueue._lock_for_steps(v_namespace, save_step.task_id, save_step.lease_number);
 	if pgqueue._add_step(v_namespace, save_step.task_id, save_step.lease_number, save_step.name, 'STEP', 'DONE', v_now, v_result) then
 		return row(true, v_result)::pgqueue.saved_step;
 	end if;

@@ -25,7 +25,7 @@ begin
 	if v_problem is not null then
 		raise exception using errcode = '22023', message = v_problem;
 	end if;
-	perform pgqueue._hold_steps(v_namespace, save_step_error.task_id, save_step_error.lease_number);
+	perform pgqueue._lock_for_steps(v_namespace, save_step_error.task_id, save_step_error.lease_number);
 	return pgqueue._add_step(
 		v_namespace, save_step_error.task_id, save_step_error.lease_number, save_step_error.name, 'STEP', 'FAILED', v_now,
 			save_step_error.error);

@@ -24,7 +24,7 @@ declare
 	v_error text := coalesce(pgqueue._name_error('name', send_signal.name, 200), pgqueue._size_error('value', send_signal.value), case
 		when num_nonnulls(send_signal.task_name, send_signal.active_key) <> 2 * num_nulls(v_id)
 			then 'pass either task_id, or task_name and active_key' end);
-	v_refusal pgqueue.receipt := pgqueue._key_error('active_key', send_signal.active_key);
+	v_error_receipt pgqueue.receipt := pgqueue._key_error('active_key', send_signal.active_key);
 	v_task record;
 	v_wait record;
 	v_total record;
@@ -34,8 +34,8 @@ declare
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
-	elsif v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
+	elsif v_error_receipt.error_code is not null then
+		perform pgqueue._raise(v_error_receipt);
 	elsif v_id is null then
 		v_id := pgqueue._signalled_holder(v_namespace, pgqueue._lock_key(send_signal.task_name, send_signal.active_key), v_now);
 		if v_id is null then
@@ -81,9 +81,9 @@ begin
 	if (case when v_wait.lease_number = v_task.lease_number then pgqueue._lock_suspended(v_namespace, v_id, v_task.lease_number) end) then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._resume(v_namespace, v_id, v_now) q;
 	else
-		perform pgqueue._check_steps_later(v_namespace, v_id);
+		perform pgqueue._defer_step_check(v_namespace, v_id);
 	end if;
-	if pgqueue._by_operator() then
+	if pgqueue._called_by_operator() then
 		perform pgqueue._audit(v_namespace, 'send_signal', jsonb_build_object('name', send_signal.name), array[v_id]);
 	end if;
 	return row('SENT', v_id, v_task.status)::pgqueue.signal_receipt;

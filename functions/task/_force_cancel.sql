@@ -6,17 +6,17 @@ language plpgsql
 volatile
 as $$
 declare
-	v_limit text := current_setting('lock_timeout');
+	v_lock_timeout text := current_setting('lock_timeout');
 	v_task record;
 	v_worker text;
 begin
 	begin
-		perform pgqueue._limit_waits('2s');
+		perform pgqueue._set_lock_timeout('2s');
 		select t.status, t.lease_id, t.lease_number, t.attempt, t.started_at into v_task
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = p_task_id
 		for no key update;
-		perform pgqueue._limit_waits(v_limit);
+		perform pgqueue._set_lock_timeout(v_lock_timeout);
 	exception when lock_not_available then
 		raise exception using errcode = 'PQ009',
 			message = format('invalid state: cannot force task %s to end, an open transaction has locked it', p_task_id),

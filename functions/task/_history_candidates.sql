@@ -7,8 +7,8 @@ language plpgsql
 stable
 as $$
 declare
-	v_most_of_types constant integer := 2000;
-	v_most_of_key constant integer := 20000;
+	v_max_by_type constant integer := 2000;
+	v_max_by_key constant integer := 20000;
 	v_queues text[];
 	v_names text[];
 	v_statuses pgqueue.task_status[];
@@ -33,13 +33,13 @@ begin
 			cross join lateral (
 				select t.id from pgqueue.task_history t where t.namespace = p_namespace and t.lock_key between k.key and k.key order by t.lock_key
 			) h
-			limit v_most_of_key + 1
+			limit v_max_by_key + 1
 		) f;
-		if cardinality(v_ids) <= v_most_of_key then
+		if cardinality(v_ids) <= v_max_by_key then
 			return v_ids;
 		end if;
 	end if;
-	if v_tasks > v_most_of_types then
+	if v_tasks > v_max_by_type then
 		return null;
 	end if;
 	select coalesce(array_agg(h.id order by h.id desc), '{}') into v_ids

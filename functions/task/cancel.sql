@@ -26,14 +26,14 @@ begin
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
 	returning t.status into v_status;
 	if not found then
-		perform pgqueue._invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
+		perform pgqueue._raise_invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
 	end if;
 	perform pgqueue._audit(v_namespace, 'cancel', jsonb_build_object('force', cancel.force), array[cancel.task_id]);
 	if v_status = 'RUNNING' and cancel.force is not true then
 		return v_status;
 	end if;
 	perform pgqueue._notify(v_namespace, q)
-	from pgqueue._end_tasks(v_namespace, array[cancel.task_id], '{DISCARDED}', v_now) e, pgqueue._ended(v_namespace, e.ended) q;
+	from pgqueue._end_tasks(v_namespace, array[cancel.task_id], '{DISCARDED}', v_now) e, pgqueue._on_ended(v_namespace, e.ended) q;
 	return 'DISCARDED'::pgqueue.task_status;
 end
 $$;

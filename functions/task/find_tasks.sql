@@ -42,22 +42,22 @@ declare
 	v_max integer := coalesce(find_tasks.max_tasks, 50);
 	v_limit interval := coalesce(find_tasks.time_limit, interval '20 milliseconds');
 	v_cause text := lower(btrim(find_tasks.cause));
-	v_words text := lower(pgqueue._error_line(find_tasks.error_contains));
+	v_search_text text := lower(pgqueue._error_line(find_tasks.error_contains));
 	v_class text := substring(find_tasks.resource_key from '^([^:]*:)\*$');
 	v_fairness_class text := substring(find_tasks.fairness_key from '^([^:]*:)\*$');
 	v_sequence_class text := substring(find_tasks.sequence_key from '^([^:]*:)\*$');
-	v_by_error boolean := num_nonnulls(find_tasks.error, v_words, v_cause) > 0;
+	v_by_error boolean := num_nonnulls(find_tasks.error, v_search_text, v_cause) > 0;
 	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
 	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
 	-- An ID is made before created_at is set, and rounds to milliseconds. So created_at decides near a bound, and the indexed ID elsewhere.
-	v_from uuid := pgqueue._first_id(v_since - interval '1 second');
-	v_inner_from uuid := pgqueue._first_id(v_since + interval '1 millisecond');
-	v_inner_before uuid := pgqueue._first_id(v_until - interval '1 second');
-	v_before uuid := least(find_tasks.before, pgqueue._first_id(v_until + interval '1 millisecond'));
+	v_from uuid := pgqueue._min_id_at(v_since - interval '1 second');
+	v_inner_from uuid := pgqueue._min_id_at(v_since + interval '1 millisecond');
+	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');
+	v_before uuid := least(find_tasks.before, pgqueue._min_id_at(v_until + interval '1 millisecond'));
 	v_error text := case
 		when v_max not between 1 and 10000 then format('max_tasks is %s, it must be from 1 to 10000', v_max)
 		when cardinality(v_unknown) > 0 then format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]), array_to_string(v_known, ', '))
-		when btrim(v_words) = '' then 'error_contains is blank, which would match every error'
+		when btrim(v_search_text) = '' then 'error_contains is blank, which would match every error'
 		when v_cause !~ '^[0-9a-f]{12}$' then format('cause is %s, it must be the 12-character ID from the list of errors', to_jsonb(find_tasks.cause))
 		when v_limit not between interval '0' and interval '1 minute' then format('time_limit is %s, it must be from 0 to 1 minute', v_limit)
 		when find_tasks.discard_reason not in ('expired', 'superseded', 'member') then
@@ -131,7 +131,7 @@ begin
 				or starts_with(pgqueue._discard_reason(c.status, c.waits_for, c.superseded_by, c.expired), find_tasks.discard_reason))
 			and (not v_by_error or (
 				select (find_tasks.error is null or find_tasks.error = pgqueue._error_kind(h.error))
-					and (v_words is null or position(v_words in lower(pgqueue._error_line(h.error))) > 0)
+					and (v_search_text is null or position(v_search_text in lower(pgqueue._error_line(h.error))) > 0)
 					and (v_cause is null or v_cause = pgqueue._cause_id(pgqueue._error_pattern(h.error)))
 				from pgqueue.attempt h
 				where h.namespace = v_namespace and h.task_id = c.id

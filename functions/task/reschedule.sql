@@ -16,7 +16,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('reschedule', reschedule.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_refusal pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('reschedule',
+	v_error_receipt pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('reschedule',
 		p_priority => reschedule.priority, p_run_after => reschedule.run_after, p_delay => reschedule.delay,
 		p_expires_at => reschedule.expires_at));
 	v_due timestamptz;
@@ -26,11 +26,11 @@ declare
 	v_expires_at timestamptz;
 	v_policy jsonb := case when reschedule.expires_at is not null then pgqueue._expiry_policy(reschedule.expires_at, null) end;
 begin
-	if v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
+	if v_error_receipt.error_code is not null then
+		perform pgqueue._raise(v_error_receipt);
 	end if;
 	update pgqueue.task_live t
-	set run_after = coalesce(reschedule.run_after, pgqueue._later(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
+	set run_after = coalesce(reschedule.run_after, pgqueue._add_delay(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
 		lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now,
 		expires_at = case when t.expires_at <= v_now then t.expires_at else coalesce(reschedule.expires_at, t.expires_at) end,
 		policy = coalesce(coalesce(t.policy, '{}') - 'expires_after' || v_policy, t.policy)
@@ -38,7 +38,7 @@ begin
 	returning t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number, t.expires_at
 	into v_due, v_waits_for, v_queue, v_suspended, v_expires_at;
 	if not found then
-		perform pgqueue._invalid_state(v_namespace, 'reschedule', reschedule.task_id, 'READY');
+		perform pgqueue._raise_invalid_state(v_namespace, 'reschedule', reschedule.task_id, 'READY');
 	elsif v_expires_at <= greatest(v_due, v_now) and num_nonnulls(reschedule.run_after, reschedule.delay) > 0
 			or v_expires_at <> reschedule.expires_at then
 		raise exception using errcode = 'PQ009',
@@ -50,7 +50,7 @@ begin
 	if v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then
 		perform pgqueue._move_deadline(v_namespace, reschedule.task_id, v_due);
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_due) q; -- idle workers reset their timers
+	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_due) q; -- idle workers reset their timers
 	perform pgqueue._audit(v_namespace, 'reschedule', jsonb_build_object('run_after', reschedule.run_after, 'delay', reschedule.delay,
 		'priority', reschedule.priority, 'expires_at', reschedule.expires_at), array[reschedule.task_id]);
 	return v_due;

@@ -24,7 +24,7 @@ declare
 begin
 	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task, retry.ignore_expiry);
 	if v_retried.task_id is null then
-		perform pgqueue._invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
+		perform pgqueue._raise_invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
 	elsif retry.start_over then
 		v_generation := gen_random_uuid();
 		update pgqueue.task_live t set generation = v_generation, progress = null where t.namespace = v_namespace and t.id = retry.task_id;

@@ -42,7 +42,7 @@ begin
 	end if;
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
-		v_due := pgqueue._later(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
+		v_due := pgqueue._add_delay(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
 		select t.status, t.run_after, t.waits_for, t.queue, t.suspended_in = t.lease_number, t.expires_at
 		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at
 		from pgqueue.task_live t
@@ -79,7 +79,7 @@ begin
 		return next v_result;
 	end loop;
 	foreach v_queue in array v_queues loop
-		perform pgqueue._notify(v_namespace, q) from pgqueue._listened(v_namespace, v_queue, v_now, v_now) q;
+		perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 	end loop;
 	perform pgqueue._audit(v_namespace, 'run_now',
 		jsonb_build_object('spread', nullif(v_spread, '0'), 'delay', nullif(v_delay, '0')), v_changed);

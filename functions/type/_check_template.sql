@@ -5,7 +5,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_refusal pgqueue.receipt := pgqueue._key_error(p_what, substring(p_template from '^[^{]+'));
+	v_error_receipt pgqueue.receipt := pgqueue._key_error(p_what, substring(p_template from '^[^{]+'));
 begin
 	-- A path without its braces would put all tenants under one key.
 	if p_template !~ '^[^{}]+$|^[^{}]*\{.+\}$' or p_template ~ '^[^{]*[$][.]' then
@@ -13,8 +13,8 @@ begin
 			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what, to_jsonb(p_template));
 	end if;
 	perform pgqueue._selector(p_what, substring(p_template from '\{(.+)\}$'));
-	if v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
+	if v_error_receipt.error_code is not null then
+		perform pgqueue._raise(v_error_receipt);
 	end if;
 end
 $$;

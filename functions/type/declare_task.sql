@@ -37,20 +37,20 @@ declare
 	v_window_required boolean := coalesce(declare_task.window_key_required, false) or declare_task.window_key_selector is not null;
 	v_active_selector jsonpath := pgqueue._selector('active_key_selector', declare_task.active_key_selector);
 	v_window_selector jsonpath := pgqueue._selector('window_key_selector', declare_task.window_key_selector);
-	v_length_error text := pgqueue._length_error('window_length', declare_task.window_length);
-	v_refusal pgqueue.receipt;
+	v_length_error text := pgqueue._duration_error('window_length', declare_task.window_length);
+	v_error_receipt pgqueue.receipt;
 	v_now timestamptz := pgqueue._now();
 	v_policy jsonb := pgqueue._policy(declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease);
 	v_template text;
 	v_old pgqueue.task_type;
 	v_new pgqueue.task_type;
 begin
-	v_refusal := pgqueue._argument_error(v_namespace, pgqueue._new_request(declare_task.task_name, p_queue => declare_task.queue,
+	v_error_receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request(declare_task.task_name, p_queue => declare_task.queue,
 		p_priority => declare_task.priority, p_max_attempts => declare_task.max_attempts, p_backoff => declare_task.backoff,
 		p_max_backoff => declare_task.max_backoff, p_timeout => declare_task.timeout, p_lease => declare_task.lease,
 		p_on_duplicate => declare_task.on_duplicate, p_expires_after => declare_task.expires_after));
-	if v_refusal.error_code is not null then
-		perform pgqueue._raise(v_refusal);
+	if v_error_receipt.error_code is not null then
+		perform pgqueue._raise(v_error_receipt);
 	end if;
 	if declare_task.max_payload_bytes not between 1 and 268435455 then
 		raise exception using errcode = '22023',
@@ -66,10 +66,10 @@ begin
 	perform pgqueue._check_template('fairness_key', declare_task.fairness_key);
 	perform pgqueue._check_template('sequence_key', declare_task.sequence_key);
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
-		perform pgqueue._raise(pgqueue._refusal('PQ007',
+		perform pgqueue._raise(pgqueue._error_receipt('PQ007',
 			'invalid_window: ' || coalesce(v_length_error, 'a declared window key and window_length must be used together')));
 	elsif declare_task.window_key_only and not v_window_required then
-		perform pgqueue._raise(pgqueue._refusal('PQ007',
+		perform pgqueue._raise(pgqueue._error_receipt('PQ007',
 			format('invalid_window: window_key_only is given, but task %s declares no window key', to_jsonb(declare_task.task_name))));
 	end if;
 	-- Pending tasks keep the keys that the old selector made. The new selector may make the same text from something else, and two different tasks

@@ -1,6 +1,6 @@
 -- Turns the floors of resource keys on or off (see _move_floors), on every 128th write of a key. A key gets floors if a snapshot is older
--- than its previous check, and loses them otherwise. p_rooms: as read before _save_holders. The caller has locked the keys.
-create or replace function pgqueue._check_floors(p_namespace text, p_rooms pgqueue._room[])
+-- than its previous check, and loses them otherwise. p_capacities: as read before _save_holders. The caller has locked the keys.
+create or replace function pgqueue._check_floors(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql
 volatile
@@ -11,11 +11,11 @@ declare
 	v_state record;
 	v_floors pgqueue._wait_floor[];
 begin
-	for v_key in select r.key, (r.writes + 1) / 8 as epoch from unnest(p_rooms) r where r.writes % 128 = 127 loop
+	for v_key in select r.key, (r.writes + 1) / 8 as epoch from unnest(p_capacities) r where r.writes % 128 = 127 loop
 		select s.checked_xid, s.floors into v_state
 		from pgqueue.resource_state s
 		where s.namespace = p_namespace and s.key = v_key.key and s.epoch = v_key.epoch;
-		v_floors := case when pgqueue._snapshot_before(v_state.checked_xid)
+		v_floors := case when pgqueue._old_snapshot_exists(v_state.checked_xid)
 			then coalesce(v_state.floors, pgqueue._first_floors(p_namespace, v_key.key)) end;
 		update pgqueue.resource_state s
 		set checked_xid = v_xid, floors = v_floors

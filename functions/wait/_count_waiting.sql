@@ -1,5 +1,5 @@
--- Counts the tasks that wait for a resource key, or for any key of a class such as tenant:*, up to p_most.
-create or replace function pgqueue._count_waiting(p_namespace text, p_key text, p_most bigint default null)
+-- Counts the tasks that wait for a resource key, or for any key of a class such as tenant:*, up to p_max.
+create or replace function pgqueue._count_waiting(p_namespace text, p_key text, p_max bigint default null)
 returns bigint
 language sql
 stable
@@ -13,6 +13,6 @@ from (
 		-- ';' is the character after ':', so it bounds the range of a class.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- no other index than task_wait_idx has this order
-	limit p_most
+	limit p_max
 ) w
 $$;

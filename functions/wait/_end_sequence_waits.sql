@@ -1,6 +1,6 @@
 -- Removes the sequence reason of READY tasks whose rows the caller has locked. Returns the queues to notify.
 -- That reason is the last in the list, so it is either the only one or in also_waits_for.
-create or replace function pgqueue._end_sequence_waits(p_namespace text, p_places tid[], p_now timestamptz)
+create or replace function pgqueue._end_sequence_waits(p_namespace text, p_ctids tid[], p_now timestamptz)
 returns text[]
 language plpgsql
 volatile
@@ -14,11 +14,11 @@ begin
 		set waits_for = case when t.also_waits_for is not null then t.waits_for end,
 			also_waits_for = nullif(array_remove(t.also_waits_for, pgqueue._sequence_wait(t.sequence_key)), '{}'),
 			claimable = pgqueue._claimable(t.status, case when t.also_waits_for is not null then t.waits_for end), requeued_at = p_now
-		where t.namespace = p_namespace and t.ctid = any (p_places)
+		where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		returning t.queue, t.run_after, t.claimable
 	)
 	select array_agg(q.queue), array_agg(q.due) into v_queues, v_dues
 	from (select r.queue, min(r.run_after) as due from released r where r.claimable group by r.queue) q;
-	return array(select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._listened(p_namespace, q.queue, p_now, q.due) l);
+	return array(select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
 end
 $$;

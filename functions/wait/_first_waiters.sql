@@ -1,8 +1,8 @@
 -- For each resource key, returns the first tasks of a queue that wait for it, as many as the key has free slots. The output arrays are
--- parallel, and sorted by key and then in claim order. rooms: the index of each task's key in p_rooms.
+-- parallel, and sorted by key and then in claim order. rooms: the index of each task's key in p_capacities.
 create or replace function pgqueue._first_waiters(
-	p_namespace text, p_queue text, p_rooms pgqueue._room[],
-	out rooms integer[], out priorities integer[], out dues timestamptz[], out ids uuid[])
+	p_namespace text, p_queue text, p_capacities pgqueue._room[],
+	out key_indexes integer[], out priorities integer[], out dues timestamptz[], out ids uuid[])
 returns record
 language plpgsql
 stable
@@ -11,8 +11,8 @@ declare
 	v_now constant timestamptz := pgqueue._now();
 begin
 	select array_agg(r.ordinality::integer), array_agg(w.priority::integer), array_agg(w.run_after), array_agg(w.id)
-	into rooms, priorities, dues, ids
-	from unnest(p_rooms) with ordinality r
+	into key_indexes, priorities, dues, ids
+	from unnest(p_capacities) with ordinality r
 	cross join lateral (
 		(select t.priority, t.run_after, t.id
 		from pgqueue.task_live t

@@ -1,12 +1,12 @@
 -- Updates the floors of resource keys that the caller has locked. A floor is the due time at which a scan of task_wait_idx starts, for one
--- key, queue and priority. p_rooms: as read before _save_holders. p_tasks: the claim's tasks. p_blocked: some of them now wait.
+-- key, queue and priority. p_capacities: as read before _save_holders. p_tasks: the claim's tasks. p_blocked: some of them now wait.
 --
 -- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones. Claims and outcomes then read only the queues
 -- and priorities that have a floor, starting at the floor. A floor is lowered to the claim's tasks, and raised to the first waiting task on
 -- every fourth write. Each raise is delayed until the next one (next_due), because a claim that finds the key locked blocks its tasks
 -- without lowering the floor. wake_step ignores floors, so it finds any task that still ends up below one.
 create or replace function pgqueue._move_floors(
-	p_namespace text, p_rooms pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
+	p_namespace text, p_capacities pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void
 language plpgsql
 volatile
@@ -27,14 +27,14 @@ begin
 		group by k.key, t.queue, t.priority
 	) a;
 	with moved as materialized (
-		select s.place, array(
+		select s.row_id, array(
 			select case when r.writes % 4 = 3
-				then row(f.queue, f.priority, least(f.next_due, w.run_after), coalesce(least(f.asked, w.run_after), v_idle))::pgqueue._wait_floor
+				then row(f.queue, f.priority, least(f.next_due, w.run_after), coalesce(least(f.claimed_due, w.run_after), v_idle))::pgqueue._wait_floor
 				else row(f.queue, f.priority, f.due, f.next_due)::pgqueue._wait_floor end
 			from (
-				select o.queue, o.priority, min(o.due) as due, min(o.next_due) as next_due, min(o.asked) as asked
+				select o.queue, o.priority, min(o.due) as due, min(o.next_due) as next_due, min(o.claimed_due) as claimed_due
 				from (
-					select l.queue, l.priority, l.due, l.next_due, null as asked from unnest(r.floors) l
+					select l.queue, l.priority, l.due, l.next_due, null as claimed_due from unnest(r.floors) l
 					union all
 					select a.queue, a.priority, a.due, a.due, a.due
 					from unnest(v_keys, v_queues, v_priorities, v_dues) a (key, queue, priority, due)
@@ -51,9 +51,9 @@ begin
 				limit 1
 			) w on true
 			order by f.queue, f.priority desc) as floors
-		from unnest(p_rooms) r
+		from unnest(p_capacities) r
 		cross join lateral (
-			select o.ctid as place from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key
+			select o.ctid as row_id from pgqueue.resource_state o where o.namespace = p_namespace and o.key = r.key
 			order by o.epoch desc limit 1
 		) s
 		where r.floors is not null and (p_blocked or r.writes % 4 = 3)
@@ -61,6 +61,6 @@ begin
 	update pgqueue.resource_state s
 	set floors = m.floors
 	from moved m
-	where s.namespace = p_namespace and s.ctid = m.place and s.floors <> m.floors;
+	where s.namespace = p_namespace and s.ctid = m.row_id and s.floors <> m.floors;
 end
 $$;

@@ -17,6 +17,6 @@ begin
 	set claimable = v_claimable, waits_for = v_first, also_waits_for = v_rest, requeued_at = v_now
 	where t.namespace = p_namespace and t.id = p_task_id
 	returning t.queue, t.run_after into v_queue, v_run_after;
-	return array(select q from pgqueue._listened(p_namespace, v_queue, v_now, v_run_after) q where v_claimable);
+	return array(select q from pgqueue._queues_to_notify(p_namespace, v_queue, v_now, v_run_after) q where v_claimable);
 end
 $$;

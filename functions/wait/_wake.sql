@@ -1,26 +1,26 @@
 -- Makes the first tasks that wait for each resource key claimable, in each queue. The next claim decides whether they start. Locked rows
 -- are left to maintenance. Returns the queues to notify.
--- p_places: how many tasks to wake for each element of p_keys, by default 1. p_exhaustive: ignore floors (see _move_floors).
+-- p_slots: how many tasks to wake for each element of p_keys, by default 1. p_exhaustive: ignore floors (see _move_floors).
 create or replace function pgqueue._wake(
-	p_namespace text, p_keys text[], p_places integer[] default null, p_exhaustive boolean default false)
+	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
 returns setof text
 language plpgsql
 volatile
 as $$
 declare
-	v_now timestamptz := pgqueue._now(); -- a volatile argument would keep the server from inlining _listened
+	v_now timestamptz := pgqueue._now(); -- a volatile argument would keep the server from inlining _queues_to_notify
 	v_reasons text[];
-	v_places bigint[];
+	v_slots bigint[];
 	v_floored_keys text[];
-	v_floored_places bigint[];
+	v_floored_slots bigint[];
 	v_queues text[];
 begin
-	select array_agg(k.name) filter (where s.floors is null), array_agg(k.places) filter (where s.floors is null),
-		array_agg(k.key) filter (where s.floors is not null), array_agg(k.places) filter (where s.floors is not null)
-	into v_reasons, v_places, v_floored_keys, v_floored_places
+	select array_agg(k.name) filter (where s.floors is null), array_agg(k.slots) filter (where s.floors is null),
+		array_agg(k.key) filter (where s.floors is not null), array_agg(k.slots) filter (where s.floors is not null)
+	into v_reasons, v_slots, v_floored_keys, v_floored_slots
 	from (
-		select n.key, pgqueue._key_wait(n.key) as name, sum(coalesce(n.places, 1)) as places
-		from unnest(p_keys, p_places) n (key, places)
+		select n.key, pgqueue._key_wait(n.key) as name, sum(coalesce(n.slots, 1)) as slots
+		from unnest(p_keys, p_slots) n (key, slots)
 		group by n.key
 	) k
 	left join lateral (
@@ -32,8 +32,8 @@ begin
 		order by t.queue, t.priority desc, t.run_after, t.id limit 1);
 	if v_reasons is not null or v_floored_keys is not null then
 		-- A separate statement, because the executor may skip one side of a join, and this call must run.
-		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_places, v_floored_keys, v_floored_places);
-		return query select q from unnest(v_queues) n cross join lateral pgqueue._listened(p_namespace, n, v_now, v_now) q;
+		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_slots, v_floored_keys, v_floored_slots);
+		return query select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q;
 	end if;
 end
 $$;

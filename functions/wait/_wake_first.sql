@@ -1,7 +1,7 @@
--- In each queue, makes the first p_places tasks that wait for each of p_reasons claimable, and likewise for p_floored_keys, which are read
+-- In each queue, makes the first p_slots tasks that wait for each of p_reasons claimable, and likewise for p_floored_keys, which are read
 -- from their floors (see _move_floors). Returns the queues that had some.
 create or replace function pgqueue._wake_first(
-	p_namespace text, p_reasons text[], p_places bigint[], p_floored_keys text[], p_floored_places bigint[])
+	p_namespace text, p_reasons text[], p_slots bigint[], p_floored_keys text[], p_floored_slots bigint[])
 returns text[]
 language plpgsql
 volatile
@@ -16,50 +16,50 @@ declare
 	v_queues text[];
 begin
 	if p_reasons is not null then
-		with recursive line (reason, places, queue) as (
-			select k.reason, k.places, text '' collate "C" from unnest(p_reasons, p_places) k (reason, places)
+		with recursive key_queue (reason, slots, queue) as (
+			select k.reason, k.slots, text '' collate "C" from unnest(p_reasons, p_slots) k (reason, slots)
 			union all
-			select l.reason, l.places, n.queue
-			from line l
+			select l.reason, l.slots, n.queue
+			from key_queue l
 			cross join lateral (
 				select t.queue from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = l.reason and t.queue > l.queue
 				order by t.queue limit 1
 			) n
 		)
-		select array_agg(f.place), array_agg(distinct l.queue) into v_first, v_queues
-		from line l
+		select array_agg(f.row_id), array_agg(distinct l.queue) into v_first, v_queues
+		from key_queue l
 		cross join lateral (
-			select t.ctid as place
+			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = l.reason and t.queue = l.queue and t.status = 'READY'
 				and not pgqueue._just_expired(t.expires_at, v_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			order by t.priority desc, t.run_after, t.id
-			limit l.places
+			limit l.slots
 			for no key update skip locked
 		) f
 		where l.queue <> '';
 	end if;
 	if p_floored_keys is not null then
-		select v_first || array_agg(f.place), v_queues || array_agg(distinct q.queue) into v_first, v_queues
-		from unnest(p_floored_keys, p_floored_places) k (key, places)
+		select v_first || array_agg(f.row_id), v_queues || array_agg(distinct q.queue) into v_first, v_queues
+		from unnest(p_floored_keys, p_floored_slots) k (key, slots)
 		cross join lateral (
 			select o.floors from pgqueue.resource_state o where o.namespace = p_namespace and o.key = k.key order by o.epoch desc limit 1
 		) s
 		cross join lateral (select distinct l.queue from unnest(s.floors) l) q
 		cross join lateral (
-			select w.place
+			select w.row_id
 			from (select l.priority, l.due from unnest(s.floors) l where l.queue = q.queue order by l.priority desc offset 0) l
 			cross join lateral (
-				select t.ctid as place
+				select t.ctid as row_id
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(k.key) and t.queue = q.queue and t.priority = l.priority
 					and t.run_after >= l.due and t.status = 'READY' and not pgqueue._just_expired(t.expires_at, v_now)
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 				order by t.run_after, t.id
-				limit k.places
+				limit k.slots
 				for no key update of t skip locked
 			) w
-			limit k.places
+			limit k.slots
 		) f;
 	end if;
 	update pgqueue.task_live t

@@ -62,7 +62,7 @@ func TestSabotage(t *testing.T) {
 		{name: "what was committed is not on disk", plan: restarts, want: []string{"lost: ", "twice under one lease number"},
 			settings: map[string]string{"synchronous_commit": "off", "wal_writer_delay": "10s", "wal_writer_flush_after": "1GB"}},
 		{name: "a window key does not last", plan: network, want: []string{"and the retry got CREATED"},
-			sabotage: edit("pgqueue._window_receipt", "elsif (pgqueue._now() < p_state.expires_at) is not true then", "elsif true then")},
+			sabotage: edit("pgqueue._window_receipt", "elsif (v_now < p_state.expires_at) is not true then", "elsif true then")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, err := round{out: t.Output(), seed: 1, plans: []plan{c.plan}, settings: c.settings, sabotage: c.sabotage}.run(t.Context())

@@ -228,7 +228,7 @@ func (d *database) reset(now time.Time) {
 	}
 	d.query(newCall("delete_namespace", args{"force": true, "namespace": namespace}).sql())
 	d.query("delete from pgqueue.lease") // open ones survive, and their ids would repeat
-	if *schemaFile == "" { // so does the audit log
+	if *schemaFile == "" {               // so does the audit log
 		d.query("delete from pgqueue.audit_task; delete from pgqueue.audit_part")
 	}
 	if d.histories++; d.histories%50 == 0 {

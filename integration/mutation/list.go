@@ -7,8 +7,8 @@ var All = append([]Mutation{
 	{
 		Name: "takeover without a look at the holder's status",
 		Edits: []Edit{
-			{"_take_over", "and t.status in ('READY', 'RUNNING');", "and false;"},
-			{"_take_over", "and t.status in ('READY', 'RUNNING'));", "and false);"},
+			{"_transfer_key", "and t.status in ('READY', 'RUNNING');", "and false;"},
+			{"_transfer_key", "and t.status in ('READY', 'RUNNING'));", "and false);"},
 		},
 		Tests: "TestA14_",
 	},
@@ -39,12 +39,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key released by key alone",
-		Edits: []Edit{{"_ended", "and l.task_id = e.task_id and l.beside is null", "and l.beside is null"}},
+		Edits: []Edit{{"_on_ended", "and l.task_id = e.task_id and l.beside is null", "and l.beside is null"}},
 		Tests: "TestA19_",
 	},
 	{
 		Name:  "key released by a failed attempt with attempts left",
-		Edits: []Edit{{"_gives_back", "p_status not in ('READY', 'RUNNING')", "true"}},
+		Edits: []Edit{{"_to_release", "p_status not in ('READY', 'RUNNING')", "true"}},
 		Tests: "TestA2_",
 	},
 	{
@@ -70,7 +70,7 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_enqueue", "after it.\n\tv_now := pgqueue._now();", "after it.\n\tv_now := coalesce(v_begun, pgqueue._now());"},
+			{"_enqueue", "after it.\n\tv_now := pgqueue._now();", "after it.\n\tv_now := coalesce(v_id_time, pgqueue._now());"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},
@@ -86,17 +86,17 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "no probe of the holder at REPEATABLE READ",
-		Edits: []Edit{{"_duplicate", "elsif p_snapshot and pgqueue._changed", "elsif false and pgqueue._changed"}},
+		Edits: []Edit{{"_handle_duplicate", "elsif p_fixed_snapshot and pgqueue._changed_since_snapshot", "elsif false and pgqueue._changed_since_snapshot"}},
 		Tests: "TestIsolation",
 	},
 	{
 		Name:  "no probe of the window at REPEATABLE READ",
-		Edits: []Edit{{"_window_receipt", "if p_snapshot and p_state.expires_at is not null and", "if false and"}},
+		Edits: []Edit{{"_window_receipt", "if p_fixed_snapshot and p_state.expires_at is not null and", "if false and"}},
 		Tests: "TestI8_",
 	},
 	{
 		Name:  "probe that keeps its lock",
-		Edits: []Edit{{"_changed", "raise exception using errcode = 'PQP00', message = 'probe done';", "return false;"}},
+		Edits: []Edit{{"_changed_since_snapshot", "raise exception using errcode = 'PQP00', message = 'probe done';", "return false;"}},
 		Tests: "TestI2_",
 	},
 	{
@@ -116,7 +116,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "position that forgets transactions in progress",
-		Edits: []Edit{{"_position", "least(p.searched_from - (p_now - p.searched_from), v_since)", "v_since"}},
+		Edits: []Edit{{"_load_position", "least(p.searched_from - (p_now - p.searched_from), v_since)", "v_since"}},
 		Tests: "TestL33_LateCommit",
 	},
 	{
@@ -131,7 +131,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "notifications turned off for workers of other types",
-		Edits: []Edit{{"_hush", "not p_quiet or p_task_names is null or not exists", "true or not exists"}},
+		Edits: []Edit{{"_set_polling", "not p_polling or p_task_names is null or not exists", "true or not exists"}},
 		Tests: "TestNotificationsForOtherTypes",
 	},
 	{
@@ -169,7 +169,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "attempts of a task that was LOST left behind when it is deleted",
-		Edits: []Edit{{"_complete_away", " or t.counted is not null", ""}},
+		Edits: []Edit{{"_complete_and_delete", " or t.counted is not null", ""}},
 		Tests: "TestM3_",
 	},
 	{
@@ -203,13 +203,13 @@ var All = append([]Mutation{
 		Name: "stale keys released although their task waits",
 		Edits: []Edit{
 			{"release_stale", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
-			{"_clean_up", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
+			{"_apply_by_ctid", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
 		},
 		Tests: "TestCase21_Case22_|TestA11_",
 	},
 	{
 		Name:  "chore that two sessions do at once",
-		Edits: []Edit{{"_take_chore", "\n\t\tfor update skip locked", ""}},
+		Edits: []Edit{{"_lock_job", "\n\t\tfor update skip locked", ""}},
 		Tests: "TestM1_OneAtATime",
 	},
 	{
@@ -229,12 +229,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "outcome counted twice",
-		Edits: []Edit{{"_uncounted", "case when p_counted is not true then p_finished_at end", "p_finished_at"}},
+		Edits: []Edit{{"_new_tally", "case when p_counted is not true then p_finished_at end", "p_finished_at"}},
 		Tests: "TestM5_CountsAreExact",
 	},
 	{
 		Name:  "histogram replaced instead of merged",
-		Edits: []Edit{{"_count", "s.ran || excluded.ran", "excluded.ran"}},
+		Edits: []Edit{{"_apply_tallies", "s.ran || excluded.ran", "excluded.ran"}},
 		Tests: "TestM5_StatisticsOutliveTasks",
 	},
 	{
@@ -244,7 +244,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key of a task that is deleted as it completes",
-		Edits: []Edit{{"_complete_away", "'SUCCESSFUL', t.lock_key", "t.status, t.lock_key"}},
+		Edits: []Edit{{"_complete_and_delete", "'SUCCESSFUL', t.lock_key", "t.status, t.lock_key"}},
 		Tests: "TestM3_KeepNothing",
 	},
 	{
@@ -269,17 +269,17 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "code that a server's upkeep runs may call",
-		Edits: []Edit{{"_refuse_maintenance", "unlisten \"pgqueue\";", ""}},
+		Edits: []Edit{{"_reject_restricted_operation", "unlisten \"pgqueue\";", ""}},
 		Tests: "TestR3_FunctionsOfTheBound$",
 	},
 	{
 		Name:  "the look for upkeep stays in the transaction",
-		Edits: []Edit{{"_refuse_maintenance", "raise exception 'taken back';", ""}},
+		Edits: []Edit{{"_reject_restricted_operation", "raise exception 'taken back';", ""}},
 		Tests: "TestI9_PreparedEnqueue",
 	},
 	{
 		Name:  "places taken by tasks that run no longer",
-		Edits: []Edit{{"_rooms", "where t.status = 'RUNNING' and", "where"}},
+		Edits: []Edit{{"_resource_capacity", "where t.status = 'RUNNING' and", "where"}},
 		Tests: "TestS3_",
 	},
 	{
@@ -289,22 +289,22 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "limits of the class forgotten",
-		Edits: []Edit{{"_rooms", "coalesce(s.capacity, c.capacity,", "coalesce(s.capacity,"}},
+		Edits: []Edit{{"_resource_capacity", "coalesce(s.capacity, c.capacity,", "coalesce(s.capacity,"}},
 		Tests: "TestS11_",
 	},
 	{
 		Name:  "waiting counted as an attempt",
-		Edits: []Edit{{"_let_wait", "attempt = t.attempt - 1", "attempt = t.attempt"}},
+		Edits: []Edit{{"_unclaim", "attempt = t.attempt - 1", "attempt = t.attempt"}},
 		Tests: "TestS6_",
 	},
 	{
 		Name:  "place kept by a task that is to be tried again",
-		Edits: []Edit{{"_gives_back", "p_status <> 'RUNNING'", "p_status not in ('READY', 'RUNNING')"}},
+		Edits: []Edit{{"_to_release", "p_status <> 'RUNNING'", "p_status not in ('READY', 'RUNNING')"}},
 		Tests: "TestS3_",
 	},
 	{
 		Name:  "waiting tasks woken in no order",
-		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\t\tlimit l.places", "order by t.id desc\n\t\t\tlimit l.places"}},
+		Edits: []Edit{{"_wake_first", "order by t.priority desc, t.run_after, t.id\n\t\t\tlimit l.slots", "order by t.id desc\n\t\t\tlimit l.slots"}},
 		Tests: "TestS8_",
 	},
 	{
@@ -314,7 +314,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
-		Edits: []Edit{{"_admit", "woken := pgqueue._pass_on(p_namespace, v_rooms);", ""}},
+		Edits: []Edit{{"_admit", "woken := pgqueue._wake_for_spare_slots(p_namespace, v_capacities);", ""}},
 		Tests: "TestS9_",
 	},
 	{
@@ -324,12 +324,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key in use taken for an old one",
-		Edits: []Edit{{"_release_resource_keys", " and r.holders = '{}'", ""}},
+		Edits: []Edit{{"_prune_resource_keys", " and r.holders = '{}'", ""}},
 		Tests: "TestS4_",
 	},
 	{
 		Name:  "starts dated too early for the rate",
-		Edits: []Edit{{"_note_starts", "timestamptz 'epoch') + p.length / 100", "timestamptz 'epoch')"}},
+		Edits: []Edit{{"_record_starts", "timestamptz 'epoch') + p.length / 100", "timestamptz 'epoch')"}},
 		Tests: "TestS14_",
 	},
 	{
@@ -359,21 +359,21 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "place given to two tasks of one claim",
-		Edits: []Edit{{"_full_keys", "v_free[n] - 1;", "v_free[n];"}},
+		Edits: []Edit{{"_blocking_keys", "v_free[v_index] - 1;", "v_free[v_index];"}},
 		Tests: "TestS1_Capacity",
 	},
 	{
 		Name:  "no precedence for a task with several busy keys",
-		Edits: []Edit{{"_full_keys", "then 1 else 0 end", "then 0 else 0 end"}},
+		Edits: []Edit{{"_blocking_keys", "then 1 else 0 end", "then 0 else 0 end"}},
 		Tests: "TestS9_",
 	}, {
 		Name:  "precedence at a resource key over tasks of higher priorities",
-		Edits: []Edit{{"_full_keys", "(-v_first_priority[n], v_first_due", "(-100, v_first_due"}},
+		Edits: []Edit{{"_blocking_keys", "(-v_first_priority[v_index], v_first_due", "(-100, v_first_due"}},
 		Tests: "TestS9_",
 	},
 	{
 		Name:  "precedence without end",
-		Edits: []Edit{{"_put_first", ":= p_now + interval '1 minute'", ":= p_now + interval '1 day'"}},
+		Edits: []Edit{{"_reserve_slots", ":= p_now + interval '1 minute'", ":= p_now + interval '1 day'"}},
 		Tests: "TestS9_",
 	},
 	{
@@ -388,7 +388,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "every missed time made up for",
-		Edits: []Edit{{"_run_schedule", "s.next_at := pgqueue._latest_at(s, p_now);", "null;"}},
+		Edits: []Edit{{"_run_schedule", "s.next_at := pgqueue._schedule_latest_tick(s, p_now);", "null;"}},
 		Tests: "TestT5_",
 	},
 	{
@@ -418,7 +418,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "members that join a sealed group",
-		Edits: []Edit{{"_not_open", "and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))", ""}},
+		Edits: []Edit{{"_group_closed_error", "and pgqueue._group_wait(p_group_id, 'open') = any (pgqueue._waits(t.waits_for, t.also_waits_for))", ""}},
 		Tests: "TestG3_OpenGroup",
 	},
 	{

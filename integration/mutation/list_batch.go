@@ -4,7 +4,7 @@ package mutation
 var batchHandlers = []Mutation{
 	{
 		Name:  "partial batch that does not wait",
-		Edits: []Edit{{"claim", "v_enough := v_most; -- claim nothing", ""}},
+		Edits: []Edit{{"claim", "v_stop_at := v_max; -- claim nothing", ""}},
 		Tests: "TestY2_",
 	},
 	{
@@ -14,7 +14,7 @@ var batchHandlers = []Mutation{
 	},
 	{
 		Name:  "suspects in a batch with new tasks",
-		Edits: []Edit{{"_separate_suspects", "case when complete then v_back end", "null"}},
+		Edits: []Edit{{"_separate_suspects", "case when complete then v_unclaimed end", "null"}},
 		Tests: "TestY4_Poison",
 	},
 }

@@ -4,7 +4,7 @@ package mutation
 var combined = []Mutation{
 	{
 		Name:  "replacement that drops the request's group",
-		Edits: []Edit{{"_replace_tasks", "v_waits || pgqueue._group_wait(v.id, v.awaits)", "v_waits"}},
+		Edits: []Edit{{"_replace_tasks", "v_waits || pgqueue._group_wait(v_row.id, v_row.awaits)", "v_waits"}},
 		Tests: "TestF7_",
 	},
 	{
@@ -39,12 +39,12 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "cascade without a budget",
-		Edits: []Edit{{"_ended", "200 + 2 *", "20000 + 2 *"}},
+		Edits: []Edit{{"_on_ended", "200 + 2 *", "20000 + 2 *"}},
 		Tests: "TestG13_Bounded",
 	},
 	{
 		Name:  "starts dated by an earlier period",
-		Edits: []Edit{{"_rooms", "least(o.started_at, o.last_at)", "o.started_at"}},
+		Edits: []Edit{{"_resource_capacity", "least(o.started_at, o.last_at)", "o.started_at"}},
 		Tests: "TestS14_Shortened",
 	},
 	{
@@ -74,12 +74,12 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "window linked to a deleted holder",
-		Edits: []Edit{{"_duplicate", "if not found then -- the holder", "if false then -- the holder"}},
+		Edits: []Edit{{"_handle_duplicate", "if not found then -- the holder", "if false then -- the holder"}},
 		Tests: "TestWindowIsNotLinkedToADeletedHolder",
 	},
 	{
 		Name: "batch forgets the policy of a deleted holder",
-		Edits: []Edit{{"_batch_rest", "p_policies[v_n] <> r.policy_hash",
+		Edits: []Edit{{"_batch_sequential", "p_policies[v_ordinal] <> r.policy_hash",
 			"exists (select from pgqueue.task t where t.namespace = p_namespace and t.id = v_receipt.task_id)"}},
 		Tests: "TestBatchReportsDriftFromADeletedHolder",
 	},

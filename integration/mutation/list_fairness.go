@@ -4,17 +4,17 @@ package mutation
 var fairness = []Mutation{
 	{
 		Name:  "turn that is forgotten between claims",
-		Edits: []Edit{{"_claim_turns", "if v_left < p_limit then", "if false then"}},
+		Edits: []Edit{{"_claim_round_robin", "if v_remaining < p_limit then", "if false then"}},
 		Tests: "TestJ1_",
 	},
 	{
 		Name:  "class weight that is ignored",
-		Edits: []Edit{{"_lock_lap", "pgqueue._class(substr(v.lane, 2))", "''"}},
+		Edits: []Edit{{"_lock_round", "pgqueue._key_class(substr(v.lane, 2))", "''"}},
 		Tests: "TestJ2_",
 	},
 	{
 		Name:  "skip scan that starts a task before it is due",
-		Edits: []Edit{{"_lock_lap", " and (t.run_after <= p_now) is true", ""}},
+		Edits: []Edit{{"_lock_round", " and (t.run_after <= p_now) is true", ""}},
 		Tests: "TestJ5_ClockSetBack",
 	},
 	{
@@ -24,7 +24,7 @@ var fairness = []Mutation{
 	},
 	{
 		Name:  "blocked key that keeps its turn",
-		Edits: []Edit{{"_take_rotation", "r.served := 100;", "null;"}},
+		Edits: []Edit{{"_take_rotation", "v_cursor.served := 100;", "null;"}},
 		Tests: "TestJ4_",
 	},
 	{

@@ -4,7 +4,7 @@ package mutation
 var steps = []Mutation{
 	{
 		Name:  "step saved by a stale attempt",
-		Edits: []Edit{{"_hold_steps", " and t.lease_number = p_lease_number", ""}},
+		Edits: []Edit{{"_lock_for_steps", " and t.lease_number = p_lease_number", ""}},
 		Tests: "TestE1_E3_",
 	},
 	{
@@ -34,7 +34,7 @@ var steps = []Mutation{
 	},
 	{
 		Name:  "child's end missed by a parent that is being suspended",
-		Edits: []Edit{{"_wake_parent", "perform pgqueue._check_steps_later(p_namespace, v_parent_id);", ""}},
+		Edits: []Edit{{"_wake_parent", "perform pgqueue._defer_step_check(p_namespace, v_parent_id);", ""}},
 		Tests: "TestE13_ChildEndsAtEveryPoint",
 	},
 	{

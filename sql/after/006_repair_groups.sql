@@ -32,7 +32,7 @@ begin
 	-- A retention of 0 deleted the group's task, but not its members' rows.
 	perform pgqueue._delete_groups(v_namespace, v_gone);
 	perform pgqueue._record_members(v_namespace, array(select distinct u from unnest(v_members) u), 10000);
-	perform pgqueue._check_later(v_namespace, v_ready, false);
+	perform pgqueue._defer_group_check(v_namespace, v_ready, false);
 	foreach v_id in array v_ready loop
 		select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits
 		from pgqueue.task t

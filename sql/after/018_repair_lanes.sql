@@ -8,7 +8,7 @@ declare
 begin
 	if v_after is null then
 		select min(t.namespace) into v_namespace from pgqueue.task_live t where t.namespace > coalesce(v_namespace, '');
-		return case when v_namespace is not null then jsonb_build_array(v_namespace, pgqueue._first_id('epoch')) end;
+		return case when v_namespace is not null then jsonb_build_array(v_namespace, pgqueue._min_id_at('epoch')) end;
 	end if;
 	select (array_agg(t.id order by t.id))[10000], array_agg(t.id) filter (where t.lane < 't' and t.run_after > v_now) into v_after, v_ids
 	from (

@@ -1,0 +1,14 @@
+-- The strings of a JSON array; null for any other value.
+create or replace function pgqueue._to_text_array(p_value jsonb)
+returns text[]
+language plpgsql
+stable strict
+parallel safe
+as $$
+begin
+	if jsonb_typeof(p_value) = 'array' and pgqueue._strings_error(p_value) is null then
+		return array(select jsonb_array_elements_text(p_value));
+	end if;
+	return null;
+end
+$$;

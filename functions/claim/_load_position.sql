@@ -1,0 +1,37 @@
+-- The newest position of claims on these queues and types, brought up to p_now; see "Positions" in README.md.
+-- Its ranges are null if there is none, and claims must scan task_claim_idx from the front.
+create or replace function pgqueue._load_position(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz)
+returns pgqueue.claim_position
+language plpgsql
+stable
+as $$
+declare
+	v_key bigint := coalesce(hash_array_extended(p_task_names, 0) >> 1, 0);
+	v_queue text;
+	p pgqueue.claim_position;
+	v_bits bigint;
+	v_since timestamptz;
+begin
+	foreach v_queue in array p_queues loop -- their order does not matter
+		v_key := v_key + coalesce(hashtextextended(v_queue, 0) >> 20, 0);
+	end loop;
+	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
+	if p.ranges is null then
+		p.key := v_key;
+		p.searched_from := null;
+		return p;
+	end if;
+	-- A writer reads the clock just before it gets its transaction ID, and can stall in between. So whenever the clock passes a multiple
+	-- of 4^n ms, up to 16 s, twice that time is searched again. So is twice the duration of a transaction that has ended.
+	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
+	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
+	p := pgqueue._record_open_transactions(p_namespace, p, p_now);
+	p.searched_from := least(p.searched_from - (p_now - p.searched_from), v_since);
+	p.ranges := pgqueue._add_arrivals(p_namespace, p_queues, p_task_names, p.ranges, p.searched_from, p_now, p.scan_cost);
+	if p.ranges is null or p.expires_at <= p_now then -- this makes the claim replace the position
+		p.searched_from := '-infinity';
+		p.expires_at := p_now;
+	end if;
+	return p;
+end
+$$;

@@ -1,0 +1,30 @@
+-- Records in a position which transactions are in progress at p_now. Call it before the tasks are read.
+-- searched_from becomes the earliest time at which those that have ended since the last call can have written.
+create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
+returns pgqueue.claim_position
+language plpgsql
+stable
+as $$
+declare
+	p alias for p_position;
+	v_snapshot pg_snapshot;
+	v_own_xid bigint;
+begin
+	-- The table makes Citus ask the node that has the tasks.
+	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
+	from pgqueue.claim_position o
+	where o.namespace = p_namespace and o.key = 0;
+	-- A snapshot does not list the transactions from its xmax on.
+	select array_agg(n.xid) filter (where n.xid is not null),
+		array_agg(coalesce(o.since, p.valid_at, 'epoch')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
+	into p.open_xids, p.open_since, p.searched_from
+	from (
+		select pg_snapshot_xip(v_snapshot)::text::bigint
+		union all
+		(select generate_series(pg_snapshot_xmax(v_snapshot)::text::bigint, v_own_xid - 1) limit 1000)
+	) n (xid)
+	full join unnest(p.open_xids, p.open_since) o (xid, since) on o.xid = n.xid;
+	p.valid_at := p_now;
+	return p;
+end
+$$;

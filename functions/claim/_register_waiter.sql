@@ -1,0 +1,54 @@
+-- Notes that a worker waits for these queues, so that enqueues notify it of tasks that are due within p_wait_for. A queue's row is
+-- rewritten only after a sixth of that time, and is skipped while another worker writes it: that one announces the same.
+--
+-- Returns the queues to notify: those with a task that becomes due within the renewed time. Its enqueue may not have notified, and workers
+-- reset their timers only when they are woken. Workers poll three times per p_wait_for, so several renewals can see such a task, and an
+-- enqueue that is uncommitted during the first is not missed.
+create or replace function pgqueue._register_waiter(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
+returns setof text
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_until timestamptz := pgqueue._add_delay(v_now, p_wait_for);
+	v_queue text;
+	v_registered boolean;
+	v_lock_timeout text;
+begin
+	foreach v_queue in array p_queues loop
+		select q.waiting_until > v_until - (v_until - v_now) / 6 into v_registered
+		from pgqueue.queue q
+		where q.namespace = p_namespace and q.name between v_queue and v_queue
+		order by q.name desc
+		limit 1;
+		continue when v_registered;
+		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so it runs only for a new queue, and not for long
+			v_lock_timeout := current_setting('lock_timeout');
+			begin
+				perform pgqueue._set_lock_timeout('50ms');
+				insert into pgqueue.queue (namespace, name) values (p_namespace, v_queue) on conflict do nothing;
+				perform pgqueue._set_lock_timeout(v_lock_timeout);
+			exception when lock_not_available then
+				continue;
+			end;
+		end if;
+		with free as materialized (
+			select q.ctid as row_id
+			from pgqueue.queue q
+			where q.namespace = p_namespace and q.name between v_queue and v_queue and pgqueue._lockable(q.xmin, q.xmax, q.tableoid, q.ctid)
+			order by q.name desc
+			limit 1
+			for no key update skip locked
+		)
+		update pgqueue.queue q
+		set idle_until = greatest(q.idle_until, v_until), waiting_until = greatest(q.idle_until, v_until)
+		from free f
+		where q.namespace = p_namespace and q.ctid = f.row_id;
+		continue when not found;
+		if pgqueue._next_due(p_namespace, array[v_queue], null, v_now, p_ranges) <= v_until then
+			return next v_queue;
+		end if;
+	end loop;
+end
+$$;

@@ -1,0 +1,14 @@
+-- Undoes the claim of some of the tasks just claimed, and returns the others.
+create or replace function pgqueue._unclaim_some(p_namespace text, p_tasks pgqueue.claimed_task[], p_ids uuid[])
+returns pgqueue.claimed_task[]
+language plpgsql
+volatile
+as $$
+begin
+	if p_ids is null then
+		return p_tasks;
+	end if;
+	perform pgqueue._unclaim(p_namespace, p_ids, null);
+	return array(select t from unnest(p_tasks) t where t.id not in (select i from unnest(p_ids) i));
+end
+$$;

@@ -1,0 +1,12 @@
+-- Converts a window length, timeout or similar setting to milliseconds, or to 0 if it is invalid (see _duration_error). It is strict and not
+-- inlined, so that an omitted setting costs nothing.
+create or replace function pgqueue._duration_ms(p_value interval)
+returns bigint
+language plpgsql
+immutable strict
+parallel safe
+as $$
+begin
+	return coalesce(case when p_value > interval '0' and p_value <= interval '3650 days' then pgqueue._milliseconds(p_value) end, 0);
+end
+$$;

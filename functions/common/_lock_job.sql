@@ -1,0 +1,47 @@
+-- Locks a namespace's maintenance job (its row in chore) until the transaction ends, and returns the row. Returns null if the job is not
+-- due by p_due_by, or if another session has locked it. The caller does the work and writes the next due time to that row.
+--
+-- If the job is locked and more than p_overdue late, its session counts as stalled. The caller then gets the row of a substitute, named
+-- "p_name 2" up to "p_name 4", and must work in a way that is safe if the stalled session resumes.
+create or replace function pgqueue._lock_job(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
+returns pgqueue.chore
+language plpgsql
+volatile
+as $$
+declare
+	v_now constant timestamptz := pgqueue._now();
+	v_first_due constant timestamptz := least(p_due_by, v_now);
+	v_name text := p_name;
+	v_due timestamptz;
+	v_chore pgqueue.chore;
+	v_lock_timeout text;
+begin
+	for v_next in 2 .. 5 loop
+		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name between v_name and v_name
+		order by c.name desc limit 1;
+		if v_due > p_due_by then
+			return null;
+		elsif not found then
+			v_lock_timeout := current_setting('lock_timeout');
+			begin
+				perform pgqueue._set_lock_timeout('50ms');
+				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
+				perform pgqueue._set_lock_timeout(v_lock_timeout);
+			exception when lock_not_available then
+				-- The job's first session has not committed the row. There is no due time to show for how long, so treat it as stalled.
+				v_due := '-infinity';
+			end;
+		end if;
+		select c.* into v_chore
+		from pgqueue.chore c
+		where c.namespace = p_namespace and c.name between v_name and v_name and c.due_at <= p_due_by
+			and pgqueue._lockable(c.xmin, c.xmax, c.tableoid, c.ctid)
+		order by c.name desc
+		limit 1
+		for update skip locked;
+		exit when found or (v_due < v_now - p_overdue) is not true;
+		v_name := p_name || ' ' || v_next;
+	end loop;
+	return v_chore;
+end
+$$;

@@ -1,0 +1,20 @@
+-- The queues to notify about a task in p_queue that is due at p_run_after: p_queue and '*', if they are not paused and a worker will still
+-- be waiting on them at that time. Other notifications are omitted because all notifying commits on the server serialize on one lock.
+-- _register_waiter notifies workers of later tasks as their due time approaches.
+--
+-- The subquery forces two index lookups. An IN list could be planned as a scan of all queues.
+create or replace function pgqueue._queues_to_notify(p_namespace text, p_queue text, p_now timestamptz, p_run_after timestamptz)
+returns setof text
+language sql
+stable
+parallel safe
+as $$
+select n.name
+from (values (p_queue), ('*')) n (name)
+where (
+	select q.waiting_until > greatest(p_now, p_run_after) and q.paused_at is null
+	from pgqueue.queue q
+	where q.namespace = p_namespace and q.name between n.name and n.name
+	order by q.name desc
+	limit 1)
+$$;

@@ -1,0 +1,53 @@
+-- Finds missed wake-ups: for each resource key that has been unused for a minute although wake_step is running, one task that still waits
+-- for it. A queue with due, claimable tasks is not reported, because one of those may have been woken and only lack a worker.
+create or replace function pgqueue._missed_wakeups(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
+returns table (task_id uuid, key text, free_since timestamptz)
+language plpgsql
+stable
+as $$
+begin
+	if not exists (
+		select from pgqueue.chore c
+		where c.namespace = p_namespace and c.name = 'wake' and c.position is null and c.due_at > p_now - interval '10 seconds') then
+		return;
+	end if;
+	for key in
+		select r.key
+		from pgqueue._waiting_keys(p_namespace, null, p_keys) k (key)
+		cross join lateral pgqueue._resource_capacity(p_namespace, array[row(k.key, '{}')::pgqueue._asking], p_now) r
+		where r.free > 0 and r.per is null and r.first_id is null
+	loop
+		return query
+		select w.id, key, f.since
+		from (
+			select coalesce((
+				select o.holders from pgqueue.resource_state o where o.namespace = p_namespace and o.key = _missed_wakeups.key
+				order by o.epoch desc limit 1
+			), s.holders) as holders
+			from pgqueue.resource_key s
+			where s.namespace = p_namespace and s.key = _missed_wakeups.key
+			limit 1
+		) h
+		cross join lateral (
+			select max(t.finished_at) as since, count(t.finished_at) as ended
+			from unnest(h.holders) i (id)
+			cross join lateral (select o.finished_at from pgqueue.task o where o.namespace = p_namespace and o.id = i.id limit 1) t
+		) f
+		cross join lateral (
+			select t.id, t.queue
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(_missed_wakeups.key) and t.status = 'READY'
+			order by t.queue, t.priority desc, t.run_after, t.id
+			limit 1
+		) w
+		left join lateral (
+			select t.id
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.queue = w.queue and t.claimable and t.run_after <= p_now
+			order by t.priority desc
+			limit 1
+		) d on true
+		where f.ended = cardinality(h.holders) and f.since < p_now - interval '1 minute' and d.id is null;
+	end loop;
+end
+$$;

@@ -1,0 +1,36 @@
+-- For _enqueue: enqueues a request that joins a group, and adds the new or existing task to it.
+create or replace function pgqueue._enqueue_into_group(
+	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean, p_fixed_snapshot boolean)
+returns pgqueue.receipt
+language plpgsql
+volatile
+as $$
+declare
+	r alias for p_request;
+	v_group uuid := r.group_id;
+	v_receipt pgqueue.receipt := pgqueue._group_closed_error(p_namespace, v_group);
+	v_error_receipt pgqueue.receipt;
+begin
+	if v_receipt.error_code is not null then
+		return v_receipt;
+	end if;
+	r.group_id := null;
+	r.grouped := true;
+	perform from pgqueue._find_entry(p_namespace, v_group);
+	if not found then
+		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+	else
+		begin -- only the enqueue shows which task joins, so it is rolled back if that one cannot
+			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
+			v_error_receipt := pgqueue._sequence_cycle_error(p_namespace, v_group, array[v_receipt]);
+			if v_error_receipt.error_code is not null then
+				raise sqlstate 'PQP02';
+			end if;
+		exception when sqlstate 'PQP02' then
+			return v_error_receipt;
+		end;
+	end if;
+	perform pgqueue._add_members(p_namespace, v_group, array[v_receipt]);
+	return v_receipt;
+end
+$$;

@@ -1,0 +1,24 @@
+-- The refusal of an enqueue that met another transaction at the same key. p_cause: key_taken, holder_changed, window_changed,
+-- sequence_changed, lock_timeout or busy, see docs/errors.md.
+-- p_fresh_read_key: the active key, if _fresh_read may still find its holder pending and answer with it. Not for a request with a window key: that
+-- key would have to be linked to the holder, and a read can't do that.
+create or replace function pgqueue._race_error(p_cause text, p_task_name text, p_active_key text, p_error text default null, p_holder_id uuid default null,
+	p_fresh_read_key text default null)
+returns pgqueue.receipt
+language sql
+stable
+parallel safe
+as $$
+select pgqueue._error_receipt('40001',
+	'unique_enqueue_race: ' || case p_cause
+		when 'key_taken' then 'the key was taken by another transaction after this transaction''s snapshot'
+		when 'holder_changed' then 'the task that holds the key was changed by another transaction after this transaction''s snapshot'
+		when 'window_changed' then 'the window key was written by another transaction after this transaction''s snapshot'
+		when 'sequence_changed' then 'the end of the sequence was changed by another transaction after this transaction''s snapshot'
+		when 'lock_timeout' then 'another transaction holds the key uncommitted, and the wait was aborted'
+		when 'busy' then 'another transaction holds the key uncommitted, and the caller asked not to wait'
+	end || coalesce(': ' || p_error, ''),
+	jsonb_strip_nulls(jsonb_build_object(
+		'cause', p_cause, 'task_name', p_task_name, 'active_key', p_active_key, 'holder_id', p_holder_id, 'error', p_error,
+		'fresh_read_key', p_fresh_read_key)))
+$$;

@@ -1,0 +1,100 @@
+{{- define "fairness weight" -}}
+coalesce(
+				(select f.weight from pgqueue.fairness_weight f where f.namespace = p_namespace and f.key = {{ . }} limit 1),
+				(select f.weight from pgqueue.fairness_weight f
+					where f.namespace = p_namespace and f.key = pgqueue._key_class({{ . }}) limit 1),
+				1)
+{{- end -}}
+{{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
+					and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
+					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
+-- Locks up to p_limit tasks in one lap: p_turns turns, less p_served tasks, of each lane, starting with the one after p_lane.
+-- The lanes come from p_heads, or else from a skip scan. The query is lazy, so it visits and locks no more than it needs.
+--
+-- places: the rows in starting order. lane, served: the new cursor; served is null if the turn is over.
+-- heads: where to continue in the lanes that may have more tasks. round: the sum of their weights.
+create or replace function pgqueue._lock_round(
+	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,
+	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean,
+	out ctids tid[], out lane text, out served integer, out heads pgqueue._lane_start[], out total_weight integer)
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
+	v_start constant text := case when p_lane = 'u' then '' else p_lane end;
+begin
+	-- The keys after the cursor come first (their lanes sort before l), then lane u, then the keys up to the cursor.
+	-- The probe that finds a key's lane also locks its first task.
+	with recursive scanned (step, lane, run_after, id, row_id, last_lane) as (
+		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text 'l' collate "C"
+		where p_heads is null
+		union all
+		select s.step + 1, coalesce(n.lane, 'u'), coalesce(n.run_after, '-infinity'), coalesce(n.id, v_nil), n.ctid,
+			case when n.lane is null then v_start else s.last_lane end
+		from scanned s
+		left join lateral (
+			-- "is true" keeps the due time out of the index conditions, each of which is tested on the rest of the page.
+			select t.lane, t.run_after, t.id, t.ctid
+			from pgqueue.task_live t
+			where t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane <= s.last_lane and (t.run_after <= p_now) is true
+				and {{ $lockable }}
+			order by t.lane, t.run_after, t.id
+			limit 1
+			for no key update skip locked
+		) n on true
+		where n.lane is not null or s.last_lane = 'l'
+	), visit as (
+		select s.step, s.row_id, s.lane, s.run_after, s.id, null::uuid[] as singles from scanned s where s.step > 0
+		union all
+		select (row_number() over (order by h.lane <= p_lane, h.lane))::integer, null, h.* from unnest(p_heads) h
+	), locked as materialized (
+		select v.step, v.lane, w.weight, c.*
+		from visit v
+		cross join lateral (
+			select case when p_weighted then {{ template "fairness weight" "substr(v.lane, 2)" }} else 1 end as weight
+			offset 0 -- evaluate it once
+		) w
+		cross join lateral (
+			select v.row_id, 0::bigint as single, v.run_after, v.id, v.singles where v.row_id is not null
+			union all
+			select o.ctid, s.ordinal, v.run_after, v.id, v.singles
+			from unnest(v.singles) with ordinality s (id, ordinal)
+			cross join lateral (
+				select t.ctid
+				from pgqueue.task_live t
+				where t.namespace = p_namespace and t.id = s.id and (t.lane = v.lane and t.run_after <= p_now and {{ $lockable }}) is true
+				limit 1
+				for no key update skip locked
+			) o
+			union all
+			select o.ctid, null, o.run_after, o.id, null
+			from (
+				select t.ctid, t.run_after, t.id
+				from pgqueue.task_live t
+				where t.lane = v.lane and (t.run_after, t.id) >= (v.run_after, v.id) and t.run_after <= p_now
+					and t.ctid is distinct from v.row_id
+					and {{ $lockable }}
+				order by t.run_after, t.id
+				limit p_limit
+				for no key update skip locked
+			) o
+			limit greatest(w.weight * p_turns - p_served, 0)
+		) c
+		limit p_limit
+	)
+	select array_agg(c.row_id), (array_agg(c.lane))[count(*)], (array_agg(nullif(c.served % c.weight, 0)))[count(*)],
+		array_agg(row(c.lane, c.run_after, c.id, c.singles)::pgqueue._lane_start) filter (where c.served = c.weight * p_turns),
+		(sum(c.weight) filter (where c.served = c.weight * p_turns))::integer
+	into ctids, lane, served, heads, total_weight
+	from (
+		select *
+		from (
+			select l.*, p_served + (row_number() over (partition by l.step order by l.single, l.run_after, l.id))::integer as served
+			from locked l
+		) n
+		order by (n.served - 1) / n.weight, n.step, n.served
+	) c;
+end
+$$;

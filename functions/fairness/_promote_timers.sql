@@ -1,0 +1,71 @@
+{{- $lock := `
+			select t.ctid as row_id from pgqueue.task_live t
+			where t.namespace = p_namespace and t.ctid = o.row_id and t.status = 'READY' and t.lane = 't'
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+			limit 1 for no key update skip locked` -}}
+{{- $timers := `
+				select t.ctid as row_id from pgqueue.task_live t
+				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't'
+					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
+-- Moves due tasks from the timer lane to the lanes of their keys, and returns their ids.
+--
+-- They stay locked until the caller commits. So of the oldest ones it moves only those that this claim could take, and leaves the rest to other claims.
+-- If more are due than it can rank, it also moves 1000 of the excess, so that later keys come into view, and the newest 100, which need not wait for that.
+create or replace function pgqueue._promote_timers(
+	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_since timestamptz)
+returns uuid[]
+language plpgsql
+volatile
+as $$
+declare
+	r alias for p_rotation;
+	v_ranked constant integer := 100 + p_limit;
+	v_ids uuid[];
+begin
+	with due as not materialized (
+		select t.ctid as row_id, t.fairness_key, t.run_after, t.id
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after between p_since and p_now
+			and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false and not pgqueue._past_expiry(t.expires_at, p_now)
+	), oldest as materialized (
+		select d.row_id, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane, row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
+		from (select * from due d order by d.run_after, d.id limit v_ranked) d
+	), ranked as materialized (
+		select o.row_id, o.lane,
+			row_number() over (order by (o.ahead + case when o.lane = r.lane then least(r.served, w.weight) else 0 end) / w.weight, o.lane < r.lane, o.lane, o.ahead) as rank
+		from oldest o
+		cross join lateral (
+			select {{ template "fairness weight" "o.fairness_key" }} as weight
+			offset 0 -- evaluate it once
+		) w
+	), in_turn as materialized (
+		-- A locked task is replaced by the next of its key, so that the key keeps its turn.
+		select l.row_id
+		from (select array_agg(o.row_id order by o.rank) as ctids, count(*) filter (where o.rank <= p_limit) as quota from ranked o group by o.lane) k
+		cross join lateral (select x.row_id from unnest(k.ctids) o (row_id) cross join lateral ({{ $lock }}) x limit k.quota) l
+	), substitute as materialized (
+		select x.row_id
+		from (select k.row_id from ranked k where k.rank > p_limit and k.row_id not in (table in_turn) order by k.rank offset 0) o
+		cross join lateral ({{ $lock }}) x
+		limit p_limit - (select count(*) from in_turn)
+	), excess as materialized (
+		select l.row_id
+		from (select d.run_after, d.id from due d order by d.run_after, d.id offset v_ranked limit 1) e
+		cross join lateral (
+			select * from ({{ $timers }} and (t.run_after, t.id) >= (e.run_after, e.id) and (t.name = any (p_task_names)) is not false
+				order by t.run_after, t.id limit greatest(1000, p_limit) for no key update skip locked) oldest
+			union all
+			select * from ({{ $timers }} and t.run_after > e.run_after
+				order by t.run_after desc, t.id desc limit 100 for no key update skip locked) newest
+		) l
+	), moved as (
+		update pgqueue.task_live t
+		set lane = pgqueue._lane(t.fairness_key, true), requeued_at = p_now
+		where t.namespace = p_namespace and t.ctid = any (array(table in_turn union all table substitute union all table excess))
+		returning t.id
+	)
+	select array_agg(m.id) into v_ids from moved m;
+	return v_ids;
+end
+$$;

@@ -1,0 +1,45 @@
+-- Makes the tasks of enqueue_many wait for the earlier items that they name in "after".
+create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	-- Subscripts take constant time only in arrays of fixed-width values without nulls.
+	v_ids uuid[];
+	v_reused boolean[];
+	v_rejected boolean[];
+	v_row record;
+begin
+	select array_agg(coalesce(r.task_id, '00000000-0000-0000-0000-000000000000')), array_agg(r.disposition is not distinct from 'REUSED'),
+		array_agg(r.error_code is not null)
+	into v_ids, v_reused, v_rejected
+	from unnest(p_receipts) r;
+	select min(array[i.ordinal, a.position]) filter (where v_rejected[a.position]) as rejected,
+		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond', v_ids[a.position])::pgqueue._membership)
+			filter (where i.disposition <> 'REUSED') as members,
+		array_agg(v_reused[a.position]) filter (where i.disposition <> 'REUSED') as reused,
+		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' or i.disposition = 'CREATED' and v_reused[a.position]) as maybe_done,
+		array_agg(i.task_id)
+			filter (where i.disposition = 'REPLACED' and a.number = 1 or i.disposition = 'CREATED' and a.number = 10000) as maybe_large
+	into v_row
+	from (
+		-- Members join in the order of their items, also when several items replace one task.
+		select r.item, r.ordinal, r.task_id, r.disposition, sum(n.named) over (order by r.ordinal) - n.named as earlier_references
+		from rows from (jsonb_array_elements(p_items), unnest(p_receipts)) r (item)
+		cross join lateral (select jsonb_array_length(nullif(r.item -> 'after', 'null'))) n (named)
+	) i
+	cross join lateral (
+		select e::integer as position, row_number() over (order by e::integer) as number
+		from jsonb_array_elements(nullif(i.item -> 'after', 'null')) e
+	) a;
+	if v_row.rejected is not null then
+		perform pgqueue._raise(pgqueue._error_receipt('22023',
+			format('item %s waits for item %s, which was rejected: %s', v_row.rejected[1], v_row.rejected[2], (p_receipts[v_row.rejected[2]]).error_message)));
+	end if;
+	perform pgqueue._insert_members(p_namespace, v_row.members, v_row.reused);
+	perform pgqueue._mark_if_large(p_namespace, g.id) from (select distinct u from unnest(v_row.maybe_large) u) g (id);
+	perform pgqueue._defer_group_check(p_namespace, v_row.maybe_done, false);
+end
+$$;

@@ -1,0 +1,16 @@
+-- Leaves work on these tasks to maintenance (_sweep_groups). See group_check.as_member.
+create or replace function pgqueue._defer_group_check(p_namespace text, p_task_ids uuid[], p_as_member boolean)
+returns void
+language plpgsql
+volatile
+strict
+as $$
+declare
+	v_id uuid := pgqueue._new_id(pgqueue._now());
+begin
+	if p_task_ids <> '{}' then
+		insert into pgqueue.group_check (namespace, task_id, id, as_member)
+		select p_namespace, i.id, v_id, p_as_member from (select distinct u from unnest(p_task_ids) u) i (id);
+	end if;
+end
+$$;

@@ -1,0 +1,27 @@
+-- Validates the "after" references in the items of enqueue_many, and adds the request fields awaits to the items that wait and grouped to
+-- those that they wait for. An item can refer only to earlier items, which rules out cycles.
+create or replace function pgqueue._mark_dependencies(p_items jsonb)
+returns jsonb
+language plpgsql
+immutable
+parallel safe
+as $$
+begin
+	perform pgqueue._raise(pgqueue._error_receipt('22023',
+		format('item %s: after has %s, it must name earlier items by their numbers, from 1 to %s', i.ordinal, a, i.ordinal - 1)))
+	from jsonb_array_elements(p_items) with ordinality i (item, ordinal)
+	cross join lateral jsonb_array_elements(nullif(i.item -> 'after', 'null')) a
+	where case when jsonb_typeof(a) = 'number' then a::numeric % 1 <> 0 or a::numeric not between 1 and i.ordinal - 1 else true end;
+	return (
+		with named as materialized (
+			select distinct a::bigint as ordinal from jsonb_array_elements(jsonb_path_query_array(p_items, '$[*].after[*] ? (@ != null)')) a
+		)
+		select jsonb_agg(i.item
+			|| case when i.item -> 'after' not in ('null', '[]')
+				then jsonb_build_object('awaits', case when i.item -> 'needs_success' = 'false' then 'end' else 'success' end)
+				else '{}' end
+			|| case when i.ordinal in (select n.ordinal from named n) then jsonb '{"grouped": true}' else '{}' end
+			order by i.ordinal)
+		from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
+end
+$$;

@@ -1,0 +1,27 @@
+-- Whether a window whose fingerprint differs from the request's was opened by the same request under schema 13 or earlier. Those schemas
+-- did not sort the resource keys of a type that declares some. So the fingerprint is compared again with the old order, first as recomputed
+-- and then as stored in the window's task.
+create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
+returns boolean
+language plpgsql
+stable
+as $$
+declare
+	r alias for p_request;
+	v_declared text[];
+	v_stored text[];
+begin
+	select y.resource_keys into v_declared from pgqueue.task_type y where y.namespace = p_namespace and y.name = r.task_name;
+	if v_declared is null then
+		return false;
+	end if;
+	r.resource_keys := pgqueue._legacy_resource_key_order(v_declared, r);
+	if pgqueue._fingerprint(r) <> p_fingerprint then
+		select t.resource_keys into v_stored from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id;
+		if v_stored @> r.resource_keys and v_stored <@ r.resource_keys then
+			r.resource_keys := v_stored;
+		end if;
+	end if;
+	return pgqueue._fingerprint(r) = p_fingerprint;
+end
+$$;

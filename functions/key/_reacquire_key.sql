@@ -1,0 +1,41 @@
+-- Reacquires the active key of a task that is being retried. Returns null on success, or else the ID of the pending task that holds it.
+--
+-- The caller updates the task only after this call has locked the key's row. So a concurrent enqueue that tries to take over the key waits
+-- for that lock, and then sees that the task is pending again.
+create or replace function pgqueue._reacquire_key(p_namespace text, p_key uuid, p_task_id uuid)
+returns uuid
+language plpgsql
+volatile
+as $$
+declare
+	v_holder uuid;
+	v_expires_at timestamptz;
+begin
+	loop
+		-- A no-op update instead of a plain lock: the new row version makes a release_stale at REPEATABLE READ that cannot see the retry skip the
+		-- row or fail, instead of deleting it.
+		update pgqueue.unique_lock l
+		set task_id = l.task_id
+		where l.namespace = p_namespace and l.key = p_key
+		returning l.task_id into v_holder;
+		if not found then
+			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, p_key, p_task_id) on conflict do nothing;
+			if found then
+				return null;
+			end if;
+			continue;
+		end if;
+		select t.expires_at into v_expires_at
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id = v_holder and t.status in ('READY', 'RUNNING');
+		if not found then
+			exit when pgqueue._transfer_key(p_namespace, p_key, v_holder, p_task_id);
+		elsif pgqueue._past_expiry(v_expires_at, pgqueue._now()) then
+			exit when (pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id)).taken;
+		else
+			return v_holder;
+		end if;
+	end loop;
+	return null;
+end
+$$;

@@ -1,0 +1,67 @@
+-- Runs the jobs of _run_operation that update or delete rows by ctid, and returns the number of changed rows. The caller has locked the rows,
+-- unless its lock on the maintenance job already protects them.
+create or replace function pgqueue._apply_by_ctid(p_namespace text, p_operation text, p_ctids tid[])
+returns bigint
+language plpgsql
+volatile
+as $$
+declare
+	v_changed bigint;
+begin
+	if p_operation = 'mark finished' then
+		update pgqueue.task_live t set lease_id = pgqueue._no_lease() where t.namespace = p_namespace and t.ctid = any (p_ctids);
+	elsif p_operation = 'release kept' then
+		update pgqueue.task_history t set kept_for = null where t.namespace = p_namespace and t.ctid = any (p_ctids);
+	elsif p_operation = 'delete windows' then
+		delete from pgqueue.unique_window w where w.namespace = p_namespace and w.ctid = any (p_ctids);
+	elsif p_operation = 'delete keys' then
+		-- A call that makes a settled task READY again locks its key's row first. These rows are now locked, so this second check is final.
+		delete from pgqueue.unique_lock l
+		where l.namespace = p_namespace and l.ctid = any (p_ctids)
+			and (
+				select true
+				from unnest(l.task_id || l.beside) i (id)
+				cross join lateral (
+					select from pgqueue.task_live t
+					where t.namespace = p_namespace and t.id = i.id and t.status in ('READY', 'RUNNING')
+					limit 1
+				) p
+				limit 1) is null;
+	elsif p_operation = 'delete resource keys' then
+		delete from pgqueue.resource_start s
+		where s.namespace = p_namespace and s.ctid = any (array(
+			select o.row_id
+			from pgqueue.resource_key k
+			cross join lateral (
+				select r.ctid as row_id from pgqueue.resource_start r where r.namespace = p_namespace and r.key = k.key offset 0
+			) o
+			where k.namespace = p_namespace and k.ctid = any (p_ctids)));
+		delete from pgqueue.resource_state s
+		where s.namespace = p_namespace and s.ctid = any (array(
+			select o.row_id
+			from pgqueue.resource_key k
+			cross join lateral (
+				select r.ctid as row_id from pgqueue.resource_state r where r.namespace = p_namespace and r.key = k.key
+				order by r.epoch desc limit 1
+			) o
+			where k.namespace = p_namespace and k.ctid = any (p_ctids)));
+		delete from pgqueue.resource_key k where k.namespace = p_namespace and k.ctid = any (p_ctids);
+	elsif p_operation = 'delete rotations' then
+		delete from pgqueue.rotation o where o.namespace = p_namespace and o.ctid = any (p_ctids);
+	elsif p_operation = 'delete leases' then
+		delete from pgqueue.lease l where l.namespace = p_namespace and l.ctid = any (p_ctids);
+	elsif p_operation = 'delete statistics' then
+		delete from pgqueue.statistic s where s.namespace = p_namespace and s.ctid = any (p_ctids);
+	elsif p_operation = 'delete totals' then
+		delete from pgqueue.task_count c where c.namespace = p_namespace and c.ctid = any (p_ctids);
+	elsif p_operation = 'delete audit tasks' then
+		delete from pgqueue.audit_task t where t.namespace = p_namespace and t.ctid = any (p_ctids);
+	elsif p_operation = 'delete audit parts' then
+		delete from pgqueue.audit_part p where p.namespace = p_namespace and p.ctid = any (p_ctids);
+	else
+		raise exception using errcode = '42704', message = format('unknown maintenance job %s', p_operation);
+	end if;
+	get diagnostics v_changed = row_count;
+	return v_changed;
+end
+$$;

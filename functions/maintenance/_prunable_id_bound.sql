@@ -1,0 +1,12 @@
+-- An upper bound for the IDs of tasks past their retention. It holds because IDs sort by creation time, and a task is created before it
+-- ends.
+create or replace function pgqueue._prunable_id_bound(p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval)
+returns uuid
+language sql
+stable
+parallel safe
+as $$
+select pgqueue._min_id_at(pgqueue._add_delay(p_now, interval '1 millisecond' - pgqueue._normalize_interval(least(
+	coalesce(p_retention, pgqueue._shortest_retention(p_namespace, 'SUCCESSFUL')),
+	coalesce(p_failed_retention, pgqueue._shortest_retention(p_namespace, 'FAILED'))))))
+$$;

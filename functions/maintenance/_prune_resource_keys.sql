@@ -1,0 +1,55 @@
+-- Deletes the state of resource keys that have been unused for an hour, or for two periods of their rate if that is longer. Each call
+-- checks p_limit keys, and the next call resumes after them.
+--
+-- A fence is at least the time of the key's last use, in microseconds. So it shows the key's age, and a recreated row gets a higher fence
+-- than the deleted one had.
+create or replace function pgqueue._prune_resource_keys(p_namespace text, p_limit integer)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_chore pgqueue.chore;
+	v_keys text[];
+	v_unused text[];
+	v_fences bigint[];
+	v_ctids tid[];
+begin
+	if exists (select from pgqueue.resource_key s where s.namespace = p_namespace) then
+		v_chore := pgqueue._lock_job(p_namespace, 'resource keys', v_now);
+	end if;
+	if v_chore.name is null then
+		return;
+	end if;
+	select array_agg(w.key), array_agg(w.key) filter (where w.fence < extract(epoch from v_now - interval '1 hour') * 1000000)
+	into v_keys, v_unused
+	from (
+		select s.key, s.fence
+		from pgqueue.resource_key s
+		where s.namespace = p_namespace and s.key > coalesce(v_chore.position, '')
+		order by s.key limit p_limit
+	) w;
+	select array_agg(l.key), array_agg(l.fence) into v_unused, v_fences
+	from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_unused), v_now) l
+	where l.fence < extract(epoch from v_now - greatest(2 * l.per, interval '1 hour')) * 1000000;
+	select array_agg(k.key), array_agg(k.fence), array_agg(u.row_id) into v_unused, v_fences, v_ctids
+	from unnest(v_unused, v_fences) k (key, fence)
+	cross join lateral (
+		select s.ctid as row_id
+		from pgqueue.resource_key s
+		where s.namespace = p_namespace and s.key = k.key and s.fence <= k.fence and pgqueue._lockable(s.xmin, s.xmax, s.tableoid, s.ctid)
+		limit 1
+		for update skip locked
+	) u;
+	-- A separate statement, so that its snapshot includes every claim that held these locks before.
+	v_ctids := array(
+		select k.row_id
+		from unnest(v_unused, v_fences, v_ctids) k (key, fence, row_id)
+		join pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_unused), v_now) r on r.key = k.key
+		where r.fence = k.fence and r.holders = '{}');
+	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_ctids::text[], v_now);
+	v_chore.position := v_keys[p_limit];
+	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;
+end
+$$;

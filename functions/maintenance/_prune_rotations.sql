@@ -1,0 +1,22 @@
+-- Deletes up to p_max fairness cursors (rows of rotation) that no claim has moved for 30 days.
+create or replace function pgqueue._prune_rotations(p_namespace text, p_max integer)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_before timestamptz := pgqueue._now() - interval '30 days';
+	v_skipped constant bigint := pgqueue._failure_offset(p_namespace, 'delete rotations');
+	v_batch record;
+	v_ctids tid[] := array(
+		select o.ctid
+		from pgqueue.rotation o
+		where o.namespace = p_namespace and o.used_at < v_before and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		offset v_skipped
+		limit p_max
+		for update skip locked);
+begin
+	v_batch := pgqueue._run_batch(p_namespace, 'delete rotations', v_ctids::text[], null);
+	perform pgqueue._save_failure_offset(p_namespace, 'delete rotations', v_skipped, cardinality(v_ctids) = p_max, cardinality(v_batch.failed));
+end
+$$;

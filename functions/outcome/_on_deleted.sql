@@ -1,0 +1,79 @@
+-- Cleans up after deleted tasks: copies their outcomes to groups and windows, and deletes their dependent rows. Every statement that
+-- deletes tasks must pass them here. Call it in a later statement than the delete, so that it sees the group memberships that were
+-- committed until then (see _pin_tasks).
+-- p_attempted: the tasks that may have rows in attempt or task_copy, or signals that step_check no longer covers.
+create or replace function pgqueue._on_deleted(p_namespace text, p_tasks pgqueue.member_result[], p_attempted uuid[])
+returns void
+language plpgsql
+volatile
+set enable_seqscan = off
+set cpu_index_tuple_cost = 100
+set plan_cache_mode = force_generic_plan
+set jit = off
+as $$
+declare
+	v_now timestamptz := pgqueue._now();
+	v_groups boolean;
+	v_windows boolean;
+	v_steps boolean;
+	v_failures boolean;
+begin
+	if p_tasks is null then
+		return;
+	end if;
+	select exists (select from pgqueue.group_member m where m.namespace = p_namespace),
+		(select w.expires_at from pgqueue.unique_window w
+			where w.namespace = p_namespace and w.expires_at > v_now and isfinite(w.expires_at)
+			order by w.expires_at limit 1) is not null,
+		exists (select from pgqueue.step s where s.namespace = p_namespace),
+		exists (select from pgqueue.failure_record r where r.namespace = p_namespace)
+	into v_groups, v_windows, v_steps, v_failures;
+	if not v_steps and p_attempted is not null then
+		v_steps := exists (select from pgqueue.signal g where g.namespace = p_namespace);
+	end if;
+	if v_steps then
+		perform pgqueue._delete_steps(p_namespace, array(select d.task_id from unnest(p_tasks) d));
+	end if;
+	if v_failures then
+		delete from pgqueue.failure_record r
+		where r.namespace = p_namespace and r.ctid = any (array(
+			select k.row_id
+			from unnest(p_tasks) d
+			cross join lateral (
+				select o.ctid as row_id from pgqueue.failure_record o where o.namespace = p_namespace and o.task_id = d.task_id limit 1
+			) k));
+	end if;
+	if v_groups then
+		perform pgqueue._delete_groups(p_namespace, array(select d.task_id from unnest(p_tasks) d));
+		perform pgqueue._copy_member_outcomes(p_namespace, p_tasks);
+	end if;
+	if v_windows then
+		with held as materialized (
+			select k.row_id, d.status
+			from unnest(p_tasks) d
+			cross join lateral (
+				-- A locked window is being deleted or reused.
+				select o.ctid as row_id from pgqueue.unique_window o
+				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id and o.task_id <> '00000000-0000-0000-0000-000000000000'
+				order by o.task_id for no key update skip locked
+			) k
+		)
+		update pgqueue.unique_window w set task_status = h.status from held h where w.namespace = p_namespace and w.ctid = h.row_id;
+	end if;
+	if p_attempted is not null then
+		with links as (
+			delete from pgqueue.task_copy c
+			where c.namespace = p_namespace and exists (select from pgqueue.task_copy o where o.namespace = p_namespace) and c.ctid = any (array(
+				select k.row_id
+				from unnest(p_attempted) i (id)
+				cross join lateral (
+					select o.ctid as row_id from pgqueue.task_copy o where o.namespace = p_namespace and o.original_id = i.id offset 0) k))
+		)
+		delete from pgqueue.attempt a
+		where a.namespace = p_namespace and a.ctid = any (array(
+			select k.row_id
+			from unnest(p_attempted) i (id)
+			cross join lateral (select o.ctid as row_id from pgqueue.attempt o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+	end if;
+end
+$$;

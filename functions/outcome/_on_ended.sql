@@ -1,0 +1,91 @@
+-- Frees what tasks held, once they have ended or run no longer, and wakes those that waited for it. Every function that ends tasks calls it with
+-- what _to_release returned, and notifies the queues that it returns. The caller has locked the rows of these tasks, and keys come before tasks in the lock order (functions/README.md), so
+-- nothing here may wait for a lock, but for a moment at the end (_advance_groups).
+-- Strict: for null, when nothing is to be freed, it does not run.
+create or replace function pgqueue._on_ended(p_namespace text, p_tasks pgqueue._ended_task[])
+returns setof text
+language plpgsql
+volatile
+strict
+as $$
+declare
+	v_active_keys bigint;
+	v_limited_tasks bigint; -- with resource keys or a sequence key
+	v_freed bigint := bigint '0';
+	v_members uuid[];
+	v_keys uuid[];
+	v_holders uuid[];
+	v_resource_keys text[];
+	v_sequenced boolean;
+begin
+	select count(e.lock_key), count(*) filter (where e.resource_keys is not null or e.sequence_status is not null),
+		array_agg(e.task_id) filter (where e.grouped)
+	into v_active_keys, v_limited_tasks, v_members
+	from unnest(p_tasks) e;
+	if v_active_keys > 0 then
+		-- Delete the rows of the active keys that still name these tasks. No promise depends on it, because a key whose task is settled counts as free.
+		-- So a row that somebody else has locked is skipped, and left to the next enqueue or release_stale().
+		with held as materialized (
+			select h.row_id
+			from unnest(p_tasks) e
+			cross join lateral (
+				select l.ctid as row_id
+				from pgqueue.unique_lock l
+				where l.namespace = p_namespace and l.key between e.lock_key and e.lock_key and l.task_id = e.task_id and l.beside is null
+					and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
+				order by l.key desc
+				limit 1
+				for update skip locked
+			) h
+		)
+		delete from pgqueue.unique_lock l
+		using held h
+		where l.namespace = p_namespace and l.ctid = h.row_id;
+		get diagnostics v_freed = row_count;
+	end if;
+	if v_freed < v_active_keys then
+		-- Some key has gone over to a task that follows one of these, or older tasks stand beside the holder.
+		update pgqueue.unique_lock l
+		set beside = nullif(array_remove(l.beside, h.task_id), '{}')
+		from (
+			select o.row_id, e.task_id
+			from unnest(p_tasks) e
+			cross join lateral (
+				select u.ctid as row_id
+				from pgqueue.unique_lock u
+				where u.namespace = p_namespace and u.key = e.lock_key and e.task_id = any (u.beside)
+					and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
+				limit 1
+				for update skip locked
+			) o
+		) h
+		where l.namespace = p_namespace and l.ctid = h.row_id;
+		select array_agg(h.key), array_agg(h.task_id) into v_keys, v_holders
+		from unnest(p_tasks) e
+		cross join lateral (
+			select l.key, l.task_id
+			from pgqueue.unique_lock l
+			where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is not null
+				and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
+			limit 1
+			for update skip locked
+		) h;
+		perform pgqueue._transfer_key(p_namespace, h.key, h.task_id, null) from unnest(v_keys, v_holders) h (key, task_id);
+		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e where e.lock_key is not null)));
+	end if;
+	if v_limited_tasks > 0 then
+		select array_agg(k) filter (where k is not null), count(e.sequence_status) > 0 into v_resource_keys, v_sequenced
+		from unnest(p_tasks) e
+		left join lateral unnest(e.resource_keys) k on true;
+		if v_resource_keys is not null then
+			return query select pgqueue._wake(p_namespace, v_resource_keys);
+		end if;
+		if v_sequenced then
+			return query select unnest(pgqueue._leave_sequences(p_namespace, p_tasks));
+		end if;
+	end if;
+	if v_members is not null then
+		return query select unnest(a.woken) from pgqueue._advance_groups(p_namespace, v_members, null, 'OUTCOME', 200 + 2 * cardinality(v_members)) a;
+	end if;
+end
+$$;

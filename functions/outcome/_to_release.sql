@@ -1,0 +1,16 @@
+-- What a task that was just written has to give back because it has ended or runs no longer; null when there is nothing. Every statement that may end a task has it in
+-- `returning`, where the server inlines it. It is an array so that array_agg joins those of many tasks into one.
+create or replace function pgqueue._to_release(
+	p_id uuid, p_status pgqueue.task_status, p_lock_key uuid, p_resource_keys text[], p_grouped boolean, p_sequence_key text)
+returns pgqueue._ended_task[]
+language sql
+immutable
+parallel safe
+as $$
+select case
+	when (p_lock_key is not null or p_grouped or p_sequence_key is not null) and p_status not in ('READY', 'RUNNING') then
+		array[row(p_id, p_lock_key, p_resource_keys, p_grouped, case when p_sequence_key is not null then p_status end)::pgqueue._ended_task]
+	when p_resource_keys is not null and p_status <> 'RUNNING' then
+		array[row(p_id, null, p_resource_keys, null, null)::pgqueue._ended_task]
+end
+$$;

@@ -1,0 +1,19 @@
+-- The first p_limit tasks that wait with one of these reasons.
+create or replace function pgqueue._paused_tasks(p_namespace text, p_reasons text[], p_limit integer)
+returns uuid[]
+language plpgsql
+stable
+as $$
+begin
+	return array(
+		select t.id
+		from unnest(p_reasons) r (reason)
+		cross join lateral (
+			select o.id from pgqueue.task_live o
+			where o.namespace = p_namespace and o.waits_for = r.reason
+			order by o.queue, o.priority desc, o.run_after, o.id -- only task_wait_idx has this order
+			limit p_limit
+		) t
+		limit p_limit);
+end
+$$;

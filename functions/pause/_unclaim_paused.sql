@@ -1,0 +1,31 @@
+-- Undoes the claim of those tasks that a pause applies to, and makes them wait for it. tasks: the others. woken: the queues to notify.
+create or replace function pgqueue._unclaim_paused(
+	p_namespace text, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out woken text[])
+returns record
+language plpgsql
+volatile
+as $$
+declare
+	v_ids uuid[];
+	v_reasons text[];
+	v_keys text[];
+begin
+	select array_agg(c.id), array_agg(t.reason) into v_ids, v_reasons
+	from unnest(p_tasks) c
+	cross join lateral (
+		select {{ template "pause of" "o" }} as reason from pgqueue.task_live o where o.namespace = p_namespace and o.id = c.id limit 1
+	) t
+	where t.reason is not null;
+	if v_ids is null then
+		tasks := p_tasks;
+		return;
+	end if;
+	perform pgqueue._unclaim(p_namespace, v_ids, null, v_reasons);
+	tasks := array(select t from unnest(p_tasks) t where t.id not in (select i from unnest(v_ids) i));
+	-- A task may have been woken for a free slot of its resource key, which now goes to the next one.
+	v_keys := array(select distinct k from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k where t.id = any (v_ids));
+	if v_keys <> '{}' then
+		woken := array(select distinct q from pgqueue._wake(p_namespace, v_keys) q);
+	end if;
+end
+$$;

@@ -1,0 +1,16 @@
+-- Parses one JSON item of enqueue_many as a request. An invalid time or interval is not raised, but stored in the field refusal.
+create or replace function pgqueue._parse_item(p_item jsonb, p_ordinal integer)
+returns pgqueue._request
+language plpgsql
+stable
+as $$
+declare
+	r pgqueue._request;
+begin
+	return jsonb_populate_record(r, p_item || jsonb_build_object('ordinal', p_ordinal));
+exception when data_exception then
+	r.ordinal := p_ordinal;
+	r.refusal := pgqueue._error_receipt('22023', sqlerrm);
+	return r;
+end
+$$;

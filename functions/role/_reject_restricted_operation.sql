@@ -1,0 +1,24 @@
+-- Rejects a call that PostgreSQL makes while it maintains a table or materialized view, for example from an index expression. Such code
+-- runs as the table's owner in another role's session, often a superuser's or autovacuum's, and must not get that session's privileges
+-- here.
+--
+-- PostgreSQL does not expose this state (a security-restricted operation), but it rejects UNLISTEN in it. A successful UNLISTEN is rolled
+-- back immediately, because the session may be listening, and because it would prevent PREPARE TRANSACTION.
+create or replace function pgqueue._reject_restricted_operation(p_function text)
+returns void
+language plpgsql
+volatile
+as $$
+begin
+	unlisten "pgqueue";
+	raise exception 'taken back';
+exception
+	when raise_exception then
+		null;
+	when insufficient_privilege then
+		raise exception using errcode = '42501',
+			message = format('pgqueue.%s may not be called by an index, a materialized view or the like while roles have grants for single namespaces',
+				p_function),
+			hint = 'The calling role cannot be determined in this context.';
+end
+$$;

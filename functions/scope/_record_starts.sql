@@ -1,0 +1,39 @@
+-- Records how many tasks start at each rate-limited resource key, in buckets of 1% of the rate's period, and deletes buckets that are older
+-- than two periods. Keys with floors keep their buckets: they are under an old snapshot, where deleting would only leave dead entries for
+-- every later claim to read.
+create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
+returns void
+language plpgsql
+volatile
+as $$
+declare
+	v_keys text[];
+	v_times timestamptz[];
+	v_starts integer[];
+	v_old timestamptz[];
+begin
+	select array_agg(r.key), array_agg(date_bin(p.length / 100, p_now, timestamptz 'epoch') + p.length / 100),
+		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
+	into v_keys, v_times, v_starts, v_old
+	from unnest(p_capacities) r
+	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- in seconds, as in _resource_capacity
+	where r.per is not null;
+	insert into pgqueue.resource_start as s (namespace, key, started_at, tasks, last_at)
+	select p_namespace, n.key, n.started_at, n.tasks, p_now
+	from unnest(v_keys, v_times, v_starts) n (key, started_at, tasks)
+	where n.tasks > 0
+	on conflict on constraint resource_start_pkey do update
+	set tasks = s.tasks + excluded.tasks, last_at = greatest(s.last_at, excluded.last_at);
+	delete from pgqueue.resource_start s
+	where s.namespace = p_namespace and s.ctid = any (array(
+		select k.row_id
+		from unnest(v_keys, v_old) i (key, started_at)
+		cross join lateral (
+			select o.ctid as row_id
+			from pgqueue.resource_start o
+			where o.namespace = p_namespace and o.key = i.key and o.started_at < i.started_at
+			order by o.started_at
+			limit 1000
+		) k));
+end
+$$;

@@ -1,0 +1,82 @@
+-- The limits of resource keys, and how many more tasks may start at each. The tasks in p_requests are yet to be decided, so they use no slot.
+-- The answer is certain only if the caller locked the keys' rows in an earlier statement.
+create or replace function pgqueue._resource_capacity(p_namespace text, p_requests pgqueue._asking[], p_now timestamptz)
+returns setof pgqueue._room
+language sql
+stable
+as $$
+select a.key,
+	case when l.closed_until > p_now then 0 else least(l.capacity - cardinality(h.holders), l.rate - r.tasks) end,
+	case when l.closed_until > p_now then l.closed_until when l.rate <= r.tasks then r.since + p.length end,
+	l.per, k.row_id, h.holders, a.tasks, f.priority, f.run_after, f.id, w.waits_for is not null, l.capacity, l.rate, l.closed_until,
+	k.writes, k.fence, k.floors
+from unnest(p_requests) a
+left join lateral (select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = a.key limit 1) s on true
+left join lateral (
+	select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
+) c on true
+cross join lateral (
+	-- The row * replaces the default capacity of 1. Only the upgrade from schema 3, which did not enforce resource keys, writes it.
+	select coalesce(s.capacity, c.capacity, case when coalesce(s.rate, c.rate) is not null then 1000 end,
+			(select o.capacity from pgqueue.scope o where o.namespace = p_namespace and o.key = '*' limit 1), 1),
+		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
+	offset 0 -- evaluate it once
+) l (capacity, rate, per, closed_until)
+-- In seconds, because the length of a day would depend on the session's time zone.
+cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
+left join lateral (
+	-- writes tells the caller which table the place is in.
+	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
+	from pgqueue.resource_state o
+	where o.namespace = p_namespace and o.key = a.key
+	order by o.epoch desc
+	limit 1)
+	union all
+	select o.ctid, least(o.writes, 7), o.holders, o.first_id, o.first_until, o.fence, null
+	from pgqueue.resource_key o
+	where o.namespace = p_namespace and o.key = a.key
+	limit 1
+) k on true
+cross join lateral (
+	select array(
+		select i.id
+		from (select unnest(k.holders) except select unnest(a.tasks)) i (id)
+		cross join lateral (select t.status, t.resource_keys from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1) t
+		where t.status = 'RUNNING' and a.key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
+	offset 0
+) h (holders)
+-- The task that is to start next, see _reserve_slots. It loses its precedence if it has since been delayed, or given other keys or dependencies.
+left join lateral (
+	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
+	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1
+) f on (f.status = 'READY' or f.id = any (a.tasks)) and k.first_until > p_now
+	and not pgqueue._past_expiry(f.expires_at, p_now)
+	and f.run_after <= p_now and a.key = any (f.resource_keys) and pgqueue._is_wait(f.waits_for, 'key') is not false
+left join lateral (
+	(select t.waits_for
+	from pgqueue.task_live t
+	where k.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(a.key)
+	order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+	limit 1)
+	union all
+	select t.waits_for
+	from unnest(k.floors) b
+	cross join lateral (
+		select o.waits_for
+		from pgqueue.task_live o
+		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority
+			and o.run_after >= b.due
+		order by o.run_after desc, o.id desc -- the dead entries are at the front
+		limit 1
+	) t
+	limit 1
+) w on true
+cross join lateral (
+	-- The starts within the rate's period. If p_now is so old that _record_starts may have deleted some, nothing may start.
+	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
+	from pgqueue.resource_start o
+	-- started_at was rounded up for the period in force at the time, which may have been much longer.
+	cross join lateral (select least(o.started_at, o.last_at) as at) e
+	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
+) r (tasks, since)
+$$;

@@ -1,0 +1,27 @@
+-- The refusal of members or children of a task if one of them comes after it in its sequence, so that each would wait for the other.
+-- Null if none does.
+create or replace function pgqueue._sequence_cycle_error(p_namespace text, p_task_id uuid, p_receipts pgqueue.receipt[])
+returns pgqueue.receipt
+language plpgsql
+stable
+as $$
+declare
+	v_entry record;
+	v_ordinal integer;
+begin
+	select e.key, e.number into v_entry from pgqueue._find_entry(p_namespace, p_task_id) e;
+	if found then
+		select r.ordinal into v_ordinal
+		from unnest(p_receipts) r
+		cross join lateral {{ template "entry of" "r.task_id" }} e
+		where e.key = v_entry.key and e.number > v_entry.number
+		order by r.ordinal
+		limit 1;
+	end if;
+	if v_ordinal is null then
+		return null;
+	end if;
+	return pgqueue._error_receipt('22023', format(
+		'task %s cannot wait for item %s, which would come after it in their sequence: use another sequence_key', p_task_id, v_ordinal));
+end
+$$;

@@ -1,0 +1,60 @@
+-- Adds tallies to task_count and statistic. Only the session that holds the archive job calls it, so its rows are never contended.
+-- Histogram elements are 1000 * count + bucket (see _bucket).
+create or replace function pgqueue._apply_tallies(p_namespace text, p_tallies pgqueue._tally[], p_now timestamptz)
+returns void
+language plpgsql
+strict
+as $$
+declare
+	v_counts pgqueue.task_count[];
+	v_statistics pgqueue.statistic[];
+begin
+	-- The first grouping is the only pass over the entries.
+	with entry as materialized (
+		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
+			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,
+			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks,
+			sum(e.kept) as kept,
+			-- Days are summed separately, because an interval would overflow at about 2,900 tasks that were due in the year 1.
+			sum(date_part('day', w.waited)) as waited_days, sum(w.waited - date_trunc('day', w.waited)) as waited_sum,
+			sum(greatest(e.finished_at - e.started_at, '0')) as ran_sum
+		from unnest(p_tallies) e
+		cross join lateral (select greatest(e.started_at - e.run_after, '0') as waited) w
+		group by 1, 2, 3, 4, 5, 6, 7
+	), event as (
+		select e.queue, e.name, e.finished_at as at, e.status, e.tasks, e.waited, e.ran from entry e
+		union all
+		select e.queue, e.name, e.created_at, null, sum(e.tasks)::bigint, null, null from entry e group by 1, 2, 3
+	)
+	select array(
+		select row(p_namespace, e.queue, e.name, e.status, sum(e.kept), coalesce(sum(e.tasks) filter (where e.finished_at is not null), 0),
+			coalesce(sum(e.tasks) filter (where e.ran is not null), 0),
+			sum(e.waited_days::numeric * 86400 + extract(epoch from e.waited_sum)), sum(extract(epoch from e.ran_sum)), p_now)::pgqueue.task_count
+		from entry e
+		group by e.queue, e.name, e.status
+	), array(
+		select row(p_namespace, p.seconds, b.at, e.queue, e.name, coalesce(sum(e.tasks) filter (where e.status is null), 0),
+			coalesce(sum(e.tasks) filter (where e.status = 'SUCCESSFUL'), 0),
+			coalesce(sum(e.tasks) filter (where e.status in ('FAILED', 'LOST')), 0),
+			coalesce(sum(e.tasks) filter (where e.status = 'DISCARDED'), 0),
+			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.waited) filter (where e.waited is not null and p.seconds > 1)),
+			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)), 0)::pgqueue.statistic
+		from event e
+		join pgqueue._periods(p_now) p on e.at >= p.kept_from and (p.seconds > 1 or e.status is not null)
+		cross join lateral (select date_bin(p.seconds * interval '1 second', e.at, 'epoch') as at) b
+		group by p.seconds, b.at, e.queue, e.name
+	)
+	into v_counts, v_statistics;
+	insert into pgqueue.task_count as c
+	select n.* from unnest(v_counts) n
+	on conflict (namespace, queue, name, status) do update
+	set kept = c.kept + excluded.kept, finished = c.finished + excluded.finished, timed = c.timed + excluded.timed,
+		waited = c.waited + excluded.waited, ran = c.ran + excluded.ran, changed_at = excluded.changed_at;
+	insert into pgqueue.statistic as s
+	select n.* from unnest(v_statistics) n
+	on conflict (namespace, seconds, at, queue, name) do update
+	set created = s.created + excluded.created, successful = s.successful + excluded.successful, failed = s.failed + excluded.failed,
+		discarded = s.discarded + excluded.discarded,
+		waited = pgqueue._merge_buckets(s.waited || excluded.waited), ran = pgqueue._merge_buckets(s.ran || excluded.ran);
+end
+$$;
