@@ -19,15 +19,15 @@ import (
 // action is something that an operator can do to tasks. Its form fields are in templates/fields.html.
 type action struct {
 	Name, Label string
-	// Means says what it will do, and Done what it has done to one task.
-	Means, Done string
-	// Rare actions are folded away on the search page.
+	// Description is shown in the preview. Done is the confirmation message after it has changed one task.
+	Description, Done string
+	// Rare actions are under "More actions" on the search page.
 	Rare bool
-	// phrase names the action on a number of tasks, which replaces its %s.
+	// phrase is the format of the confirmation button's label. Its %s is a number of tasks.
 	phrase string
 	// from are the statuses that it is offered for, and defaults the states that it selects if a search names none.
 	from, defaults []pgqueue.TaskStatus
-	// build reads the confirmation form. It must accept an empty form, which stands for the arguments in a preview.
+	// build reads the confirmation form. It must accept an empty form, because a preview has no arguments yet.
 	build func(url.Values) (bulk.Action, error)
 }
 
@@ -43,50 +43,50 @@ var (
 var actions = []action{
 	{
 		Name: "run", Label: "Run now", phrase: "Run %s now", Done: "The task is due now.",
-		Means: "Each task becomes due, ending its backoff or delay. Dependencies, limits and pauses still apply.",
-		from:  ready, defaults: []pgqueue.TaskStatus{states.Retrying}, build: buildRun,
+		Description: "Each task becomes due, ending its backoff or delay. Dependencies, limits and pauses still apply.",
+		from:        ready, defaults: []pgqueue.TaskStatus{states.Retrying}, build: buildRun,
 	}, {
 		Name: "retry", Label: "Retry", phrase: "Retry %s", Done: "The task was retried.",
-		Means: "Each task becomes READY, with its stored payload and at least one more attempt.",
-		from:  unsuccessful, defaults: unsuccessful, build: buildRetry,
+		Description: "Each task becomes READY, with its stored payload and at least one more attempt.",
+		from:        unsuccessful, defaults: unsuccessful, build: buildRetry,
 	}, {
 		Name: "change", Label: "Move or change", phrase: "Change %s", Done: "The task was changed.",
-		Means: "Empty fields keep their values. A task that has ended gets the new values for a later retry, but cannot get a start time.",
-		from:  repairable, build: buildChange,
+		Description: "Empty fields keep their values. A task that has ended gets the new values for a later retry, but cannot get a start time.",
+		from:        repairable, build: buildChange,
 	}, {
 		Name: "copy", Label: "Edit payload", phrase: "Copy %s", Done: "This is the copy with the edited payload.",
-		Means: "Each task is enqueued again, as a copy that links to the original. The copy passes through deduplication, and has no saved steps.",
-		from:  slices.Concat(repairable, []pgqueue.TaskStatus{pgqueue.Successful}), build: buildCopy,
+		Description: "Each task is enqueued again, as a copy that links to the original. The copy passes through deduplication, and has no saved steps.",
+		from:        slices.Concat(repairable, []pgqueue.TaskStatus{pgqueue.Successful}), build: buildCopy,
 	}, {
 		Name: "discard", Label: "Discard", phrase: "Discard %s", Done: "The task was discarded.",
-		Means: "Each task becomes DISCARDED: it will not run, and its active key is released.",
-		from:  discardable, defaults: discardable, build: func(url.Values) (bulk.Action, error) { return bulk.Discard(), nil },
+		Description: "Each task becomes DISCARDED: it will not run, and its active key is released.",
+		from:        discardable, defaults: discardable, build: func(url.Values) (bulk.Action, error) { return bulk.Discard(), nil },
 	}, {
 		Name: "cancel", Label: "Cancel", phrase: "Cancel %s", Done: "The worker was asked to stop the task.",
-		Means: "The worker is notified at its next heartbeat. The task becomes DISCARDED, or SUCCESSFUL if it completes first.",
-		from:  running, defaults: running, build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(false), nil },
+		Description: "The worker is notified at its next heartbeat. The task becomes DISCARDED, or SUCCESSFUL if it completes first.",
+		from:        running, defaults: running, build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(false), nil },
 	}, {
 		Name: "force", Label: "Force to end", phrase: "Force %s to end", Done: "The task was forced to end.", Rare: true,
-		Means: "Each task becomes DISCARDED immediately. Its keys are freed, so another task with the same key can start while its handler still runs.",
-		from:  running, defaults: running, build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(true), nil },
+		Description: "Each task becomes DISCARDED immediately. Its keys are freed, so another task with the same key can start while its handler still runs.",
+		from:        running, defaults: running, build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(true), nil },
 	}, {
 		Name: "signal", Label: "Send signal", phrase: "Signal %s", Done: "The signal was sent.", Rare: true,
-		Means: "A task that waits for the signal resumes. Any other task keeps it until it waits for it.",
-		from:  slices.Concat(running, repairable), build: buildSignal,
+		Description: "A task that waits for the signal resumes. Any other task keeps it until it waits for it.",
+		from:        slices.Concat(running, repairable), build: buildSignal,
 	}, {
 		Name: "timeout", Label: "Time out wait", phrase: "Time out the wait of %s", Done: "The wait has timed out.", Rare: true,
-		Means: "Each task that waits for the signal resumes as if the wait had reached its deadline.",
-		from:  ready, build: func(form url.Values) (bulk.Action, error) { return bulk.TimeOut(form.Get("step")), nil },
+		Description: "Each task that waits for the signal resumes as if the wait had reached its deadline.",
+		from:        ready, build: func(form url.Values) (bulk.Action, error) { return bulk.TimeOut(form.Get("step")), nil },
 	}, {
 		Name: "delete-signal", Label: "Delete signal", phrase: "Delete a signal of %s", Done: "The signal was deleted.", Rare: true,
-		Means: "The signal's value or timeout is deleted. The task waits for it again when it next runs.",
-		from:  repairable, build: func(form url.Values) (bulk.Action, error) {
+		Description: "The signal's value or timeout is deleted. The task waits for it again when it next runs.",
+		from:        repairable, build: func(form url.Values) (bulk.Action, error) {
 			return bulk.DeleteSignal(form.Get("step"), checked(form, "resume")), nil
 		},
 	}, {
 		Name: "delete-step", Label: "Delete step", phrase: "Delete a step of %s", Done: "The step was deleted.", Rare: true,
-		Means: "The step's saved result is deleted, so the step runs again when the task next runs. Other steps stay saved.",
-		from:  repairable, build: func(form url.Values) (bulk.Action, error) {
+		Description: "The step's saved result is deleted, so the step runs again when the task next runs. Other steps stay saved.",
+		from:        repairable, build: func(form url.Values) (bulk.Action, error) {
 			return bulk.DeleteStep(form.Get("step"), checked(form, "resume")), nil
 		},
 	},
@@ -107,7 +107,7 @@ func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 	})
 }
 
-// For names the action on a number of tasks.
+// For returns the action's label for a number of tasks, such as "Run 3 tasks now".
 func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(tasks)) }
 
 // unconfirmed returns the action before its arguments are known. It counts every task that some choice in the form would accept, and
@@ -131,7 +131,7 @@ func buildRun(form url.Values) (bulk.Action, error) {
 func spreadOf(form url.Values) (time.Duration, error) {
 	spread, err := field(form, "spread", parse.Duration)
 	if spread != nil && (*spread < 0 || *spread > pgqueue.MaxSpread) {
-		err = failure{http.StatusBadRequest, "The period must be from 0 to 30 days."}
+		err = userError{http.StatusBadRequest, "The period must be from 0 to 30 days."}
 	}
 	return orZero(spread), err
 }
@@ -147,7 +147,7 @@ func buildChange(form url.Values) (bulk.Action, error) {
 	priority, badPriority := field(form, "priority", parse.Int)
 	attempts, badAttempts := field(form, "max_attempts", parse.Int)
 	if attempts != nil && *attempts < 1 {
-		badAttempts = failure{http.StatusBadRequest, "A task needs at least 1 attempt."}
+		badAttempts = userError{http.StatusBadRequest, "A task needs at least 1 attempt."}
 	}
 	change := pgqueue.TaskChange{Queue: form.Get("new_queue"), Priority: priority, MaxAttempts: orZero(attempts)}
 	var badStart error
@@ -155,7 +155,7 @@ func buildChange(form url.Values) (bulk.Action, error) {
 		if delay, err := parse.Duration(start); err == nil {
 			change.Delay = &delay
 		} else if change.RunAfter, err = parse.Time(start); err != nil {
-			badStart = failure{http.StatusBadRequest, fmt.Sprintf("Invalid start %q: if it is not a delay such as 10m, %v.", start, err)}
+			badStart = userError{http.StatusBadRequest, fmt.Sprintf("Invalid start %q: if it is not a delay such as 10m, %v.", start, err)}
 		}
 	}
 	return bulk.Change(change), cmp.Or(badPriority, badAttempts, badStart)
@@ -181,7 +181,7 @@ func tasksText(n int) string {
 	return number(n) + " tasks"
 }
 
-func either(statuses []pgqueue.TaskStatus) string {
+func joinWithOr(statuses []pgqueue.TaskStatus) string {
 	text := string(statuses[0])
 	for i, status := range statuses[1:] {
 		if i == len(statuses)-2 {

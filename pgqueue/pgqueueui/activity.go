@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// charted is how many minutes the one-hour charts show. The current minute is incomplete and left out.
-	charted = 59
-	// rated is how many recent minutes the rates are averaged over.
-	rated = 5
-	// listed is the maximum number of queues, and of task types, on a page.
-	listed = 200
+	// chartMinutes is how many minutes the one-hour charts show. The current minute is incomplete and left out.
+	chartMinutes = 59
+	// rateMinutes is how many recent minutes the rates are averaged over.
+	rateMinutes = 5
+	// maxListed is the maximum number of queues, and of task types, on a page.
+	maxListed = 200
 )
 
 // selection is the overview's filter: all tasks, one queue or one task type, over a period.
@@ -85,10 +85,10 @@ func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 			if queue == "" {
 				a.Steps[i] = row
 			}
-			if i >= charted-rated {
+			if i >= chartMinutes-rateMinutes {
 				r := a.rates[queue]
-				r.Created += float64(row.Created) / rated
-				r.Finished += float64(row.Successful+row.Unsuccessful) / rated
+				r.Created += float64(row.Created) / rateMinutes
+				r.Finished += float64(row.Successful+row.Unsuccessful) / rateMinutes
 				a.rates[queue] = r
 			}
 		case row.Queue != nil:
@@ -105,18 +105,18 @@ func arrange(at time.Time, p period, rows []pgqueue.Activity) *activity {
 
 // busiest keeps the largest entries, as many as a page lists, in their original order.
 func busiest[T any](all []T, size func(T) int64) []T {
-	if len(all) <= listed {
+	if len(all) <= maxListed {
 		return all
 	}
 	sizes := make([]int64, len(all))
-	for i, one := range all {
-		sizes[i] = size(one)
+	for i, entry := range all {
+		sizes[i] = size(entry)
 	}
 	slices.SortFunc(sizes, func(a, b int64) int { return cmp.Compare(b, a) })
-	least, picked := sizes[listed-1], make([]T, 0, listed)
-	for _, one := range all {
-		if len(picked) < listed && size(one) >= least {
-			picked = append(picked, one)
+	least, picked := sizes[maxListed-1], make([]T, 0, maxListed)
+	for _, entry := range all {
+		if len(picked) < maxListed && size(entry) >= least {
+			picked = append(picked, entry)
 		}
 	}
 	return picked

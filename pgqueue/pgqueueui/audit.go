@@ -57,7 +57,7 @@ type entryData struct {
 func (s *Handler) auditEntry(r *http.Request) (view, error) {
 	id, err := uuid.Parse(r.PathValue("id"))
 	if err != nil || id == uuid.Nil {
-		return view{}, failure{http.StatusBadRequest, strconv.Quote(r.PathValue("id")) + " is not the ID of an audit entry."}
+		return view{}, userError{http.StatusBadRequest, strconv.Quote(r.PathValue("id")) + " is not the ID of an audit entry."}
 	}
 	skip, err := field(r.URL.Query(), "skip", parse.Int)
 	if err != nil {
@@ -68,7 +68,7 @@ func (s *Handler) auditEntry(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	if len(found) == 0 {
-		return view{}, failure{http.StatusNotFound, "The audit log has no such entry. It may be past its retention."}
+		return view{}, userError{http.StatusNotFound, "The audit log has no such entry. It may be past its retention."}
 	}
 	d, first := entryData{AuditEntry: found[0]}, int64(orZero(skip))
 	if d.Tasks, err = s.client.AuditedTasks(r.Context(), id, first, perPage); err != nil {

@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	maxJobs        = 50 // bulk actions kept in memory
-	examples       = 5
-	jobConcurrency = 4 // database calls at a time
-	// jobPatience is how long a request waits for the phase that it has started, so that a small job needs no progress page.
-	jobPatience = 300 * time.Millisecond
+	maxBulkActions  = 50 // bulk actions kept in memory
+	maxExamples     = 5
+	bulkConcurrency = 4 // concurrent database calls
+	// bulkPhaseWait is how long a request waits for the phase that it has started, so that a small action needs no progress page.
+	bulkPhaseWait = 300 * time.Millisecond
 )
 
-// job is a bulk action on all tasks that match a search. It finds the tasks, waits for the user to confirm, and then applies the action.
+// bulkAction is a bulk action on all tasks that match a search. It finds the tasks, waits for the user to confirm, and then applies the action.
 // Both phases run in the background and outlive their requests.
-type job struct {
-	began time.Time
+type bulkAction struct {
+	start time.Time
 
 	mu sync.Mutex
-	jobState
+	bulkProgress
 	ids  []pgqueue.TaskID
 	stop context.CancelFunc // set once it has started
 }
 
-// jobState is the progress of a job, as shown to the user.
-type jobState struct {
+// bulkProgress is the progress of a bulk action, as shown to the user.
+type bulkProgress struct {
 	preview
 	bulk.Totals
 
@@ -55,10 +55,10 @@ type jobState struct {
 }
 
 // Busy reports whether background work is in progress, so that the page must keep refreshing.
-func (s jobState) Busy() bool { return s.Err == "" && (!s.Counted || s.Started && !s.Ended) }
+func (s bulkProgress) Busy() bool { return s.Err == "" && (!s.Counted || s.Started && !s.Ended) }
 
-// beginJob starts the search for the tasks of a bulk action. It changes no task.
-func (s *Handler) beginJob(r *http.Request) (view, error) {
+// prepareBulk starts the search for the tasks of a bulk action. It changes no task.
+func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	query := r.URL.Query()
 	what, err := actionNamed(query.Get("do"))
 	if err != nil {
@@ -73,19 +73,19 @@ func (s *Handler) beginJob(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	if filter = unconfirmed.Narrow(filter); len(filter.Statuses) == 0 {
-		return view{}, failure{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, either(what.from))}
+		return view{}, userError{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, joinWithOr(what.from))}
 	}
 	query.Del("do")
-	j := &job{began: time.Now(), jobState: jobState{
+	b := &bulkAction{start: time.Now(), bulkProgress: bulkProgress{
 		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
 		Reasons: map[string]int{},
 	}}
-	s.keepJob(j)
-	s.runPhase(func() { s.find(j, unconfirmed, filter) })
-	return view{location: "sweeps/" + j.ID}, nil
+	s.storeBulk(b)
+	s.runPhase(func() { s.find(b, unconfirmed, filter) })
+	return view{location: "sweeps/" + b.ID}, nil
 }
 
-// runPhase starts a phase of a job, and waits briefly for its end.
+// runPhase starts a phase of a bulk action, and waits briefly for its end.
 func (s *Handler) runPhase(phase func()) {
 	ended := make(chan struct{})
 	s.background.all.Go(func() {
@@ -94,43 +94,43 @@ func (s *Handler) runPhase(phase func()) {
 	})
 	select {
 	case <-ended:
-	case <-time.After(jobPatience):
+	case <-time.After(bulkPhaseWait):
 	}
 }
 
-// keepJob stores a job. At maxJobs, it evicts the oldest.
-func (s *Handler) keepJob(j *job) {
-	s.jobsMu.Lock()
-	defer s.jobsMu.Unlock()
-	if len(s.jobs) >= maxJobs {
-		oldest := j
-		for _, kept := range s.jobs {
-			if oldest == j || kept.began.Before(oldest.began) {
-				oldest = kept
+// storeBulk stores a bulk action. At maxBulkActions, it evicts the oldest.
+func (s *Handler) storeBulk(b *bulkAction) {
+	s.bulkMu.Lock()
+	defer s.bulkMu.Unlock()
+	if len(s.bulkActions) >= maxBulkActions {
+		oldest := b
+		for _, stored := range s.bulkActions {
+			if oldest == b || stored.start.Before(oldest.start) {
+				oldest = stored
 			}
 		}
-		delete(s.jobs, oldest.ID)
+		delete(s.bulkActions, oldest.ID)
 	}
-	s.jobs[j.ID] = j
+	s.bulkActions[b.ID] = b
 }
 
-// jobOf returns the job that a request names, and a copy of its state.
-func (s *Handler) jobOf(r *http.Request) (j *job, state jobState, err error) {
-	s.jobsMu.Lock()
-	j = s.jobs[r.PathValue("id")]
-	s.jobsMu.Unlock()
-	if j == nil {
-		return nil, state, failure{http.StatusNotFound, "This bulk action has expired. Search again."}
+// lookUpBulk returns the bulk action that a request names, and a copy of its state.
+func (s *Handler) lookUpBulk(r *http.Request) (b *bulkAction, state bulkProgress, err error) {
+	s.bulkMu.Lock()
+	b = s.bulkActions[r.PathValue("id")]
+	s.bulkMu.Unlock()
+	if b == nil {
+		return nil, state, userError{http.StatusNotFound, "This bulk action has expired. Search again."}
 	}
-	j.locked(func() {
-		state = j.jobState
+	b.locked(func() {
+		state = b.bulkProgress
 		state.Reasons = maps.Clone(state.Reasons)
 	})
-	return j, state, nil
+	return b, state, nil
 }
 
-func (s *Handler) job(r *http.Request) (view, error) {
-	_, state, err := s.jobOf(r)
+func (s *Handler) showBulk(r *http.Request) (view, error) {
+	_, state, err := s.lookUpBulk(r)
 	if err != nil {
 		return view{}, err
 	}
@@ -143,17 +143,17 @@ func (s *Handler) job(r *http.Request) (view, error) {
 	return view{template: "bulk", title: title, data: state}, nil
 }
 
-// changeJob starts a job that the user has confirmed, or stops it.
-func (s *Handler) changeJob(r *http.Request) (view, error) {
-	j, state, err := s.jobOf(r)
+// startOrStopBulk starts a bulk action that the user has confirmed, or stops it.
+func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
+	b, state, err := s.lookUpBulk(r)
 	if err != nil {
 		return view{}, err
 	}
 	back := view{location: "sweeps/" + state.ID}
 	if r.PostForm.Get("do") == "stop" {
-		j.locked(func() {
-			if j.Started {
-				j.stop()
+		b.locked(func() {
+			if b.Started {
+				b.stop()
 			}
 		})
 		return back, nil
@@ -168,15 +168,15 @@ func (s *Handler) changeJob(r *http.Request) (view, error) {
 	}
 	ctx, stop := context.WithCancel(pgqueue.WithAudit(s.background.ctx, auditOf(r)))
 	first := false
-	j.locked(func() {
-		if first = j.Counted && !j.Started; first {
-			j.Started, j.Spread, j.stop = true, spread, stop
+	b.locked(func() {
+		if first = b.Counted && !b.Started; first {
+			b.Started, b.Spread, b.stop = true, spread, stop
 		}
 	})
 	if first {
 		s.runPhase(func() {
 			defer stop()
-			s.apply(ctx, j, built)
+			s.apply(ctx, b, built)
 		})
 	} else {
 		stop()
@@ -184,25 +184,25 @@ func (s *Handler) changeJob(r *http.Request) (view, error) {
 	return back, nil
 }
 
-func (j *job) locked(f func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
+func (b *bulkAction) locked(f func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	f()
 }
 
 // find is the first phase: it finds the matching tasks and previews the action.
-func (s *Handler) find(j *job, unconfirmed bulk.Action, filter pgqueue.TaskFilter) {
-	if err := s.findAndPreview(s.background.ctx, j, unconfirmed, filter); err != nil {
-		j.locked(func() { j.Err = s.options.Explain(err) })
+func (s *Handler) find(b *bulkAction, unconfirmed bulk.Action, filter pgqueue.TaskFilter) {
+	if err := s.findAndPreview(s.background.ctx, b, unconfirmed, filter); err != nil {
+		b.locked(func() { b.Err = s.options.Explain(err) })
 	}
 }
 
-func (s *Handler) findAndPreview(ctx context.Context, j *job, unconfirmed bulk.Action, filter pgqueue.TaskFilter) error {
-	ids, err := bulk.Find(ctx, s.client, filter, 0, func(page bulk.Page) { j.locked(func() { j.Count = page.Total }) })
+func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, unconfirmed bulk.Action, filter pgqueue.TaskFilter) error {
+	ids, err := bulk.Find(ctx, s.client, filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
 	if err != nil {
 		return err
 	}
-	some, err := s.client.ListTasks(ctx, ids[:min(examples, len(ids))])
+	some, err := s.client.ListTasks(ctx, ids[:min(maxExamples, len(ids))])
 	if err != nil {
 		return err
 	}
@@ -214,37 +214,37 @@ func (s *Handler) findAndPreview(ctx context.Context, j *job, unconfirmed bulk.A
 	if signal == "*" {
 		signal = ""
 	}
-	p, err := s.preview(ctx, j.action, plan, ids, signal)
+	p, err := s.preview(ctx, b.action, plan, ids, signal)
 	if err != nil {
 		return err
 	}
-	j.locked(func() { j.preview, j.Examples, j.ids, j.Counted = p, some, ids, true })
+	b.locked(func() { b.preview, b.Examples, b.ids, b.Counted = p, some, ids, true })
 	return nil
 }
 
 // apply is the second phase: it applies the action and records its progress.
-func (s *Handler) apply(ctx context.Context, j *job, built bulk.Action) {
-	plan, err := bulk.Prepare(ctx, s.client, built, j.ids)
+func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
+	plan, err := bulk.Prepare(ctx, s.client, built, b.ids)
 	if err == nil {
-		_, err = plan.Apply(ctx, bulk.Options{Selection: j.Selection, Concurrency: jobConcurrency, OnResult: func(result bulk.Result) error {
-			j.locked(func() { j.record(result, s.options.Explain) })
+		_, err = plan.Apply(ctx, bulk.Options{Selection: b.Selection, Concurrency: bulkConcurrency, OnResult: func(result bulk.Result) error {
+			b.locked(func() { b.record(result, s.options.Explain) })
 			return nil
 		}})
 	}
 	s.expire()
-	j.locked(func() {
-		switch j.ids = nil; {
+	b.locked(func() {
+		switch b.ids = nil; {
 		case err == nil:
-			j.Ended = true
+			b.Ended = true
 		case ctx.Err() != nil:
-			j.Err = "Stopped before the end. To continue, search again."
+			b.Err = "Stopped before the end. To continue, search again."
 		default:
-			j.Err = "Stopped by an error: " + s.options.Explain(err)
+			b.Err = "Stopped by an error: " + s.options.Explain(err)
 		}
 	})
 }
 
-func (s *jobState) record(result bulk.Result, explain func(error) string) {
+func (s *bulkProgress) record(result bulk.Result, explain func(error) string) {
 	s.Add(result)
 	switch result.Outcome {
 	case bulk.Rejected:

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// restAfterCount is the pause after a refresh, as a multiple of its duration. Counting reads many tasks, so it may use only 5% of the
+	// refreshPauseFactor is the pause after a refresh, as a multiple of its duration. Counting reads many tasks, so it may use only 5% of the
 	// time.
-	restAfterCount = 19
-	// patience is how long a request waits for a refresh in progress before it uses the cached value. That is enough to count small queues.
-	patience = 30 * time.Millisecond
+	refreshPauseFactor = 19
+	// refreshWait is how long a request waits for a refresh in progress before it uses the cached value. That is enough to count small queues.
+	refreshWait = 30 * time.Millisecond
 )
 
 // background runs cache refreshes, which outlive the requests that start them. It stops when the Handler is closed.
@@ -73,12 +73,12 @@ func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 	c.mu.Lock()
 	if c.running == nil && c.background.ctx.Err() == nil && (c.expired || !time.Now().Before(c.due)) {
 		c.running, c.expired = make(chan struct{}), false
-		c.background.all.Go(c.fill)
+		c.background.all.Go(c.refresh)
 	}
 	running := c.running
 	c.mu.Unlock()
 	if running != nil {
-		wait := time.NewTimer(patience)
+		wait := time.NewTimer(refreshWait)
 		defer wait.Stop()
 		select {
 		case <-running:
@@ -91,15 +91,15 @@ func (c *cache[T]) read(ctx context.Context) (*T, freshness) {
 	return c.last, freshness{c.at, c.err}
 }
 
-func (c *cache[T]) fill() {
-	began := time.Now()
+func (c *cache[T]) refresh() {
+	start := time.Now()
 	counted, err := c.count(c.background.ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err = err; err == nil {
-		c.last, c.at = counted, began
+		c.last, c.at = counted, start
 	}
-	c.due = time.Now().Add(restAfterCount * time.Since(began))
+	c.due = time.Now().Add(refreshPauseFactor * time.Since(start))
 	close(c.running)
 	c.running = nil
 }

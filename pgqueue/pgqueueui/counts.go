@@ -27,7 +27,7 @@ type counts struct {
 type workerLine struct {
 	pgqueue.WorkerSession
 
-	Up, Silent time.Duration
+	Up, SinceHeartbeat time.Duration
 	// Self holds the lease details that a Go worker reports. It may be empty for other workers.
 	Self struct {
 		Host, Version string
@@ -55,7 +55,7 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 	}
 	now := time.Now()
 	for _, w := range sessions {
-		line := workerLine{WorkerSession: w, Up: now.Sub(w.OpenedAt), Silent: now.Sub(w.RenewedAt)}
+		line := workerLine{WorkerSession: w, Up: now.Sub(w.OpenedAt), SinceHeartbeat: now.Sub(w.RenewedAt)}
 		_ = json.Unmarshal(w.Details, &line.Self) // non-Go workers may report details in another format
 		if w.Tasks != nil {
 			if err := json.Unmarshal(w.Tasks, &line.Longest); err != nil {

@@ -19,7 +19,7 @@ type errorsData struct {
 	causes
 
 	Counted bool
-	// Pages count from 1.
+	// Page numbers start at 1.
 	Page, Pages int
 	// Expired counts the tasks that expired in the last hour.
 	Expired []pgqueue.ExpiredCount
@@ -32,7 +32,7 @@ func (d errorsData) Next() int     { return (d.Page + 1) % (d.Pages + 1) }
 func (s *Handler) errors(r *http.Request) (view, error) {
 	page, err := parse.Int(cmp.Or(r.URL.Query().Get("page"), "1"))
 	if err != nil || page < 1 {
-		return view{}, failure{http.StatusBadRequest, "The page must be a positive number."}
+		return view{}, userError{http.StatusBadRequest, "The page must be a positive number."}
 	}
 	var d errorsData
 	found, counted := s.causes.read(r.Context())
@@ -48,7 +48,7 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 	return view{template: "errors", title: "Errors", data: d, counted: counted}, nil
 }
 
-// countCauses reads all pages at once, because each costs the database as much as all of them.
+// countCauses reads all pages in one call, because a single page costs the database just as much.
 func countCauses(ctx context.Context, client *pgqueue.Client) (*causes, error) {
 	found, err := client.Causes(ctx, pgqueue.CausesOptions{Limit: math.MaxInt32})
 	return &found, err

@@ -33,16 +33,16 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 	for _, text := range query["status"] {
 		named, err := parse.Statuses(text, states.All)
 		if err != nil {
-			return f, failure{http.StatusBadRequest, "There is no status " + strconv.Quote(text) + ": " + err.Error() + "."}
+			return f, userError{http.StatusBadRequest, "There is no status " + strconv.Quote(text) + ": " + err.Error() + "."}
 		}
 		f.Statuses = append(f.Statuses, named...)
 	}
 	if text := query.Get("created"); text != "" {
 		i := slices.IndexFunc(ages, func(a creation) bool { return a.Value == text })
 		if i < 0 {
-			return f, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(text) + " for the creation time filter."}
+			return f, userError{http.StatusBadRequest, "Invalid value " + strconv.Quote(text) + " for the creation time filter."}
 		}
-		if at := time.Now().Add(-ages[i].span); ages[i].older && (until == nil || at.Before(*until)) {
+		if at := time.Now().Add(-ages[i].length); ages[i].older && (until == nil || at.Before(*until)) {
 			f.CreatedBefore = at
 		} else if !ages[i].older && at.After(f.CreatedFrom) {
 			f.CreatedFrom = at
@@ -53,7 +53,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 
 // describeFilter puts a search in words, for previews and the audit log. filter has the states that an action has narrowed it to.
 func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
-	text := "status " + either(filter.Statuses)
+	text := "status " + joinWithOr(filter.Statuses)
 	query = maps.Clone(query)
 	query.Set("signal", filter.AwaitedSignal)
 	for _, name := range filterFields {

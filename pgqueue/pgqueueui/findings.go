@@ -65,8 +65,8 @@ var actionsOfFunction = map[string][]string{
 // withOffers adds the buttons to cached findings. Each leads to a preview, which reads the current state. Findings about a pause that
 // has ended meanwhile are dropped.
 func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
-	for _, one := range cached {
-		f := finding{Finding: one}
+	for _, found := range cached {
+		f := finding{Finding: found}
 		if f.addOffers(paused) {
 			current = append(current, f)
 		}

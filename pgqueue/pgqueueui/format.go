@@ -25,8 +25,8 @@ func rate(r float64) string {
 	return number(int64(r + 0.5))
 }
 
-// span formats a duration: in milliseconds or seconds below a minute, otherwise in its two largest units.
-func span(d time.Duration) string {
+// formatDuration formats a duration: in milliseconds or seconds below a minute, otherwise in its two largest units.
+func formatDuration(d time.Duration) string {
 	d = max(d, 0)
 	switch {
 	case d < time.Second:
@@ -49,13 +49,13 @@ func age(at time.Time) string {
 	if d < time.Minute {
 		return fmt.Sprintf("%ds", d/time.Second)
 	}
-	return span(d)
+	return formatDuration(d)
 }
 
 // ago formats a time relative to now, as "in 5m 00s" or "3s ago".
 func ago(at time.Time) string {
 	if d := time.Until(at); d > time.Second {
-		return "in " + span(d.Truncate(time.Second))
+		return "in " + formatDuration(d.Truncate(time.Second))
 	}
 	return age(at) + " ago"
 }
@@ -69,12 +69,12 @@ func clock(at time.Time) string {
 	return at.Format("2 Jan 15:04:05")
 }
 
-func full(at time.Time) string { return parse.FormatTime(at.Local()) }
+func formatTime(at time.Time) string { return parse.FormatTime(at.Local()) }
 
-// moment formats an optional duration, with a dash for nil.
-func moment(d *time.Duration) string {
+// formatOptionalDuration formats an optional duration, with a dash for nil.
+func formatOptionalDuration(d *time.Duration) string {
 	if d == nil {
 		return "–"
 	}
-	return span(*d)
+	return formatDuration(*d)
 }

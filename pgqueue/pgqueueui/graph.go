@@ -46,8 +46,8 @@ func (n *graphNode) place() int {
 	return n.column
 }
 
-// pull returns the mean Y coordinate of a node's members. Sorting a column by it avoids most edge crossings.
-func (n *graphNode) pull() (y int) {
+// meanMemberY returns the mean Y coordinate of a node's members. Sorting a column by it avoids most edge crossings.
+func (n *graphNode) meanMemberY() (y int) {
 	for _, m := range n.members {
 		y += m.Y
 	}
@@ -76,7 +76,7 @@ func layOut(tasks []pgqueue.Dependency) (g graph) {
 	}
 	for i, column := range columns {
 		slices.SortFunc(column, func(a, b *graphNode) int {
-			return cmp.Or(cmp.Compare(a.pull(), b.pull()), strings.Compare(a.TaskID.String(), b.TaskID.String()))
+			return cmp.Or(cmp.Compare(a.meanMemberY(), b.meanMemberY()), strings.Compare(a.TaskID.String(), b.TaskID.String()))
 		})
 		for row, n := range column {
 			n.X, n.Y = rowGap+i*(nodeWidth+columnGap), rowGap+row*(nodeHeight+rowGap)

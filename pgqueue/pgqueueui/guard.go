@@ -17,7 +17,7 @@ const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self';
 func (s *Handler) guard(pages http.Handler) http.Handler {
 	crossOrigin := http.NewCrossOriginProtection()
 	crossOrigin.SetDenyHandler(s.page(func(*http.Request) (view, error) {
-		return view{}, failure{http.StatusForbidden, "Cross-site request rejected."}
+		return view{}, userError{http.StatusForbidden, "Cross-site request rejected."}
 	}))
 	inner := crossOrigin.Handler(pages)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -15,13 +15,13 @@ type keysData struct {
 
 	Done    string // confirmation message for the change just made
 	Warning string // why that change has no effect for now
-	// Own holds the limits that are set on Asked itself, not inherited from its class.
+	// Own holds the limits that are set on Requested itself, not inherited from its class.
 	Own pgqueue.ScopeDeclaration
 
-	Answers []pgqueue.KeyExplanation
-	Asked   *resource.Key // the resource key that the user searched for
-	Scopes  []resource.Key
-	Windows []pgqueue.OpenWindow
+	Explanations []pgqueue.KeyExplanation
+	Requested    *resource.Key // the resource key that the user searched for
+	Scopes       []resource.Key
+	Windows      []pgqueue.OpenWindow
 }
 
 // MoreScopes and MoreWindows report whether a list may be truncated.
@@ -35,11 +35,11 @@ func (s *Handler) keys(r *http.Request) (view, error) {
 
 func (s *Handler) showKeys(r *http.Request, d keysData) (view, error) {
 	var err error
-	switch asked := d.Active != "" || d.Window != ""; {
-	case asked && d.Name == "":
-		return view{}, failure{http.StatusBadRequest, "Enter both a task name and a key."}
-	case asked:
-		if d.Answers, err = s.client.ExplainKey(r.Context(), d.Name, d.Active, d.Window); err != nil {
+	switch hasKey := d.Active != "" || d.Window != ""; {
+	case hasKey && d.Name == "":
+		return view{}, userError{http.StatusBadRequest, "Enter both a task name and a key."}
+	case hasKey:
+		if d.Explanations, err = s.client.ExplainKey(r.Context(), d.Name, d.Active, d.Window); err != nil {
 			return view{}, err
 		}
 	}
@@ -48,7 +48,7 @@ func (s *Handler) showKeys(r *http.Request, d keysData) (view, error) {
 		if err != nil {
 			return view{}, err
 		}
-		d.Asked = &key
+		d.Requested = &key
 		if d.Own, err = s.client.DeclaredScope(r.Context(), d.Resource); err != nil {
 			return view{}, err
 		}

@@ -49,7 +49,7 @@ func (s *Handler) saveLimits(r *http.Request, key string) (done string, err erro
 	if rate == nil {
 		per = nil
 	} else if per == nil {
-		return "", failure{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
+		return "", userError{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
 	}
 	removed, err := limits.Replace(r.Context(), s.client, pgqueue.ScopeOptions{Key: key, Capacity: capacity, Rate: rate, Per: per})
 	done = "The limits were saved."
@@ -65,7 +65,7 @@ func (s *Handler) closeKey(r *http.Request, key string) error {
 		return err
 	}
 	if length == nil || *length <= 0 {
-		return failure{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
+		return userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
 	}
 	return s.client.CloseScope(r.Context(), key, *length)
 }
@@ -77,7 +77,7 @@ func field[T any](form url.Values, name string, read func(string) (T, error)) (*
 	}
 	value, err := read(form.Get(name))
 	if err != nil {
-		return nil, failure{http.StatusBadRequest, "Invalid value " + strconv.Quote(form.Get(name)) + " for " + name + ": " + err.Error() + "."}
+		return nil, userError{http.StatusBadRequest, "Invalid value " + strconv.Quote(form.Get(name)) + " for " + name + ": " + err.Error() + "."}
 	}
 	return &value, nil
 }

@@ -28,7 +28,7 @@ func selected(form url.Values) (what action, ids []pgqueue.TaskID, err error) {
 		}
 	}
 	if len(ids) == 0 {
-		return what, nil, failure{http.StatusBadRequest, "No task was selected."}
+		return what, nil, userError{http.StatusBadRequest, "No task was selected."}
 	}
 	return what, ids, nil
 }
@@ -39,7 +39,7 @@ type preview struct {
 
 	Count    int
 	Warnings bulk.Warnings
-	// Step is the name of a step or signal. Payload is that of the only task.
+	// Step is the name of a step or signal. Payload is set if a single task is copied.
 	Step, Payload string
 	// Queues are suggested for a move.
 	Queues []string
@@ -83,9 +83,9 @@ func likelySignal(steps []pgqueue.StepInfo) (name string) {
 type confirmData struct {
 	preview
 
-	Fit, Unfit []pgqueue.TaskSummary
-	// Beside is a newer task that holds the key of the only one.
-	Beside *pgqueue.TaskID
+	Eligible, Ineligible []pgqueue.TaskSummary
+	// KeyHolder is set for the retry of a single task, if a newer task holds its active key.
+	KeyHolder *pgqueue.TaskID
 }
 
 func (s *Handler) confirm(r *http.Request) (view, error) {
@@ -106,27 +106,27 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	d := confirmData{Fit: found.FitExamples, Unfit: found.UnfitExamples}
+	d := confirmData{Eligible: found.FitExamples, Ineligible: found.UnfitExamples}
 	var eligible []pgqueue.TaskID
-	for _, t := range d.Fit {
+	for _, t := range d.Eligible {
 		eligible = append(eligible, t.ID)
 	}
 	if d.preview, err = s.preview(ctx, what, plan, eligible, r.Form.Get("step")); err != nil {
 		return view{}, err
 	}
-	if what.Name == "retry" && len(d.Fit) == 1 && d.Fit[0].ActiveKey != nil {
-		keys, err := s.client.ExplainKey(ctx, d.Fit[0].Name, *d.Fit[0].ActiveKey, "")
+	if what.Name == "retry" && len(d.Eligible) == 1 && d.Eligible[0].ActiveKey != nil {
+		keys, err := s.client.ExplainKey(ctx, d.Eligible[0].Name, *d.Eligible[0].ActiveKey, "")
 		if err != nil {
 			return view{}, err
 		}
 		if keys[0].Held {
-			d.Beside = keys[0].TaskID
+			d.KeyHolder = keys[0].TaskID
 		}
 	}
-	if len(d.Fit) == 0 {
+	if len(d.Eligible) == 0 {
 		return view{template: "confirm", title: what.Label + " would have no effect", data: d}, nil
 	}
-	return view{template: "confirm", title: what.For(len(d.Fit)) + "?", data: d}, nil
+	return view{template: "confirm", title: what.For(len(d.Eligible)) + "?", data: d}, nil
 }
 
 // confirmed reads and validates the arguments of an action.
@@ -138,8 +138,8 @@ func (s *Handler) confirmed(r *http.Request, what action) (bulk.Action, error) {
 	return built, built.Check(r.Context(), s.client)
 }
 
-// operated is the result of an action for one task.
-type operated struct {
+// actionResult is the result of an action for one task.
+type actionResult struct {
 	bulk.Result
 
 	Error string
@@ -147,7 +147,7 @@ type operated struct {
 }
 
 // Changed reports whether the action had an effect on the task.
-func (o operated) Changed() bool { return o.Outcome == bulk.Changed }
+func (o actionResult) Changed() bool { return o.Outcome == bulk.Changed }
 
 func (s *Handler) operate(r *http.Request) (view, error) {
 	what, ids, err := selected(r.PostForm)
@@ -162,39 +162,39 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	var results []operated
+	var results []actionResult
 	totals, err := plan.Apply(r.Context(), bulk.Options{OnResult: func(result bulk.Result) error {
-		one := operated{Result: result, Waits: waits.Parse(result.WaitsFor)}
+		row := actionResult{Result: result, Waits: waits.Parse(result.WaitsFor)}
 		if result.Outcome == bulk.Rejected {
-			one.Error = s.options.Explain(result.Err)
+			row.Error = s.options.Explain(result.Err)
 		}
-		results = append(results, one)
+		results = append(results, row)
 		return nil
 	}})
 	title := fmt.Sprintf("%s: %d done%s", what.Label, totals.Changed, unchangedText(totals))
 	if err != nil {
 		title = fmt.Sprintf("%s stopped after %s: %s", what.Label, tasksText(totals.Tried()), s.options.Explain(err))
-	} else if one := results[0]; len(ids) == 1 && one.Changed() && !one.Paused && len(one.Awaited) == 0 {
+	} else if first := results[0]; len(ids) == 1 && first.Changed() && !first.Paused && len(first.Awaited) == 0 {
 		query := url.Values{"done": {what.Name}}
-		if one.KeyHolderID != nil {
-			query.Set("beside", one.KeyHolderID.String())
+		if first.KeyHolderID != nil {
+			query.Set("beside", first.KeyHolderID.String())
 		}
-		if one.CopyID != nil {
-			one.ID = *one.CopyID
+		if first.CopyID != nil {
+			first.ID = *first.CopyID
 		}
-		return view{location: "tasks/" + one.ID.String() + "?" + query.Encode()}, nil
+		return view{location: "tasks/" + first.ID.String() + "?" + query.Encode()}, nil
 	}
 	return view{template: "operated", title: title, data: results}, nil
 }
 
 // unchangedText continues a count of changed tasks with the other outcomes, such as ", 2 skipped".
 func unchangedText(t bulk.Totals) (text string) {
-	for _, outcome := range []struct {
+	for _, count := range []struct {
 		n    int
 		name string
 	}{{t.Unchanged, "without effect"}, {t.Skipped, "skipped"}, {t.Rejected, "rejected"}} {
-		if outcome.n > 0 {
-			text += ", " + number(outcome.n) + " " + outcome.name
+		if count.n > 0 {
+			text += ", " + number(count.n) + " " + count.name
 		}
 	}
 	return text

@@ -11,28 +11,28 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// mostSelections limits how many selections have their activity cached. The cache is cleared when it is full.
-const mostSelections = 100
+// maxSelections limits how many selections have their activity cached. The cache is cleared when it is full.
+const maxSelections = 100
 
 // activities caches the activity of each selection that has been requested.
 type activities struct {
 	background *background
 	client     *pgqueue.Client
 
-	mu   sync.Mutex
-	kept map[selection]*cache[activity]
+	mu     sync.Mutex
+	cached map[selection]*cache[activity]
 }
 
 func (a *activities) of(s selection) *cache[activity] {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.kept[s] == nil {
-		if len(a.kept) >= mostSelections {
-			clear(a.kept)
+	if a.cached[s] == nil {
+		if len(a.cached) >= maxSelections {
+			clear(a.cached)
 		}
-		a.kept[s] = newCache(a.background, func(ctx context.Context) (*activity, error) { return countActivity(ctx, a.client, s) })
+		a.cached[s] = newCache(a.background, func(ctx context.Context) (*activity, error) { return countActivity(ctx, a.client, s) })
 	}
-	return a.kept[s]
+	return a.cached[s]
 }
 
 // overviewData is the data of the overview page.
@@ -70,9 +70,9 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	if d.Pauses, err = s.pauses(r.Context()); err != nil {
 		return view{}, err
 	}
-	var counted, charted freshness
+	var counted, activityAge freshness
 	d.Counted, counted = s.counts.read(r.Context())
-	d.Activity, charted = s.activities.of(d.selection).read(r.Context())
+	d.Activity, activityAge = s.activities.of(d.selection).read(r.Context())
 	if d.Counted == nil || d.Activity == nil {
 		d.Counted = nil // the page needs both, so treat it as still loading
 	} else {
@@ -83,7 +83,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	if chosen := cmp.Or(d.Queue, d.Type); chosen != "" {
 		title = chosen
 	}
-	return view{template: "overview", title: title, data: d, counted: counted.and(charted)}, nil
+	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, nil
 }
 
 // Notices returns the pauses that no finding reports.

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// target is something that can be paused.
+// target is a queue, task type or fairness key that can be paused.
 type target struct {
 	// Kind is the name of its form field: queue, type or fairness.
 	Kind, Name string
@@ -77,12 +77,12 @@ func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err e
 			return target{kind, name}, do == "pause", nil
 		}
 	}
-	return t, false, failure{http.StatusBadRequest, "The form does not name a " + strings.Join(kinds, " or ") + " to " + do + "."}
+	return t, false, userError{http.StatusBadRequest, "The form does not name a " + strings.Join(kinds, " or ") + " to " + do + "."}
 }
 
 // question is the data of a page that confirms an action on something other than tasks.
 type question struct {
-	Means, Warning string
+	Description, Warning string
 	// Path and Fields are the form to post. Path is empty if the action would have no effect.
 	Path         string
 	Fields       map[string]string
@@ -100,19 +100,19 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	q := question{Back: "./" + t.page(), Button: "Resume " + t.String(), Means: "Its tasks can start again."}
+	q := question{Back: "./" + t.page(), Button: "Resume " + t.String(), Description: "Its tasks can start again."}
 	state := "not paused"
 	if pause {
 		state, q.Button = "already paused", "Pause "+t.String()
-		q.Means = "None of its tasks starts until it is resumed. Running tasks continue, and new ones can still be enqueued."
+		q.Description = "None of its tasks starts until it is resumed. Running tasks continue, and new ones can still be enqueued."
 	}
 	if slices.Contains(paused, t) == pause {
-		q.Means = "This would have no effect."
+		q.Description = "This would have no effect."
 		return view{template: "ask", title: "The " + t.String() + " is " + state, data: q}, nil
 	}
 	filter := t.filter()
 	filter.Statuses = ready
-	page, err := s.client.FindTasks(r.Context(), filter, examples, nil)
+	page, err := s.client.FindTasks(r.Context(), filter, maxExamples, nil)
 	if err != nil {
 		return view{}, err
 	}

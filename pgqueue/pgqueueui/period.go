@@ -41,7 +41,7 @@ func parsePeriod(text string) (period, error) {
 			}
 		}
 	}
-	return period{}, failure{http.StatusBadRequest, "There is no period " + strconv.Quote(text) + ". Choose 1h, 24h, 7d or 30d."}
+	return period{}, userError{http.StatusBadRequest, "There is no period " + strconv.Quote(text) + ". Choose 1h, 24h, 7d or 30d."}
 }
 
 // start is the beginning of the first whole step.
@@ -50,7 +50,7 @@ func (p period) start(now time.Time) time.Time { return now.Truncate(p.step).Add
 // steps counts the charted steps. The current one is incomplete, and is left out only if it is a minute.
 func (p period) steps() int {
 	if p.step == time.Minute {
-		return charted
+		return chartMinutes
 	}
 	return int(p.length / p.step)
 }

@@ -63,23 +63,23 @@ func serveAsset(w http.ResponseWriter, r *http.Request) {
 func parseTemplates() map[string]*template.Template {
 	functions := template.FuncMap{
 		"asset":  func(name string) string { return assetsPath + assetsVersion() + "/" + name },
-		"number": number[int64], "size": number[int], "tasks": tasksText, "rate": rate, "span": span, "age": age, "ago": ago, "clock": clock, "full": full,
-		"state":     func(key resource.Key) string { return key.State(span) },
-		"code":      code,
-		"odd":       func(n int) bool { return n%2 == 1 },
-		"less":      func(a, b int) int { return a - b },
-		"moment":    moment,
-		"stateOf":   stateOf,
-		"waits":     waitText,
-		"last":      func(s schedule.State) string { return s.Last(span) },
-		"hex":       func(text string) string { return hex.EncodeToString([]byte(text)) },
-		"arguments": arguments,
-		"tasks64":   func(n int64) string { return tasksText(int(n)) },
-		"unchanged": unchangedText,
-		"target":    func(kind, name string) target { return target{kind, name} },
-		"outlook":   outlook,
-		"isClass":   isClass,
-		"tasksOf":   func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
+		"number": number[int64], "size": number[int], "tasks": tasksText, "rate": rate, "formatDuration": formatDuration, "age": age, "ago": ago, "clock": clock, "formatTime": formatTime,
+		"state":                  func(key resource.Key) string { return key.State(formatDuration) },
+		"code":                   code,
+		"odd":                    func(n int) bool { return n%2 == 1 },
+		"less":                   func(a, b int) int { return a - b },
+		"formatOptionalDuration": formatOptionalDuration,
+		"stateOf":                stateOf,
+		"waits":                  waitText,
+		"last":                   func(s schedule.State) string { return s.Last(formatDuration) },
+		"hex":                    func(text string) string { return hex.EncodeToString([]byte(text)) },
+		"arguments":              arguments,
+		"tasks64":                func(n int64) string { return tasksText(int(n)) },
+		"unchanged":              unchangedText,
+		"target":                 func(kind, name string) target { return target{kind, name} },
+		"outlook":                outlook,
+		"isClass":                isClass,
+		"tasksOf":                func(queue string, status pgqueue.TaskStatus, n int64) tasksOf { return tasksOf{queue, status, n} },
 	}
 	layout := template.Must(template.New("").Funcs(functions).ParseFS(files, "templates/layout.html", "templates/parts.html", "templates/fields.html"))
 	parsed := map[string]*template.Template{}
@@ -109,8 +109,8 @@ type tasksOf struct {
 // unchanged is the query parameter with which a page reports that the action before it had no effect.
 const unchanged = "unchanged"
 
-// frame is the data of the layout template, which wraps every page.
-type frame struct {
+// layoutData is the data of the layout template, which wraps every page.
+type layoutData struct {
 	User
 
 	Title     string
@@ -134,7 +134,7 @@ func root(r *http.Request) string {
 
 func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v view) {
 	zone, _ := time.Now().Zone()
-	f := frame{
+	f := layoutData{
 		Title: v.title, Page: v.template, Namespace: s.client.Namespace(), User: userOf(r), SignOut: s.options.SignOut,
 		Root: root(r), Self: "./" + strings.TrimPrefix(r.URL.Path, "/"), Zone: zone, Data: v.data, CountedAt: v.counted.At,
 		Unchanged: r.URL.Query().Has(unchanged),

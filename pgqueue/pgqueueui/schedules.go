@@ -23,9 +23,9 @@ func (s *Handler) schedules(r *http.Request) (view, error) {
 
 // scheduleActions have the button's label and the explanation of each action on a schedule.
 var scheduleActions = map[string]question{
-	"run":    {Button: "Run", Means: "Its task is enqueued immediately. The next scheduled run does not change."},
-	"pause":  {Button: "Pause", Means: "It enqueues no task until it is resumed."},
-	"resume": {Button: "Resume", Means: "It enqueues its task again at the scheduled times."},
+	"run":    {Button: "Run", Description: "Its task is enqueued immediately. The next scheduled run does not change."},
+	"pause":  {Button: "Pause", Description: "It enqueues no task until it is resumed."},
+	"resume": {Button: "Resume", Description: "It enqueues its task again at the scheduled times."},
 }
 
 // scheduleUnchanged reports whether an action would leave a schedule as it is.

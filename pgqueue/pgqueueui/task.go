@@ -16,25 +16,25 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// clipped is how much of a document a task's page shows.
-const clipped = 20_000
+// maxDocumentBytes limits the part of a document that a task's page shows.
+const maxDocumentBytes = 20_000
 
-// taskData is all of one task.
+// taskData is the data of a task's page.
 type taskData struct {
 	*pgqueue.TaskInfo
 	obstacles
 
 	Events []event
 	Key    *pgqueue.KeyExplanation
-	// Reasons are all that a READY task waits for.
+	// Reasons lists everything that a READY task waits for.
 	Reasons      []waits.Reason
 	SupersededBy *pgqueue.TaskID
 	FairnessKey  string
 	Failure      pgqueue.FailureLink
 	Sequence     *sequence
 	Expiry       pgqueue.Expiry
-	// KeptBack is the resource key that the task waits for.
-	KeptBack *resource.Key
+	// BlockingKey is the resource key that the task waits for.
+	BlockingKey *resource.Key
 	// Group has the tasks that this one waits for, or has waited for.
 	Group     group.Group
 	Children  []children.Step
@@ -47,8 +47,8 @@ type taskData struct {
 	// FailedName is the type of the task whose failure this one handles, unless that was pruned.
 	FailedName string
 	Done       string
-	// Beside is a newer task that holds the key of one that was retried.
-	Beside *pgqueue.TaskID
+	// KeyHolder is a newer task that holds the key of one that was retried.
+	KeyHolder *pgqueue.TaskID
 }
 
 // sequence is a task's place in its sequence. If Ahead is set, a link to the first task completes the text.
@@ -63,14 +63,14 @@ type sequence struct {
 type document struct {
 	Name string
 	Text string
-	// Size is set when the text was cut off.
+	// Size is the full length in bytes if Text is truncated, and otherwise 0.
 	Size int
 }
 
-// Pending tells whether there is more to come.
+// Pending reports whether the task has not finished, so that its page must keep refreshing.
 func (d taskData) Pending() bool { return d.Status == pgqueue.Ready || d.Status == pgqueue.Running }
 
-// HoldsKey tells whether an enqueue with the task's key would get this task.
+// HoldsKey reports whether an enqueue with the task's active key would return this task.
 func (d taskData) HoldsKey() bool { return d.Key != nil && d.Key.Held && *d.Key.TaskID == d.ID }
 
 func (s *Handler) task(r *http.Request) (view, error) {
@@ -82,74 +82,14 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	blocking, err := limits.Blocking(r.Context(), s.client, info)
-	if err != nil {
-		return view{}, err
-	}
-	if blocking != nil {
-		info.WaitsFor = waits.ForKey(blocking.Key)
-	}
-	attempts, err := s.client.Attempts(r.Context(), id)
-	if err != nil {
-		return view{}, err
-	}
 	data := taskData{TaskInfo: info}
-	explained, err := s.client.ExplainTask(r.Context(), id)
-	if err != nil {
-		return view{}, err
-	}
-	data.SupersededBy, data.FairnessKey = explained.SupersededBy, explained.FairnessKey
-	if info.Status == pgqueue.Ready {
-		data.Reasons = waits.ParseAll(explained.WaitsFor)
-	}
-	links, err := s.client.FailureLinks(r.Context(), []pgqueue.TaskID{id})
-	if err != nil {
-		return view{}, err
-	}
-	if len(links) > 0 {
-		data.Failure = links[0]
-	}
-	if data.Expiry, err = s.client.Expiry(r.Context(), id); err != nil {
-		return view{}, err
-	}
-	steps, err := s.client.StepsWithErrors(r.Context(), id)
-	if err != nil {
-		return view{}, err
-	}
-	if info.WaitsFor == nil && len(data.Reasons) > 0 { // task_view omits sleeps and signals
-		info.WaitsFor = &explained.WaitsFor[0]
-	}
-	data.Events, data.KeptBack = story(info, attempts, steps, data.Expiry), blocking
-	if err := s.addSequence(r.Context(), &data); err != nil {
-		return view{}, err
-	}
-	data.Actions = data.offered(steps)
-	if data.obstacles, err = s.obstacles(r.Context(), &data); err != nil {
-		return view{}, err
-	}
-	if data.Audit, err = s.client.TaskActions(r.Context(), id); err != nil {
-		return view{}, err
-	}
-	connected, err := s.client.Dependencies(r.Context(), id)
-	if err != nil {
-		return view{}, err
-	}
-	data.Graph = layOut(connected)
-	if err := s.addRelatives(r.Context(), &data, connected); err != nil {
-		return view{}, err
-	}
-	if data.Group, err = group.Read(r.Context(), s.client, id); err != nil {
-		return view{}, err
-	}
-	if data.Children, err = children.Read(r.Context(), s.client, id); err != nil {
-		return view{}, err
-	}
-	if info.ActiveKey != nil {
-		keys, err := s.client.ExplainKey(r.Context(), info.Name, *info.ActiveKey, "")
-		if err != nil {
+	// The order matters: the timeline, the actions and the obstacles depend on the waits, and the actions on the sequence.
+	for _, load := range []func(context.Context, *taskData) error{
+		s.loadWaits, s.loadSequence, s.loadTimeline, s.loadObstacles, s.loadDependencies, s.loadRelatives, s.loadKeyHolder,
+	} {
+		if err := load(r.Context(), &data); err != nil {
 			return view{}, err
 		}
-		data.Key = &keys[0]
 	}
 	for _, d := range documents(info) {
 		if d.text != nil {
@@ -159,14 +99,36 @@ func (s *Handler) task(r *http.Request) (view, error) {
 	if done, err := actionNamed(r.URL.Query().Get("done")); err == nil {
 		data.Done = done.Done
 	}
-	if beside, err := parse.ID(r.URL.Query().Get("beside")); err == nil {
-		data.Beside = &beside
+	if holder, err := parse.ID(r.URL.Query().Get("beside")); err == nil {
+		data.KeyHolder = &holder
 	}
 	return view{template: "task", title: info.Name, data: data}, nil
 }
 
-// addSequence adds the task's place in its sequence.
-func (s *Handler) addSequence(ctx context.Context, data *taskData) error {
+// loadWaits loads what the task waits for.
+func (s *Handler) loadWaits(ctx context.Context, data *taskData) (err error) {
+	if data.BlockingKey, err = limits.Blocking(ctx, s.client, data.TaskInfo); err != nil {
+		return err
+	}
+	if data.BlockingKey != nil {
+		data.WaitsFor = waits.ForKey(data.BlockingKey.Key)
+	}
+	explained, err := s.client.ExplainTask(ctx, data.ID)
+	if err != nil {
+		return err
+	}
+	data.SupersededBy, data.FairnessKey = explained.SupersededBy, explained.FairnessKey
+	if data.Status == pgqueue.Ready {
+		data.Reasons = waits.ParseAll(explained.WaitsFor)
+	}
+	if data.WaitsFor == nil && len(data.Reasons) > 0 { // task_view omits sleeps and signals
+		data.WaitsFor = &explained.WaitsFor[0]
+	}
+	return nil
+}
+
+// loadSequence loads the task's position in its sequence.
+func (s *Handler) loadSequence(ctx context.Context, data *taskData) error {
 	explained, err := s.client.ExplainSequence(ctx, data.ID)
 	if explained == nil {
 		return err
@@ -176,8 +138,36 @@ func (s *Handler) addSequence(ctx context.Context, data *taskData) error {
 	return nil
 }
 
-// addRelatives adds the task's parents, the task whose failure it handles, and its original and copies.
-func (s *Handler) addRelatives(ctx context.Context, data *taskData, connected []pgqueue.Dependency) (err error) {
+// loadTimeline loads the task's attempts, steps and audit entries. It also chooses the actions to offer, which depend on the steps.
+func (s *Handler) loadTimeline(ctx context.Context, data *taskData) error {
+	attempts, err := s.client.Attempts(ctx, data.ID)
+	if err != nil {
+		return err
+	}
+	if data.Expiry, err = s.client.Expiry(ctx, data.ID); err != nil {
+		return err
+	}
+	steps, err := s.client.StepsWithErrors(ctx, data.ID)
+	if err != nil {
+		return err
+	}
+	data.Events, data.Actions = timeline(data.TaskInfo, attempts, steps, data.Expiry), data.offered(steps)
+	data.Audit, err = s.client.TaskActions(ctx, data.ID)
+	return err
+}
+
+func (s *Handler) loadObstacles(ctx context.Context, data *taskData) (err error) {
+	data.obstacles, err = s.obstacles(ctx, data)
+	return err
+}
+
+// loadDependencies loads the task's dependency graph, parents, group and children.
+func (s *Handler) loadDependencies(ctx context.Context, data *taskData) error {
+	connected, err := s.client.Dependencies(ctx, data.ID)
+	if err != nil {
+		return err
+	}
+	data.Graph = layOut(connected)
 	for _, other := range connected {
 		if !slices.Contains(other.Members, data.ID) {
 			continue
@@ -193,6 +183,22 @@ func (s *Handler) addRelatives(ctx context.Context, data *taskData, connected []
 			}
 		}
 	}
+	if data.Group, err = group.Read(ctx, s.client, data.ID); err != nil {
+		return err
+	}
+	data.Children, err = children.Read(ctx, s.client, data.ID)
+	return err
+}
+
+// loadRelatives loads the task's failure task or the task whose failure it handles, and its original and copies.
+func (s *Handler) loadRelatives(ctx context.Context, data *taskData) error {
+	links, err := s.client.FailureLinks(ctx, []pgqueue.TaskID{data.ID})
+	if err != nil {
+		return err
+	}
+	if len(links) > 0 {
+		data.Failure = links[0]
+	}
 	if id := data.Failure.FailedTaskID; id != nil {
 		failed, err := s.client.ListTasks(ctx, []pgqueue.TaskID{*id})
 		if err != nil {
@@ -204,6 +210,19 @@ func (s *Handler) addRelatives(ctx context.Context, data *taskData, connected []
 	}
 	data.Copies, err = s.client.Copies(ctx, data.ID)
 	return err
+}
+
+// loadKeyHolder loads which task holds the task's active key.
+func (s *Handler) loadKeyHolder(ctx context.Context, data *taskData) error {
+	if data.ActiveKey == nil {
+		return nil
+	}
+	keys, err := s.client.ExplainKey(ctx, data.Name, *data.ActiveKey, "")
+	if err != nil {
+		return err
+	}
+	data.Key = &keys[0]
+	return nil
 }
 
 // outlook is the status whose color a group's progress bar has: FAILED once any member has ended without success.
@@ -225,21 +244,21 @@ func documents(info *pgqueue.TaskInfo) []namedText {
 	}
 }
 
-// clip lays out a document, or its beginning.
+// clip indents a document, or truncates it if it is too long.
 func clip(name string, text json.RawMessage) document {
-	if len(text) > clipped {
-		return document{name, string(bytes.ToValidUTF8(text[:clipped], nil)), len(text)}
+	if len(text) > maxDocumentBytes {
+		return document{name, string(bytes.ToValidUTF8(text[:maxDocumentBytes], nil)), len(text)}
 	}
 	return document{Name: name, Text: indented(text)}
 }
 
-// indented lays out JSON, unless it is too long to read.
+// indented pretty-prints JSON of up to maxDocumentBytes. It returns longer or invalid text unchanged.
 func indented(text json.RawMessage) string {
-	var laid bytes.Buffer
-	if len(text) > clipped || json.Indent(&laid, text, "", "  ") != nil {
+	var pretty bytes.Buffer
+	if len(text) > maxDocumentBytes || json.Indent(&pretty, text, "", "  ") != nil {
 		return string(text)
 	}
-	return laid.String()
+	return pretty.String()
 }
 
 // document sends one of a task's documents in full.
@@ -261,5 +280,5 @@ func (s *Handler) document(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	s.fail(w, r, failure{http.StatusNotFound, "The task has no such document."})
+	s.fail(w, r, userError{http.StatusNotFound, "The task has no such document."})
 }

@@ -17,8 +17,8 @@ import (
 const (
 	// perPage is the number of tasks per page.
 	perPage = 50
-	// lookOn is how many times a search continues automatically while it has found less than a page.
-	lookOn = 200
+	// maxAutoContinues is how many times a search continues automatically while it has found less than a page.
+	maxAutoContinues = 200
 )
 
 // ages are the options of the creation time filter.
@@ -34,7 +34,7 @@ var ages = []creation{
 
 type creation struct {
 	Value, Label string
-	span         time.Duration
+	length       time.Duration
 	older        bool
 }
 
@@ -43,15 +43,15 @@ type tasksData struct {
 	Filter pgqueue.TaskFilter
 	Form   url.Values
 	// Total is the number of matches at the last count, or 0 if unknown.
-	Total    int64
-	Age      string
-	Queues   []string
-	Tasks    []pgqueue.TaskSummary
-	Found    int    // matches since the user last asked for more
-	Shown    int    // matches on all pages so far
-	Further  string // URL that continues the search; empty at the end
-	LookedTo time.Time
-	ByItself bool // the browser requests Further automatically
+	Total        int64
+	Age          string
+	Queues       []string
+	Tasks        []pgqueue.TaskSummary
+	Found        int    // matches since the user last asked for more
+	Shown        int    // matches on all pages so far
+	NextURL      string // URL that continues the search; empty at the end
+	SearchedTo   time.Time
+	AutoContinue bool // the browser requests NextURL automatically
 	// All links to the bulk actions on all matching tasks.
 	All []link
 	// Actions are offered for the selected tasks.
@@ -94,7 +94,7 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	if data.Tasks, err = s.client.ListTasks(r.Context(), page.TaskIDs); err != nil {
 		return view{}, err
 	}
-	data.goOn(query, page.NextID)
+	data.setContinuation(query, page.NextID)
 	// The list does not depend on the counts, and the overview reports their errors.
 	counted, fresh := s.counts.read(r.Context())
 	if counted != nil {
@@ -106,9 +106,9 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
 }
 
-// goOn sets the URL that continues a search. Each FindTasks call scans a bounded number of tasks, so the browser keeps requesting more
+// setContinuation sets the URL that continues a search. Each FindTasks call scans a bounded number of tasks, so the browser keeps requesting more
 // until it has a full page.
-func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
+func (d *tasksData) setContinuation(query url.Values, next *pgqueue.TaskID) {
 	found, _ := strconv.Atoi(query.Get("found"))
 	looks, _ := strconv.Atoi(query.Get("looks"))
 	shown, _ := strconv.Atoi(query.Get("shown"))
@@ -117,23 +117,23 @@ func (d *tasksData) goOn(query url.Values, next *pgqueue.TaskID) {
 		return
 	}
 	seconds, nanoseconds := next.Time().UnixTime()
-	d.LookedTo = time.Unix(seconds, nanoseconds)
-	d.ByItself = d.Found < perPage && looks < lookOn
+	d.SearchedTo = time.Unix(seconds, nanoseconds)
+	d.AutoContinue = d.Found < perPage && looks < maxAutoContinues
 	query.Set("before", next.String())
 	query.Set("shown", strconv.Itoa(d.Shown))
 	query.Del("found")
 	query.Del("looks")
-	if d.ByItself {
+	if d.AutoContinue {
 		query.Set("found", strconv.Itoa(d.Found))
 		query.Set("looks", strconv.Itoa(looks+1))
 	}
-	d.Further = "tasks?" + query.Encode()
+	d.NextURL = "tasks?" + query.Encode()
 }
 
 func taskID(text string) (pgqueue.TaskID, error) {
 	id, err := parse.ID(text)
 	if err != nil {
-		return id, failure{http.StatusBadRequest, strconv.Quote(text) + " is not a task ID, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
+		return id, userError{http.StatusBadRequest, strconv.Quote(text) + " is not a task ID, such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e."}
 	}
 	return id, nil
 }

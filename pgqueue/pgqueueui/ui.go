@@ -50,8 +50,8 @@ type Handler struct {
 	activities activities
 	tenants    fairnessLists
 
-	jobsMu sync.Mutex
-	jobs   map[string]*job
+	bulkMu      sync.Mutex
+	bulkActions map[string]*bulkAction
 }
 
 // New creates the web UI for a client's namespace.
@@ -65,11 +65,11 @@ func New(client *pgqueue.Client, options Options) *Handler {
 	b := newBackground()
 	s := &Handler{
 		client: client, options: options, background: b,
-		counts:     newCache(b, func(ctx context.Context) (*counts, error) { return countAll(ctx, client) }),
-		causes:     newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
-		activities: activities{background: b, client: client, kept: map[selection]*cache[activity]{}},
-		tenants:    newFairnessLists(b, client),
-		jobs:       map[string]*job{},
+		counts:      newCache(b, func(ctx context.Context) (*counts, error) { return countAll(ctx, client) }),
+		causes:      newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
+		activities:  activities{background: b, client: client, cached: map[selection]*cache[activity]{}},
+		tenants:     newFairnessLists(b, client),
+		bulkActions: map[string]*bulkAction{},
 	}
 	pages := http.NewServeMux()
 	pages.Handle("GET /{$}", s.page(s.overview))
@@ -90,13 +90,13 @@ func New(client *pgqueue.Client, options Options) *Handler {
 	pages.Handle("GET /workers", s.page(s.workers))
 	pages.Handle("GET /audit", s.page(s.audit))
 	pages.Handle("GET /audit/{id}", s.page(s.auditEntry))
-	pages.Handle("GET /sweeps", s.writing(s.beginJob))
-	pages.Handle("GET /sweeps/{id}", s.writing(s.job))
-	pages.Handle("POST /sweeps/{id}", s.writing(s.changeJob))
+	pages.Handle("GET /sweeps", s.writing(s.prepareBulk))
+	pages.Handle("GET /sweeps/{id}", s.writing(s.showBulk))
+	pages.Handle("POST /sweeps/{id}", s.writing(s.startOrStopBulk))
 	pages.Handle("GET /operate", s.writing(s.confirm))
 	pages.Handle("POST /operate", s.writing(s.operate))
 	pages.Handle("/", s.page(func(*http.Request) (view, error) {
-		return view{}, failure{http.StatusNotFound, "There is no such page."}
+		return view{}, userError{http.StatusNotFound, "There is no such page."}
 	}))
 	s.handler = s.guard(s.identified(pages))
 	return s
@@ -127,24 +127,24 @@ type view struct {
 	location string
 }
 
-// failure is an error that the user can correct, with its HTTP status.
-type failure struct {
+// userError is an error that the user can correct, with its HTTP status.
+type userError struct {
 	status int
 	text   string
 }
 
-func (f failure) Error() string { return f.text }
+func (f userError) Error() string { return f.text }
 
 func unknownAction(name string) error {
-	return failure{http.StatusBadRequest, "There is no action " + strconv.Quote(name) + "."}
+	return userError{http.StatusBadRequest, "There is no action " + strconv.Quote(name) + "."}
 }
 
 // page adapts a function that returns a view to http.Handler. It renders the view, redirects, or shows an error page.
-func (s *Handler) page(look func(*http.Request) (view, error)) http.Handler {
+func (s *Handler) page(load func(*http.Request) (view, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
-		v, err := look(r.WithContext(ctx))
+		v, err := load(r.WithContext(ctx))
 		switch {
 		case err != nil:
 			s.fail(w, r, err)
@@ -159,7 +159,7 @@ func (s *Handler) page(look func(*http.Request) (view, error)) http.Handler {
 }
 
 func (s *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
-	var known failure
+	var known userError
 	status, text := http.StatusServiceUnavailable, s.options.Explain(err)
 	switch {
 	case errors.As(err, &known):

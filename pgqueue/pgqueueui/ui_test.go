@@ -40,8 +40,8 @@ func TestFormats(t *testing.T) {
 		-time.Second: "0ms", 132 * time.Millisecond: "132ms", 9990 * time.Millisecond: "9.9s", 59 * time.Second: "59s",
 		61 * time.Second: "1m 01s", 59*time.Hour + time.Minute: "2d 11h", 3*time.Hour + 4*time.Minute: "3h 04m",
 	} {
-		if got := span(d); got != want {
-			t.Errorf("span(%d) = %q, want %q", d, got, want)
+		if got := formatDuration(d); got != want {
+			t.Errorf("formatDuration(%d) = %q, want %q", d, got, want)
 		}
 	}
 	now := time.Now()
@@ -64,7 +64,7 @@ func TestArrange(t *testing.T) {
 		{Queue: &queue, At: minute(1), Created: 10, Successful: 20, Unsuccessful: 5}, {Queue: &queue, At: minute(6), Created: 1000},
 		{Queue: &queue, Created: 7}, {TaskName: &name, Created: 8}, {Created: 9},
 	})
-	if first, last := got.Steps[0], got.Steps[charted-1]; len(got.Steps) != charted || first.Successful != 1 || last.Created != 2 || !last.At.Equal(*minute(1)) {
+	if first, last := got.Steps[0], got.Steps[chartMinutes-1]; len(got.Steps) != chartMinutes || first.Successful != 1 || last.Created != 2 || !last.At.Equal(*minute(1)) {
 		t.Errorf("the minutes are %+v", got.Steps)
 	}
 	if idle := got.Steps[30]; idle.Created != 0 || !idle.At.Equal(*minute(29)) {
@@ -82,22 +82,22 @@ func TestClip(t *testing.T) {
 	if got := clip("payload", json.RawMessage(`{"n": 1.0}`)); got.Text != "{\n  \"n\": 1.0\n}" || got.Size != 0 {
 		t.Errorf("clipped to %+v", got)
 	}
-	long := json.RawMessage(`"` + strings.Repeat("ä", clipped) + `"`)
-	if got := clip("payload", long); got.Size != len(long) || len(got.Text) != clipped-1 || strings.ContainsRune(got.Text, '\uFFFD') {
+	long := json.RawMessage(`"` + strings.Repeat("ä", maxDocumentBytes) + `"`)
+	if got := clip("payload", long); got.Size != len(long) || len(got.Text) != maxDocumentBytes-1 || strings.ContainsRune(got.Text, '\uFFFD') {
 		t.Errorf("clipped to %d of %d bytes", len(got.Text), got.Size)
 	}
 }
 
 func TestBusiest(t *testing.T) {
 	var sizes []int64
-	for i := range listed + 5 {
+	for i := range maxListed + 5 {
 		sizes = append(sizes, int64(i))
 	}
 	itself := func(n int64) int64 { return n }
-	if got := busiest(sizes, itself); len(got) != listed || got[0] != 5 || got[listed-1] != listed+4 {
+	if got := busiest(sizes, itself); len(got) != maxListed || got[0] != 5 || got[maxListed-1] != maxListed+4 {
 		t.Errorf("picked %v", got)
 	}
-	if got := busiest(make([]int64, listed+5), itself); len(got) != listed {
+	if got := busiest(make([]int64, maxListed+5), itself); len(got) != maxListed {
 		t.Errorf("picked %d of equal ones", len(got))
 	}
 	if got := busiest(sizes[:3], itself); len(got) != 3 {
@@ -152,12 +152,12 @@ func TestCacheExpiresDuringRefresh(t *testing.T) {
 			refreshes++
 			return new(refreshes), nil
 		})
-		began := time.Now()
+		start := time.Now()
 		c.read(t.Context())
 		c.expire()
 		b.all.Wait()
-		if n, fresh := c.read(t.Context()); *n != 1 || !fresh.At.Equal(began) {
-			t.Errorf("read refresh %d from %s, want the first from %s", *n, fresh.At, began)
+		if n, fresh := c.read(t.Context()); *n != 1 || !fresh.At.Equal(start) {
+			t.Errorf("read refresh %d from %s, want the first from %s", *n, fresh.At, start)
 		}
 		if b.all.Wait(); refreshes != 2 {
 			t.Errorf("%d refreshes, want 2", refreshes)

@@ -35,7 +35,7 @@ func (s *Handler) identified(next http.Handler) http.Handler {
 		if s.options.Identify != nil {
 			var err error
 			if user, err = s.options.Identify(r); err != nil {
-				s.fail(w, r, failure{http.StatusForbidden, "Access denied: " + err.Error()})
+				s.fail(w, r, userError{http.StatusForbidden, "Access denied: " + err.Error()})
 				return
 			}
 		}
@@ -55,16 +55,16 @@ func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
 		switch {
 		case userOf(r).AllowWrite:
 		case s.options.Identify != nil:
-			return view{}, failure{http.StatusForbidden, "Your access to the web UI is read-only."}
+			return view{}, userError{http.StatusForbidden, "Your access to the web UI is read-only."}
 		default:
-			return view{}, failure{http.StatusForbidden, "The web UI is read-only. To make changes, start it with write access (pgqueue ui --allow-write)."}
+			return view{}, userError{http.StatusForbidden, "The web UI is read-only. To make changes, start it with write access (pgqueue ui --allow-write)."}
 		}
 		if err := r.ParseForm(); err != nil {
-			return view{}, failure{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
+			return view{}, userError{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
 		}
 		audit := auditOf(r)
 		if len(audit.Reason) > maxReason || !utf8.ValidString(audit.Reason) || strings.ContainsRune(audit.Reason, 0) {
-			return view{}, failure{http.StatusBadRequest, fmt.Sprintf("The reason must be text of at most %d bytes.", maxReason)}
+			return view{}, userError{http.StatusBadRequest, fmt.Sprintf("The reason must be text of at most %d bytes.", maxReason)}
 		}
 		if r.Method == http.MethodPost {
 			defer s.expire()

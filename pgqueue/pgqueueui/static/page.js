@@ -1,4 +1,4 @@
-// Live updates are htmx's; this draws the charts from the table beside them, and lets the reader stop the updates.
+// htmx performs the live updates. This script lets the user pause them, and draws the charts from the chart data table.
 "use strict";
 
 const updates = document.getElementById("updates");
@@ -20,16 +20,16 @@ document.addEventListener("htmx:before:request", (event) => {
   if (byTimer && (document.hidden || updates.getAttribute("aria-pressed") !== "true")) event.preventDefault();
 });
 
-function say(text) {
+function showError(text) {
   trouble.hidden = text === "";
   if (trouble.textContent !== text) trouble.textContent = text;
 }
-document.addEventListener("htmx:error", () => say("The server is not responding. The data may be out of date."));
+document.addEventListener("htmx:error", () => showError("The server is not responding. The data may be out of date."));
 document.addEventListener("htmx:response:error", (event) => {
-  say(event.detail.ctx.response.status === 401 ? "You are signed out. Reload the page." : "The last update failed. The data may be out of date.");
+  showError(event.detail.ctx.response.status === 401 ? "You are signed out. Reload the page." : "The last update failed. The data may be out of date.");
 });
 document.addEventListener("htmx:after:swap", () => {
-  say("");
+  showError("");
   draw();
 });
 
@@ -37,7 +37,7 @@ document.getElementById("all")?.addEventListener("change", (event) => {
   for (const box of document.querySelectorAll("#found tbody input")) box.checked = event.target.checked;
 });
 
-// A wide dependency graph starts at the task that the page is about.
+// Scroll a wide dependency graph to the current task.
 const current = document.querySelector(".graph [aria-current]");
 if (current) {
   const view = current.closest(".graph");
@@ -45,7 +45,7 @@ if (current) {
 }
 
 const charts = new Map();
-const looks = [
+const seriesStyles = [
   { colour: "--created", dash: [4, 3] }, { colour: "--successful", fill: true }, { colour: "--failed", width: 2 },
   { colour: "--waited", fill: true }, { colour: "--successful", dash: [6, 2] }, { colour: "--lost" },
   { colour: "--ran", fill: true }, { colour: "--waited", dash: [6, 2] }, { colour: "--lost" },
@@ -55,7 +55,7 @@ const formats = {
   seconds: (n) => (n === 0 ? "0" : n < 1 ? `${Math.round(n * 1000)}ms` : n < 120 ? `${+n.toFixed(1)}s` : `${+(n / 60).toFixed(1)}m`),
 };
 
-// read takes the minutes and the columns that a chart asks for from the table.
+// read returns a chart's time labels and columns from the chart data table.
 function read(columns) {
   const rows = [...document.querySelectorAll("#minutes tbody tr")];
   const value = (row, column) => row.cells[column].querySelector("data")?.value;
@@ -83,8 +83,8 @@ function draw() {
   }
 }
 
-// alone are the minutes without a neighbour: no line would show them.
-function alone(chart, series) {
+// isolatedPoints returns the indexes of values that have no neighbor. They need a dot, because no line reaches them.
+function isolatedPoints(chart, series) {
   const values = chart.data[series];
   return [...values.keys()].filter((i) => values[i] != null && values[i - 1] == null && values[i + 1] == null);
 }
@@ -97,7 +97,7 @@ function options(plot, columns, names) {
   const line = { stroke: colour("--muted"), font: "11px system-ui, sans-serif", grid: { stroke: colour("--line"), width: 1 }, ticks: { show: false } };
   return {
     width: plot.clientWidth, height: 190,
-    scales: { x: { time: false }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, plot.dataset.unit === "tasks" ? 4 : 0.01)] } },
+    scales: { x: { time: false }, y: { range: (_, __, max) => [0, Math.max(max * 1.1, plot.dataset.unit === "tasks" ? 4 : 0.01)] } },
     axes: [
       { ...line, grid: { show: false }, splits: (u) => [...(u.minutes ?? []).keys()].filter((i) => i % ticks === 0), values: (u, at) => at.map((i) => u.minutes[i]), size: 24 },
       { ...line, values: (_, at) => at.map(format), size: 56, gap: 6 },
@@ -105,11 +105,11 @@ function options(plot, columns, names) {
     series: [
       { label: "From", value: (u, i) => (i === null ? "–" : u.minutes[i]) },
       ...columns.map((c, i) => {
-        const look = looks[c - 1];
-        const stroke = colour(look.colour);
+        const series = seriesStyles[c - 1];
+        const stroke = colour(series.colour);
         return {
-          label: names[i], stroke, width: look.width ?? 1.5, dash: look.dash, fill: look.fill && stroke + "22",
-          points: { size: 4, filter: alone }, value: (_, n) => (n === null ? "–" : format(n)),
+          label: names[i], stroke, width: series.width ?? 1.5, dash: series.dash, fill: series.fill && stroke + "22",
+          points: { size: 4, filter: isolatedPoints }, value: (_, n) => (n === null ? "–" : format(n)),
         };
       }),
     ],

@@ -11,18 +11,18 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// event is a step in the life of a task.
+// event is an entry in a task's timeline.
 type event struct {
 	At    time.Time
 	Title string
-	// Status colours the event: that of a task after it.
+	// Status is the task's status after the event. It determines the event's color.
 	Status pgqueue.TaskStatus
-	// Took is the length of an attempt that has ended.
+	// Took is the duration of an attempt that has ended.
 	Took   *time.Duration
 	Worker string
 	Note   string
 	Error  string
-	// ErrorType is the class of the error, where the worker has named it.
+	// ErrorType is the class of the error, if the worker reported one.
 	ErrorType string
 	Trace     string
 	// Value is the start of a step's result or a signal's value.
@@ -31,11 +31,12 @@ type event struct {
 	Step, Delete string
 }
 
-// Ahead tells whether the event is still to come.
+// Ahead reports whether the event is in the future.
 func (e event) Ahead() bool { return time.Until(e.At) > 0 }
 
-// story tells the life of a task from what is stored: attempts that did not succeed have rows, the last one is in the task.
-func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
+// timeline lists a task's events in order. Only unsuccessful attempts have rows of their own; a running or successful attempt is read
+// from the task's row.
+func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.StepInfo, expiry pgqueue.Expiry) []event {
 	events := []event{{At: t.CreatedAt, Title: "Created"}}
 	for _, a := range attempts {
 		e := event{At: a.FinishedAt, Status: pgqueue.TaskStatus(a.Outcome), Worker: text(a.Worker), Error: text(a.Error), ErrorType: text(a.ErrorType), Trace: text(a.ErrorTrace)}
@@ -56,7 +57,7 @@ func story(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.Step
 	if t.CancelRequestedAt != nil && t.Status == pgqueue.Running {
 		events = append(events, event{At: *t.CancelRequestedAt, Title: "Cancellation requested", Status: pgqueue.Discarded, Note: "The worker is notified at its next heartbeat."})
 	}
-	last := outcome(t)
+	last := currentEvent(t)
 	if expiry.Expired {
 		last.Title, last.Note = "Expired", "No attempt could start any more, so it was discarded."
 	}
@@ -91,8 +92,8 @@ func stepEvent(s pgqueue.StepInfo) (e event) {
 	return e
 }
 
-// outcome tells how things stand now.
-func outcome(t *pgqueue.TaskInfo) event {
+// currentEvent describes the task's current state, as the last entry of its timeline.
+func currentEvent(t *pgqueue.TaskInfo) event {
 	switch t.Status {
 	case pgqueue.Ready:
 		e := event{At: t.RunAfter, Status: t.Status, Title: fmt.Sprintf("Waits for a worker, attempt %d of %d", t.Attempt+1, t.MaxAttempts)}
