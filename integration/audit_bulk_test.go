@@ -16,7 +16,7 @@ func TestQ8_BulkActions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
-	e.inScopes(t, map[string]func(*testing.T, *env){
+	e.runInNamespaces(t, map[string]func(*testing.T, *env){
 		"one statement":     auditOneStatement,
 		"open transactions": auditOpenTransactions,
 		"serializable":      auditSerializable,
@@ -36,7 +36,7 @@ func TestQ8_BulkActions(t *testing.T) {
 
 func auditOneStatement(t *testing.T, e *env) {
 	for _, level := range levels {
-		e := e.scope()
+		e := e.newNamespace()
 		ids := e.delayedTasks(t, 100)
 		conn := e.session(t, level)
 		exec(t, conn, "begin")
@@ -138,7 +138,7 @@ func auditOtherRoles(t *testing.T, e *env) {
 	for _, query := range []string{
 		"delete from pgqueue.audit_part", "update pgqueue.audit_task set task_id = null", "truncate pgqueue.audit_part",
 		"insert into pgqueue.audit_retention values ('a', '0')", e.inNamespace("set_audit_retention('0')"),
-		"select pgqueue._audit('a', 'cancel')", "select pgqueue.list_audit(namespace => '')", e.scope().inNamespace("list_audit()"),
+		"select pgqueue._audit('a', 'cancel')", "select pgqueue.list_audit(namespace => '')", e.newNamespace().inNamespace("list_audit()"),
 	} {
 		_, err := two.Exec(t.Context(), query)
 		wantError(t, err, "42501")

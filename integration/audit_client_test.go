@@ -18,13 +18,13 @@ import (
 func TestQ6_Client(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	newEnv(t).inScopes(t, map[string]func(*testing.T, *env){
+	newEnv(t).runInNamespaces(t, map[string]func(*testing.T, *env){
 		"methods": auditClientMethods,
 		"errors":  auditClientErrors,
 		"bulk": func(t *testing.T, e *env) {
-			auditClientBulk(t, e.scope(), atLevel(readCommitted))
-			auditClientBulk(t, e.scope(), atLevel(serializable))
-			auditClientBulk(t, e.scope(), pgtest.ExecMode(pgx.QueryExecModeSimpleProtocol))
+			auditClientBulk(t, e.newNamespace(), atLevel(readCommitted))
+			auditClientBulk(t, e.newNamespace(), atLevel(serializable))
+			auditClientBulk(t, e.newNamespace(), pgtest.ExecMode(pgx.QueryExecModeSimpleProtocol))
 		},
 	})
 }

@@ -17,7 +17,7 @@ import (
 func TestQ6_Recording(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	newEnv(t).inScopes(t, map[string]func(*testing.T, *env){
+	newEnv(t).runInNamespaces(t, map[string]func(*testing.T, *env){
 		"every action":        auditEveryAction,
 		"rollback":            auditRollback,
 		"application traffic": auditApplicationTraffic,
@@ -213,7 +213,7 @@ func TestQ11_Retention(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	const day = 24 * time.Hour
-	deleted, database := e.scope(), e.scope()
+	deleted, database := e.newNamespace(), e.newNamespace()
 	database.ns = ""
 	exec(t, e.pool, "select pgqueue.run_now($1::uuid[], namespace => $2::text)", uuid.UUIDs(e.delayedTasks(t, 25)).Strings(), e.ns)
 	exec(t, e.pool, deleted.inNamespace("delete_namespace()"))

@@ -19,8 +19,8 @@ import (
 func TestV1_Await(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	double := pgqueue.Define("double", pgqueue.TaskOptions[job]{UniquePayload: true, MaxAttempts: 1})
 	pgqueue.Handle(w, double, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 0 {
@@ -37,7 +37,7 @@ func TestV1_Await(t *testing.T) {
 		return receipt.TaskID
 	}
 	ids := []pgqueue.TaskID{enqueue(21), enqueue(21)}
-	start(t, w)
+	startWorker(t, w)
 	for _, id := range append(ids, ids[0]) {
 		if got, err := pgqueue.Await[int](t.Context(), h.Client, id); got != 42 || err != nil {
 			t.Errorf("got %d, %v", got, err)
@@ -69,7 +69,7 @@ func TestV3_OneQueryForAll(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	const tasks = 500
 	requests := make([]pgqueue.Request, tasks)
 	for i := range requests {

@@ -23,7 +23,7 @@ func TestB1_InputOrder(t *testing.T) {
 	e := newEnv(t)
 	for _, path := range []string{"set-based", "reserved", "exact"} {
 		t.Run(path, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			held := e.create(t, e.active("held"))
 			running := e.claim(t, e.pool, e.lease(t, time.Hour), held)
 			settled := e.create(t, e.active("settled"))
@@ -77,7 +77,7 @@ func TestB1_InputOrder(t *testing.T) {
 					t.Errorf("the receipt is %s, the task %s", show(r), show(stored))
 				}
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -123,7 +123,7 @@ func TestCase47_OneDuplicateOrConflictAmongThousand(t *testing.T) {
 			if id, held := duplicates[i]; held {
 				wantReused(t, r, id, gen.DuplicateMatchActive)
 			} else if i == refused {
-				wantRefusal(t, r, "PQ001")
+				wantRejection(t, r, "PQ001")
 			} else {
 				seen[wantCreated(t, r)] = true
 			}
@@ -200,7 +200,7 @@ func TestB2_Refusals(t *testing.T) {
 		"conflict": {"PQ001", func(r *request) { r.WindowKey, r.WindowLength = ptr("other"), ptr(time.Hour) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			open := e.window("other", time.Hour)
 			open.Payload = json.RawMessage(`"other"`)
 			e.create(t, open)
@@ -216,7 +216,7 @@ func TestB2_Refusals(t *testing.T) {
 				t.Errorf("%d rows were written", after-rows)
 			}
 			got := e.enqueueMany(t, e.pool, all, continueOnConflict)
-			wantRefusal(t, got[2], refusal.code)
+			wantRejection(t, got[2], refusal.code)
 			wantCreated(t, got[1])
 			wantReused(t, got[3], wantCreated(t, got[0]), gen.DuplicateMatchActive)
 			// B3: the error is identical to that of the single call.

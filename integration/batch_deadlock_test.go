@@ -107,23 +107,23 @@ func (e *env) settleAll(t *testing.T, over context.Context, conn *pgx.Conn, work
 	}
 }
 
-// batchAnswer is the result of a batch that ran concurrently with the test.
-type batchAnswer struct {
+// batchResult is the result of a batch that ran concurrently with the test.
+type batchResult struct {
 	receipts []gen.Receipt
 	err      error
 }
 
 // sendBatch starts a batch and returns when it waits for a lock.
-func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchAnswer {
+func (e *env) sendBatch(t *testing.T, conn *pgx.Conn, all []batchItem, options ...batchOption) <-chan batchResult {
 	t.Helper()
 	// A batch that assumes new keys first waits briefly and then starts over, which must not be mistaken for the real wait. On Citus it
 	// makes no such assumption, and elsewhere this placeholder setting has the same effect.
 	exec(t, conn, "select set_config('citus.version', 'test', false) where current_setting('citus.version', true) is null")
-	done := make(chan batchAnswer, 1)
+	done := make(chan batchResult, 1)
 	ctx := t.Context()
 	go func() {
 		receipts, err := gen.EnqueueMany(ctx, conn, e.batch(all, options...))
-		done <- batchAnswer{receipts, err}
+		done <- batchResult{receipts, err}
 	}()
 	pgtest.WaitBlocked(t, e.pool, conn.PgConn().PID())
 	return done
@@ -161,7 +161,7 @@ func TestB4_ComesBackForALowerKey(t *testing.T) {
 		}
 	}
 	exec(t, holdsMiddle, "rollback")
-	for name, done := range map[string]<-chan batchAnswer{"first": first, "second": second} {
+	for name, done := range map[string]<-chan batchResult{"first": first, "second": second} {
 		if got := wait(t, done); got.err != nil {
 			t.Errorf("the %s batch: %v", name, got.err)
 		}
@@ -210,7 +210,7 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 	batch := e.sendBatch(t, e.session(t, readCommitted), append(e.actives(keys...), batchItem{request: e.window("w", time.Hour)}))
 	both := e.window("w", time.Hour)
 	both.ActiveKey = &keys[0]
-	single := e.blocked(t, e.session(t, readCommitted), both)
+	single := e.startBlockedEnqueue(t, e.session(t, readCommitted), both)
 	exec(t, first, "commit")
 	// The first request gets the window key, and the other is rejected.
 	if codes := codeOf(wait(t, batch).err) + codeOf(wait(t, single).err); codes != "PQ001" {
@@ -262,7 +262,7 @@ func TestB4_SkippingBatchKeepsTheOrder(t *testing.T) {
 	exec(t, other, "begin")
 	wantCreated(t, enqueue(t, other, e.active(keys[1])))
 	got := e.enqueueMany(t, e.pool, e.actives(keys[3], keys[1], keys[0], keys[2]), noWait, continueOnConflict)
-	wantRefusal(t, got[1], "40001")
+	wantRejection(t, got[1], "40001")
 	if !value[bool](t, e.pool, "select count(*) = 3 and array_agg(key order by n) = array_agg(key order by key) from public.taken") {
 		t.Error("the three free keys were not taken in byte order")
 	}

@@ -144,8 +144,8 @@ func drawItem(t *rapid.T, ns *string, kind string) batchItem {
 	return item
 }
 
-// twin is one of two databases that get the same requests through different paths.
-type twin struct {
+// differentialEnv is one of two databases that get the same requests through different paths.
+type differentialEnv struct {
 	*env
 	labels map[string]string // of ids
 	group  *uuid.UUID        // that all items join, or nil
@@ -154,7 +154,7 @@ type twin struct {
 var uuidText = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
 
 // label names ids by the order of their appearance.
-func (w *twin) label(text string) string {
+func (w *differentialEnv) label(text string) string {
 	return uuidText.ReplaceAllStringFunc(text, func(id string) string {
 		if w.labels[id] == "" {
 			w.labels[id] = fmt.Sprintf("task %d", len(w.labels)+1)
@@ -163,7 +163,7 @@ func (w *twin) label(text string) string {
 	})
 }
 
-func (w *twin) answers(receipts []gen.Receipt) string {
+func (w *differentialEnv) answers(receipts []gen.Receipt) string {
 	var all []string
 	for _, r := range receipts {
 		all = append(all, w.label(show(r)))
@@ -172,7 +172,7 @@ func (w *twin) answers(receipts []gen.Receipt) string {
 }
 
 // single enqueues an item in its own call.
-func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt, error) {
+func (w *differentialEnv) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt, error) {
 	if i.Unique {
 		return gen.TryEnqueueUnique(ctx, db, gen.TryEnqueueUniqueParams(i.request))
 	}
@@ -180,7 +180,7 @@ func (w *twin) single(ctx context.Context, db gen.DB, i batchItem) (gen.Receipt,
 }
 
 // stored returns all rows of the namespace. Key hashes are equal in both twins, so they are formatted in a way that label does not replace.
-func (w *twin) stored(ctx context.Context) ([]string, error) {
+func (w *differentialEnv) stored(ctx context.Context) ([]string, error) {
 	rows, err := w.pool.Query(ctx, `
 		select 'task ' || (to_jsonb(t) - 'requeued_at' || jsonb_build_object('lock_key', encode(uuid_send(t.lock_key), 'hex'), 'grouped', t.grouped is true,
 			'generation', t.generation is not null))::text from pgqueue.task t where t.namespace = $1::text
@@ -198,7 +198,7 @@ func (w *twin) stored(ctx context.Context) ([]string, error) {
 }
 
 // labelled replaces the IDs in stored rows with the labels that the receipts gave them, so that the twins can be compared.
-func (w *twin) labelled(stored []string) string {
+func (w *differentialEnv) labelled(stored []string) string {
 	all := make([]string, len(stored))
 	for i, row := range stored {
 		all[i] = w.label(row)
@@ -208,7 +208,7 @@ func (w *twin) labelled(stored []string) string {
 }
 
 // before creates READY, RUNNING and settled holders, and optionally an open group.
-func (w *twin) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
+func (w *differentialEnv) before(t *rapid.T, items []batchItem, states []gen.TaskStatus, grouped bool) {
 	ctx := t.Context()
 	check := func(_ any, err error) {
 		if err != nil {
@@ -255,7 +255,7 @@ func TestB1_B3_SameAnswersAsOneByOne(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for name, path := range map[string]enqueuePath{
-		"try_enqueue": {send: (*twin).singles}, "enqueue_many": {send: (*twin).many, atomic: true}, "enqueue_arrays": {send: (*twin).arrays, atomic: true},
+		"try_enqueue": {send: (*differentialEnv).singles}, "enqueue_many": {send: (*differentialEnv).many, atomic: true}, "enqueue_arrays": {send: (*differentialEnv).arrays, atomic: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -274,9 +274,9 @@ func compareWithSingles(t *testing.T, path enqueuePath) {
 	}
 	ctx := t.Context()
 	rapid.Check(t, func(rt *rapid.T) {
-		var sides [2]*twin
+		var sides [2]*differentialEnv
 		for i := range sides {
-			sides[i] = &twin{env: twins[i].scope(), labels: map[string]string{}}
+			sides[i] = &differentialEnv{env: twins[i].newNamespace(), labels: map[string]string{}}
 		}
 		batch, single := sides[0], sides[1]
 		ns := &batch.ns // the same in both

@@ -121,7 +121,7 @@ func TestB5_GrowsLinearly(t *testing.T) {
 	for _, path := range []string{"set-based", "exact"} {
 		first := map[string]float64{}
 		for _, n := range []int{1000, 5000} {
-			ns := e.scope().ns
+			ns := e.newNamespace().ns
 			for _, keys := range []string{"new", "held"} {
 				perItem := pages(path, ns, n) / float64(n)
 				t.Logf("%s, %s keys, %d items: %.1f pages for each", path, keys, n, perItem)
@@ -134,7 +134,7 @@ func TestB5_GrowsLinearly(t *testing.T) {
 		}
 	}
 
-	e = e.scope()
+	e = e.newNamespace()
 	const n = 10000
 	all := make([]batchItem, n)
 	for i := range all {

@@ -17,12 +17,12 @@ import (
 
 // enqueuePath is one way to enqueue items. An atomic one can fail as a whole.
 type enqueuePath struct {
-	send   func(w *twin, ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error)
+	send   func(w *differentialEnv, ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error)
 	atomic bool
 }
 
 // reference enqueues an item through _enqueue, whose results every path must match.
-func (w *twin) reference(ctx context.Context, i batchItem) (gen.Receipt, error) {
+func (w *differentialEnv) reference(ctx context.Context, i batchItem) (gen.Receipt, error) {
 	rows, err := w.pool.Query(ctx, `
 		select g.ordinal, g.task_id, coalesce(g.disposition::text, ''), coalesce(g.duplicate_match::text, ''), g.policy_drift, g.queue,
 			coalesce(g.status::text, ''), g.priority, g.run_after, g.attempt, g.created_at, g.error_code, g.error_message, g.error_detail,
@@ -35,7 +35,7 @@ func (w *twin) reference(ctx context.Context, i batchItem) (gen.Receipt, error) 
 	return pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[gen.Receipt])
 }
 
-func (w *twin) singles(ctx context.Context, items []batchItem, _ bool) (receipts []gen.Receipt, err error) {
+func (w *differentialEnv) singles(ctx context.Context, items []batchItem, _ bool) (receipts []gen.Receipt, err error) {
 	receipts = make([]gen.Receipt, len(items))
 	for n, i := range items {
 		i.GroupID = w.group
@@ -47,13 +47,13 @@ func (w *twin) singles(ctx context.Context, items []batchItem, _ bool) (receipts
 	return receipts, nil
 }
 
-func (w *twin) many(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
+func (w *differentialEnv) many(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
 	p := w.batch(items)
 	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
 	return gen.EnqueueMany(ctx, w.pool, p)
 }
 
-func (w *twin) arrays(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
+func (w *differentialEnv) arrays(ctx context.Context, items []batchItem, onConflict bool) ([]gen.Receipt, error) {
 	p := w.asArrays(items)
 	p.ContinueOnConflict, p.GroupID = &onConflict, w.group
 	return gen.EnqueueArrays(ctx, w.pool, p)

@@ -20,7 +20,7 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 	for _, path := range []string{"set-based", "exact"} {
 		for _, end := range []string{"commit", "rollback"} {
 			t.Run(path+"/"+end, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				first := e.session(t, readCommitted)
 				exec(t, first, "begin")
 				id := wantCreated(t, enqueue(t, first, e.active("k")))
@@ -40,7 +40,7 @@ func TestB1_A16_WaitsForAnUncommittedEnqueue(t *testing.T) {
 					wantReused(t, got.receipts[1], id, gen.DuplicateMatchActive)
 				}
 				wantReused(t, got.receipts[3], id, gen.DuplicateMatchActive)
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}
@@ -78,7 +78,7 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 	for name, hold := range holders {
 		for _, level := range levels {
 			t.Run(name+"/"+level, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				first := e.session(t, readCommitted)
 				exec(t, first, "begin")
 				hold(t, e, first)
@@ -93,7 +93,7 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, bounded, "begin")
 				got := e.enqueueMany(t, bounded, all, continueOnConflict)
-				wantRefusal(t, got[1], "40001")
+				wantRejection(t, got[1], "40001")
 				exec(t, bounded, "rollback")
 
 				// This session has no lock_timeout, so only wait => false can end the wait.
@@ -106,14 +106,14 @@ func TestB2_A16_BoundedWaits(t *testing.T) {
 				exec(t, atOnce, "begin")
 				got = e.enqueueMany(t, atOnce, all, noWait, continueOnConflict)
 				wantCreated(t, got[0])
-				wantRefusal(t, got[1], "40001")
+				wantRejection(t, got[1], "40001")
 				wantCreated(t, got[2])
 				if bound := value[string](t, atOnce, "select current_setting('lock_timeout')"); bound != "0" {
 					t.Errorf("lock_timeout is %s afterwards", bound)
 				}
 				exec(t, atOnce, "commit")
 				exec(t, first, "commit")
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}
@@ -127,7 +127,7 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 	e := newEnv(t)
 	for _, level := range levels[1:] {
 		t.Run(level, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			held := e.create(t, e.active("held"))
 			ends := e.create(t, e.active("ends"))
 			conn := e.session(t, level)
@@ -144,12 +144,12 @@ func TestB1_I3_StricterLevels(t *testing.T) {
 			exec(t, conn, "rollback to savepoint s")
 			got := e.enqueueMany(t, conn, all, continueOnConflict)
 			wantReused(t, got[0], held, gen.DuplicateMatchActive)
-			wantRefusal(t, got[1], "40001")
-			wantRefusal(t, got[3], "40001")
+			wantRejection(t, got[1], "40001")
+			wantRejection(t, got[3], "40001")
 			wantReused(t, got[4], wantCreated(t, got[2]), gen.DuplicateMatchActive)
 			wantCreated(t, got[5])
 			exec(t, conn, "commit")
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }

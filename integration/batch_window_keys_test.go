@@ -14,7 +14,7 @@ func TestB1_ReplayBeforeNewHolder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {
-		e := e.scope()
+		e := e.newNamespace()
 		both := e.window("w", time.Hour)
 		both.ActiveKey = ptr("k")
 		first := e.create(t, both)
@@ -40,7 +40,7 @@ func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.prune(namespace => $1::text)", e.ns)
 	e.discard(t, e.pool, ends)
 	for _, r := range []request{both, latest} {
-		wantRefusal(t, e.enqueueMany(t, conn, []batchItem{{request: r}}, continueOnConflict)[0], "40001")
+		wantRejection(t, e.enqueueMany(t, conn, []batchItem{{request: r}}, continueOnConflict)[0], "40001")
 	}
 }
 
@@ -49,7 +49,7 @@ func TestA13_LinkingBatchLocksNoKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {
-		e := e.scope()
+		e := e.newNamespace()
 		held := e.create(t, e.active("k"))
 		for _, window := range []string{"first", "second"} {
 			both := e.window(window, time.Hour)
@@ -92,7 +92,7 @@ func TestB1_ReplayAfterNewHolder(t *testing.T) {
 	e.discard(t, e.pool, e.create(t, both))
 	got := e.enqueueMany(t, e.pool, []batchItem{{request: e.active("k")}, {request: both}}, continueOnConflict)
 	wantCreated(t, got[0])
-	wantRefusal(t, got[1], "PQ002")
+	wantRejection(t, got[1], "PQ002")
 }
 
 // B1: a task that depends on an earlier item, and so is inserted after the others, keeps its place in the order of claims.
@@ -103,7 +103,7 @@ func TestB1_DependentItemKeepsItsPlace(t *testing.T) {
 	conflicting.ActiveKey = ptr("k")
 	items := append([]batchItem{{request: first}, {request: conflicting}}, e.actives("k", "last")...)
 	got := e.enqueueMany(t, e.pool, items, continueOnConflict)
-	wantRefusal(t, got[1], "PQ001")
+	wantRejection(t, got[1], "PQ001")
 	lease := e.lease(t, time.Hour)
 	for _, i := range []int{0, 2, 3} {
 		next := value[uuid.UUID](t, e.pool, "select id from pgqueue.claim($1::uuid, max_tasks => 1, namespace => $2::text)", lease, e.ns)

@@ -109,15 +109,15 @@ func grants(function string) bool {
 	return strings.HasPrefix(function, "grant_") || slices.Contains([]string{"revoke_grants", "renew_grants", "distribute"}, function)
 }
 
-// party is one who calls, with a namespace and things of its own: names for what stands between braces.
-type party struct {
+// bystander is one who calls, with a namespace and things of its own: names for what stands between braces.
+type bystander struct {
 	ns    string
 	names map[string]string
 }
 
-func (e *env) party(t *testing.T, ns, name, role string) *party {
+func (e *env) newBystander(t *testing.T, ns, name, role string) *bystander {
 	t.Helper()
-	p := &party{ns, map[string]string{"type": name, "lock": name + " lock", "window": name + " window", "held": name + " held", "old window": name + " old", "role": role}}
+	p := &bystander{ns, map[string]string{"type": name, "lock": name + " lock", "window": name + " window", "held": name + " held", "old window": name + " old", "role": role}}
 	ask := func(what, query string) {
 		t.Helper()
 		p.names[what] = value[string](t, e.pool, p.fill(query))
@@ -160,7 +160,7 @@ func (e *env) party(t *testing.T, ns, name, role string) *party {
 	return p
 }
 
-func (p *party) fill(text string) string {
+func (p *bystander) fill(text string) string {
 	text = strings.ReplaceAll(text, "{ns}", p.ns)
 	for name, value := range p.names {
 		text = strings.ReplaceAll(text, "{"+name+"}", value)
@@ -169,7 +169,7 @@ func (p *party) fill(text string) string {
 }
 
 // calls are all calls of a function.
-func (p *party) calls(f callable) (all []string) {
+func (p *bystander) calls(f callable) (all []string) {
 	for _, arguments := range bystanderCalls[f.Name] {
 		if f.has("namespace") && !strings.Contains(arguments, "namespace =>") {
 			arguments = strings.TrimPrefix(arguments+", namespace => '{ns}'", ", ")
@@ -198,12 +198,12 @@ func TestA21_Bystanders(t *testing.T) {
 		t.Fatalf("the test calls\n%s\nthe catalog has\n%s", known, names)
 	}
 	writers := value[[]string](t, e.pool, functionsSQL+"select array_agg(name) from function where public and provolatile = 'v' and prokind = 'f'")
-	first := e.party(t, "a", "first", e.role(t, "first"))
-	others := []*party{e.party(t, "a", "second", e.role(t, "second")), e.party(t, "b", "third", e.role(t, "third"))}
+	first := e.newBystander(t, "a", "first", e.role(t, "first"))
+	others := []*bystander{e.newBystander(t, "a", "second", e.role(t, "second")), e.newBystander(t, "b", "third", e.role(t, "third"))}
 	holder := e.session(t, readCommitted)
 	sessions := []*pgx.Conn{e.session(t, readCommitted), e.session(t, readCommitted)}
 
-	held := map[bool][]string{true: {functionsAnew}} // by whether they are about privileges
+	held := map[bool][]string{true: {recreateFunctionsSQL}} // by whether they are about privileges
 	for _, f := range functions {
 		if slices.Contains(writers, f.Name) {
 			held[grants(f.Name)] = append(held[grants(f.Name)], first.calls(f)...)
@@ -213,8 +213,8 @@ func TestA21_Bystanders(t *testing.T) {
 		for len(calls) > 0 {
 			var together []string
 			exec(t, holder, "begin")
-			together, calls = hold(t, holder, calls)
-			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { e.beside(t, holder, privileges, others, sessions, functions) }) {
+			together, calls = callAndHoldLocks(t, holder, calls)
+			if t.Run(fmt.Sprint(len(together), " calls"), func(t *testing.T) { e.callDuringTransaction(t, holder, privileges, others, sessions, functions) }) {
 				exec(t, holder, "rollback")
 				continue
 			}
@@ -222,7 +222,7 @@ func TestA21_Bystanders(t *testing.T) {
 			for _, call := range together { // which one was it?
 				exec(t, holder, "begin")
 				exec(t, holder, call)
-				t.Run(call, func(t *testing.T) { e.beside(t, holder, privileges, others, sessions, functions) })
+				t.Run(call, func(t *testing.T) { e.callDuringTransaction(t, holder, privileges, others, sessions, functions) })
 				exec(t, holder, "rollback")
 			}
 		}
@@ -230,8 +230,8 @@ func TestA21_Bystanders(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// hold makes calls in one transaction, which keeps the locks of all. Those that are refused after the others are left for another one.
-func hold(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
+// callAndHoldLocks makes calls in one transaction, which keeps the locks of all. Those that are refused after the others are left for another one.
+func callAndHoldLocks(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) {
 	t.Helper()
 	for _, call := range calls {
 		exec(t, holder, "savepoint one")
@@ -248,8 +248,8 @@ func hold(t *testing.T, holder *pgx.Conn, calls []string) (held, left []string) 
 	return held, left
 }
 
-// functionsAnew is what a migration does that brings new functions.
-const functionsAnew = `do $do$
+// recreateFunctionsSQL is what a migration does that brings new functions.
+const recreateFunctionsSQL = `do $do$
 declare
 	v_definition text;
 begin
@@ -259,8 +259,8 @@ begin
 end
 $do$`
 
-// beside makes all calls of the others while the holder's transaction is open.
-func (e *env) beside(t *testing.T, holder *pgx.Conn, privileges bool, others []*party, sessions []*pgx.Conn, functions []callable) {
+// callDuringTransaction makes all calls of the others while the holder's transaction is open.
+func (e *env) callDuringTransaction(t *testing.T, holder *pgx.Conn, privileges bool, others []*bystander, sessions []*pgx.Conn, functions []callable) {
 	var all sync.WaitGroup
 	defer all.Wait() // before the rollback
 	for i, p := range others {
@@ -268,7 +268,7 @@ func (e *env) beside(t *testing.T, holder *pgx.Conn, privileges bool, others []*
 			for _, f := range functions {
 				// Privileges concern all namespaces alike, so that one of the others is enough.
 				if !grants(f.Name) || !privileges && i == 0 {
-					standBy(t, sessions[i], f, p.calls(f))
+					callAndRollBack(t, sessions[i], f, p.calls(f))
 				}
 			}
 			if err := sql.Migrate(t.Context(), sessions[i]); err != nil {
@@ -281,8 +281,8 @@ func (e *env) beside(t *testing.T, holder *pgx.Conn, privileges bool, others []*
 	e.freeBystanders(t, holder, done)
 }
 
-// standBy makes calls and takes them back.
-func standBy(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
+// callAndRollBack makes calls and takes them back.
+func callAndRollBack(t *testing.T, conn *pgx.Conn, f callable, calls []string) {
 	for _, call := range calls {
 		if !f.Procedure {
 			call = "begin; " + call + "; rollback"

@@ -29,7 +29,7 @@ func TestReaperIsNoTask(t *testing.T) {
 		t.Errorf("a second reaper took %s from the first", show(reaped))
 	}
 	exec(t, e.pool, "select pg_terminate_backend($1::integer)", int(dying.PgConn().PID()))
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for reaped := e.reap(t, e.pool); reaped.Requeued != 2; reaped = e.reap(t, e.pool) {
 		if time.Now().After(deadline) {
 			t.Fatal("the tasks are not reaped")

@@ -18,22 +18,22 @@ const (
 )
 
 // runParents runs each case with a new parent, in one database.
-func runParents(t *testing.T, cases map[string]func(*parentTask, clock)) {
+func runParents(t *testing.T, cases map[string]func(*parentEnv, clock)) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
-			p := e.newParent(t)
+			p := e.newParentEnv(t)
 			run(p, clock)
 			p.sweepSteps()
-			p.checkScope(t)
+			p.checkNamespace(t)
 		})
 	}
 }
 
 func TestE12_E16_ChildrenInSQL(t *testing.T) {
-	runParents(t, map[string]func(*parentTask, clock){
+	runParents(t, map[string]func(*parentEnv, clock){
 		"E12 once":                     spawnsOnce,
 		"E12 concurrent calls":         spawnsOnceConcurrently,
 		"E12 bad arguments":            rejectsBadChildren,
@@ -57,7 +57,7 @@ func TestE12_E16_ChildrenInSQL(t *testing.T) {
 	})
 }
 
-func spawnsOnce(p *parentTask, _ clock) {
+func spawnsOnce(p *parentEnv, _ clock) {
 	session := p.session(p.t, readCommitted)
 	exec(p.t, session, "begin")
 	p.spawn(session, "", "")
@@ -67,7 +67,7 @@ func spawnsOnce(p *parentTask, _ clock) {
 	if got := p.spawn(p.pool, "", sharedKey, sharedKey); got != "CREATED CREATED REUSED" {
 		p.t.Error(got)
 	}
-	first, stale := p.children, *p.stepTask
+	first, stale := p.children, *p.stepEnv
 	p.must(p.pool, "select pgqueue.fail(@, 'boom', retry_after => '0', namespace => $1)")
 	p.resume()
 	if got := p.spawn(p.pool, ""); got != "REUSED REUSED REUSED" || !slices.Equal(p.children, first) || p.tasks(p.t) != 3 {
@@ -83,7 +83,7 @@ func spawnsOnce(p *parentTask, _ clock) {
 	p.wantChildren("", "READY, SUCCESSFUL 20, SUCCESSFUL 20")
 }
 
-func spawnsOnceConcurrently(p *parentTask, _ clock) {
+func spawnsOnceConcurrently(p *parentEnv, _ clock) {
 	first, second := p.session(p.t, readCommitted), p.session(p.t, readCommitted)
 	exec(p.t, first, "begin")
 	p.spawn(first, "")
@@ -99,7 +99,7 @@ func spawnsOnceConcurrently(p *parentTask, _ clock) {
 	}
 }
 
-func rejectsBadChildren(p *parentTask, _ clock) {
+func rejectsBadChildren(p *parentEnv, _ clock) {
 	p.must(p.pool, "select pgqueue.save_step(@, 'step', namespace => $1), pgqueue.spawn_children(@, 'none', '[]', namespace => $1)")
 	p.must(p.pool, "select pgqueue.await_children(@, 'wait', 'none', '0', namespace => $1)")
 	for _, call := range []string{
@@ -119,7 +119,7 @@ func rejectsBadChildren(p *parentTask, _ clock) {
 	}
 }
 
-func spawningNeedsBothGrants(p *parentTask, _ clock) {
+func spawningNeedsBothGrants(p *parentEnv, _ clock) {
 	worker, producer := p.role(p.t, "worker"), p.role(p.t, "producer")
 	p.grant(p.t, gen.RoleKindWorker, worker)
 	p.grant(p.t, gen.RoleKindProducer, producer)
@@ -135,14 +135,14 @@ func spawningNeedsBothGrants(p *parentTask, _ clock) {
 	p.grant(p.t, gen.RoleKindProducer, worker, p.ns)
 	p.spawn(p.as(p.t, worker), "")
 
-	other := p.newStepTask(p.t)
+	other := p.newStepEnv(p.t)
 	p.grant(p.t, gen.RoleKindReader, producer, other.ns)
 	if got, err := gen.ListNamespaces(p.t.Context(), p.as(p.t, producer)); err != nil || !slices.Equal(got, []string{other.ns}) {
 		p.t.Errorf("a reader of %s lists the namespaces %q, %v", other.ns, got, err)
 	}
 }
 
-func waitsForAllChildren(p *parentTask, _ clock) {
+func waitsForAllChildren(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "", "")
 	p.await(p.pool, "ALL", "WAITING")
 	p.suspend(p.pool)
@@ -161,7 +161,7 @@ func waitsForAllChildren(p *parentTask, _ clock) {
 	}
 }
 
-func waitsForNoChildren(p *parentTask, _ clock) {
+func waitsForNoChildren(p *parentEnv, _ clock) {
 	p.spawn(p.pool)
 	for _, until := range []gen.ChildCondition{"ALL", "FIRST", "FIRST_SUCCESS"} {
 		p.await(p.pool, until, "DONE")
@@ -169,7 +169,7 @@ func waitsForNoChildren(p *parentTask, _ clock) {
 	}
 }
 
-func lastChildrenEndConcurrently(p *parentTask, _ clock) {
+func lastChildrenEndConcurrently(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "")
 	p.await(p.pool, "ALL", "WAITING")
 	p.suspend(p.pool)
@@ -184,7 +184,7 @@ func lastChildrenEndConcurrently(p *parentTask, _ clock) {
 	p.resume()
 }
 
-func keepsTheFirstChild(p *parentTask, _ clock) {
+func keepsTheFirstChild(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "", "", "")
 	p.await(p.pool, "FIRST", "WAITING")
 	p.suspend(p.pool)
@@ -206,7 +206,7 @@ func keepsTheFirstChild(p *parentTask, _ clock) {
 	p.wantChildren("FIRST_SUCCESS", "SUCCESSFUL 10, SUCCESSFUL 20, SUCCESSFUL 30 first, READY")
 }
 
-func keepsTheTimeout(p *parentTask, clock clock) {
+func keepsTheTimeout(p *parentEnv, clock clock) {
 	p.spawn(p.pool, "", "")
 	p.await(p.pool, "ALL", "WAITING")
 	p.suspend(p.pool)
@@ -225,7 +225,7 @@ func keepsTheTimeout(p *parentTask, clock clock) {
 	p.wantChildren("ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
 }
 
-func restartsTheTimeoutOfAReopenedWait(p *parentTask, clock clock) {
+func restartsTheTimeoutOfAReopenedWait(p *parentEnv, clock clock) {
 	p.spawn(p.pool, "")
 	p.failChild(0)
 	p.await(p.pool, "ALL", "DONE")
@@ -240,10 +240,10 @@ func restartsTheTimeoutOfAReopenedWait(p *parentTask, clock clock) {
 }
 
 // The child runs before its second parent exists, and retention 0 deletes it as it ends.
-func sharesAChild(p *parentTask, _ clock) {
+func sharesAChild(p *parentEnv, _ clock) {
 	p.must(p.pool, "select pgqueue.set_retention('0', namespace => $1)")
 	id := value[string](p.t, p.pool, "select task_id::text from pgqueue.enqueue('child', queue => 'a', active_key => 'shared', namespace => $1)", p.ns)
-	parents := []*parentTask{p, p.sibling()}
+	parents := []*parentEnv{p, p.sibling()}
 	p.spawn(p.pool, sharedKey)
 	child := p.startChild(0)
 	for _, parent := range parents {
@@ -266,7 +266,7 @@ func sharesAChild(p *parentTask, _ clock) {
 	p.wantNoChildRows()
 }
 
-func adoptsAFinishedChild(p *parentTask, _ clock) {
+func adoptsAFinishedChild(p *parentEnv, _ clock) {
 	p.spawn(p.pool, sharedWindow)
 	p.succeed(p.pool, 0)
 	p.complete(p.t, p.pool, p.claimed)
@@ -281,7 +281,7 @@ func adoptsAFinishedChild(p *parentTask, _ clock) {
 }
 
 // The follower is a child of its own too, so two rows merge.
-func followsASupersededChild(p *parentTask, _ clock) {
+func followsASupersededChild(p *parentEnv, _ clock) {
 	other := p.sibling()
 	other.spawn(p.pool, sharedKey)
 	running := other.startChild(0)
@@ -300,14 +300,14 @@ func followsASupersededChild(p *parentTask, _ clock) {
 	other.wantChildren("", "SUCCESSFUL 20")
 }
 
-func keepsChildrenApartFromMembers(p *parentTask, _ clock) {
+func keepsChildrenApartFromMembers(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "")
 	p.want("select count(*)::text from pgqueue.group_results(#, $1)", "0")
 	p.want("select string_agg(cardinality(members)::text, ' ') from pgqueue.group_graph(#, namespace => $1)", "2 0 0")
 	p.want("select string_agg(name, ' ') from pgqueue.group_graph('"+p.children[0].String()+"', namespace => $1)", "child send child")
 }
 
-func keepsOutcomesWithoutRetention(p *parentTask, _ clock) {
+func keepsOutcomesWithoutRetention(p *parentEnv, _ clock) {
 	p.must(p.pool, "select pgqueue.set_retention('0', '0', task_name => 'child', namespace => $1)")
 	p.spawn(p.pool, "", "")
 	p.failChild(1)
@@ -328,7 +328,7 @@ func keepsOutcomesWithoutRetention(p *parentTask, _ clock) {
 	p.wantChildren("FIRST", "SUCCESSFUL 10, FAILED boom first")
 }
 
-func prunesFormerChildren(p *parentTask, _ clock) {
+func prunesFormerChildren(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "")
 	p.succeed(p.pool, 0)
 	p.suspend(p.pool)
@@ -339,7 +339,7 @@ func prunesFormerChildren(p *parentTask, _ clock) {
 	}
 }
 
-func noticesADeletedChild(p *parentTask, _ clock) {
+func noticesADeletedChild(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "")
 	p.await(p.pool, "ALL", "WAITING")
 	p.suspend(p.pool)
@@ -350,7 +350,7 @@ func noticesADeletedChild(p *parentTask, _ clock) {
 	p.wantChildren("ALL", "deleted")
 }
 
-func survivesCancelAndRetry(p *parentTask, _ clock) {
+func survivesCancelAndRetry(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "")
 	p.await(p.pool, "ALL", "WAITING")
 	p.suspend(p.pool)
@@ -368,7 +368,7 @@ func survivesCancelAndRetry(p *parentTask, _ clock) {
 	p.wantChildren("ALL", "SUCCESSFUL 10, SUCCESSFUL 20")
 }
 
-func spawnsAgainAfterStartOver(p *parentTask, _ clock) {
+func spawnsAgainAfterStartOver(p *parentEnv, _ clock) {
 	p.spawn(p.pool, sharedKey, "")
 	for _, startOver := range []string{
 		"pgqueue.cancel(#, namespace => $1), pgqueue.retry(#, $1, start_over => true)",
@@ -385,7 +385,7 @@ func spawnsAgainAfterStartOver(p *parentTask, _ clock) {
 	}
 }
 
-func deletesChildRowsBesideAnOutcome(p *parentTask, _ clock) {
+func deletesChildRowsBesideAnOutcome(p *parentEnv, _ clock) {
 	p.spawn(p.pool, "", "")
 	p.complete(p.t, p.pool, p.claimed)
 	open := p.session(p.t, readCommitted)
@@ -408,7 +408,7 @@ func TestE13_ChildEndsAtEveryPoint(t *testing.T) {
 		// w: the parent waits, s: it snoozes, c: it commits. e: the child ends, x: it commits.
 		for _, order := range []string{"wexsc", "wesxc", "wescx", "wsexc", "wsecx", "wscex"} {
 			t.Run(level+" "+order, func(t *testing.T) {
-				p := e.newParent(t)
+				p := e.newParentEnv(t)
 				p.spawn(p.pool, "")
 				exec(t, parent, "begin")
 				exec(t, child, "begin")

@@ -92,7 +92,7 @@ func TestE13_ParentsHoldNoSlot(t *testing.T) {
 	if got := e.tasks(t); got != tasks {
 		t.Errorf("%d tasks, want %d", got, tasks)
 	}
-	e.checkScope(t)
+	e.checkNamespace(t)
 }
 
 func TestE12_E17_ChildrenInGo(t *testing.T) {
@@ -103,7 +103,7 @@ func TestE12_E17_ChildrenInGo(t *testing.T) {
 		"retried child": retriedChildRepairsItsParent, "busy key": spawnWaitsForABusyKey, "lost result": lostResultIsAnError,
 		"Await": awaitInAHandlerWarnsOnce,
 	} {
-		t.Run(name, func(t *testing.T) { run(t, e.scope()) })
+		t.Run(name, func(t *testing.T) { run(t, e.newNamespace()) })
 	}
 }
 
@@ -250,8 +250,8 @@ func awaitInAHandlerWarnsOnce(t *testing.T, e *env) {
 func TestChildrenInCLIAndUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cli, e := onEnv(t, cliBinary(t))
-	p := &parentTask{stepTask: &stepTask{env: e, t: t, leaseID: e.lease(t, time.Hour)}}
+	cli, e := newCLIEnv(t, cliBinary(t))
+	p := &parentEnv{stepEnv: &stepEnv{env: e, t: t, leaseID: e.lease(t, time.Hour)}}
 	p.claimed.ID = e.create(t, e.active("k"))
 	p.resume()
 	p.spawn(e.pool, make([]string, 22)...)

@@ -42,7 +42,7 @@ func TestN3_EveryNode(t *testing.T) {
 	e := newEnv(t)
 	producer := e.role(t, "producer")
 	e.grant(t, gen.RoleKindProducer, producer)
-	p := e.party(t, "a", "first", producer)
+	p := e.newBystander(t, "a", "first", producer)
 	owner, other := e.nodesOf(t, p.ns)
 	for _, node := range []gen.NodeAddress{owner, other} {
 		conn, limited := e.session(t, readCommitted, pgtest.OnNode(node)), e.session(t, readCommitted, pgtest.OnNode(node))
@@ -52,7 +52,7 @@ func TestN3_EveryNode(t *testing.T) {
 				t.Errorf("on %v a producer may call %s: %t, want %t", node, f.Name, got, want)
 			}
 			if !grants(f.Name) {
-				standBy(t, conn, f, p.calls(f))
+				callAndRollBack(t, conn, f, p.calls(f))
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func TestN3_EveryNode(t *testing.T) {
 func TestN4_MoveWaitsForRowLocks(t *testing.T) {
 	onlyOnCitus(t)
 	e := newEnv(t)
-	p := e.party(t, "a", "first", "")
+	p := e.newBystander(t, "a", "first", "")
 	holder, mover := e.session(t, readCommitted), e.session(t, readCommitted)
 	exec(t, holder, "begin")
 	exec(t, holder, p.fill("select pgqueue.guard('{run 1}', 1, namespace => '{ns}')"))
@@ -125,11 +125,11 @@ func TestN3_RouterFollowsMove(t *testing.T) {
 		ran <- 1
 		return nil
 	})
-	start(t, w)
+	startWorker(t, w)
 	runOn := func(node gen.NodeAddress) {
 		t.Helper()
 		used.Store(&gen.NodeAddress{})
-		for deadline := time.Now().Add(patience); *used.Load() != node; wait(t, ran) {
+		for deadline := time.Now().Add(waitTimeout); *used.Load() != node; wait(t, ran) {
 			if _, err := plainJob.Enqueue(t.Context(), client, job{1}); err != nil || time.Now().After(deadline) {
 				t.Fatalf("calls go to %v, want %v: %v", used.Load(), node, err)
 			}

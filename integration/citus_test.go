@@ -86,7 +86,7 @@ func TestN2_OneNode(t *testing.T) {
 	onlyOnCitus(t)
 	t.Parallel()
 	e := newEnv(t)
-	p := e.party(t, "a", "first", e.role(t, "first"))
+	p := e.newBystander(t, "a", "first", e.role(t, "first"))
 	var mu sync.Mutex
 	shards := map[string][]string{} // of each table
 	conn := e.session(t, readCommitted, pgtest.Configure(func(c *pgxpool.Config) {
@@ -109,7 +109,7 @@ func TestN2_OneNode(t *testing.T) {
 				continue
 			}
 			clear(shards)
-			standBy(t, conn, f, []string{call})
+			callAndRollBack(t, conn, f, []string{call})
 			for table, ids := range shards {
 				if touched++; len(ids) > 1 {
 					t.Errorf("%s touches %d shards of %s", call, len(ids), table)
@@ -163,7 +163,7 @@ func TestN2_NodeAway(t *testing.T) {
 			n.done.Add(1)
 			return nil
 		})
-		start(t, w)
+		startWorker(t, w)
 		nodes[n.node]++
 		tenants[i] = n
 	}
@@ -180,7 +180,7 @@ func TestN2_NodeAway(t *testing.T) {
 		for _, n := range tenants {
 			before := n.done.Load()
 			// The rows of an interrupted call stay locked until Citus cleans up such calls, once a minute.
-			for deadline := time.Now().Add(3 * patience); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
+			for deadline := time.Now().Add(3 * waitTimeout); of(n) && n.done.Load() < before+3; time.Sleep(10 * time.Millisecond) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: namespace %s on node %d stands still after %d tasks", when, n.client.Namespace(), n.node, n.done.Load())
 				}
@@ -190,17 +190,17 @@ func TestN2_NodeAway(t *testing.T) {
 	goOn("before", func(*tenant) bool { return true })
 	away := tenants[0].node
 	back := time.Now().Add(5 * time.Second * time.Duration(*long))
-	e.refuse(t, away, true)
+	e.blockConnections(t, away, true)
 	for time.Now().Before(back) {
 		goOn("while a node is away", func(n *tenant) bool { return n.node != away })
 	}
-	e.refuse(t, away, false)
+	e.blockConnections(t, away, false)
 	goOn("when it is back", func(*tenant) bool { return true })
 	end()
 	all.Wait()
 	for _, n := range tenants {
 		done := 0
-		for deadline := time.Now().Add(patience); done < len(n.created) && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		for deadline := time.Now().Add(waitTimeout); done < len(n.created) && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 			done = value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text and status = 'SUCCESSFUL' and id = any ($2::uuid[])",
 				n.client.Namespace(), n.created)
 		}
@@ -211,8 +211,8 @@ func TestN2_NodeAway(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// refuse terminates all sessions of the test's database on a node and blocks new ones, or allows them again.
-func (e *env) refuse(t *testing.T, port int, refuse bool) {
+// blockConnections terminates all sessions of the test's database on a node and blocks new ones, or allows them again.
+func (e *env) blockConnections(t *testing.T, port int, refuse bool) {
 	t.Helper()
 	address, err := url.Parse(e.db.URL())
 	if err != nil {

@@ -17,13 +17,13 @@ import (
 // deadTasks is how many claimed tasks an old snapshot keeps in the claim index. Their scan cost keeps a position valid for 6 s.
 const deadTasks = 3000
 
-// besideSnapshot is a namespace in which deadTasks tasks have run since another session took its snapshot.
-type besideSnapshot struct{ tenants }
+// oldSnapshotEnv is a namespace in which deadTasks tasks have run since another session took its snapshot.
+type oldSnapshotEnv struct{ fairnessEnv }
 
-// newBesideSnapshot takes further JSON members for those tasks, as an SQL expression of their number i.
-func newBesideSnapshot(t *testing.T, base tenants, fields string) besideSnapshot {
+// newOldSnapshotEnv takes further JSON members for those tasks, as an SQL expression of their number i.
+func newOldSnapshotEnv(t *testing.T, base fairnessEnv, fields string) oldSnapshotEnv {
 	t.Helper()
-	q := besideSnapshot{base.fresh(t)}
+	q := oldSnapshotEnv{base.inNewNamespace(t)}
 	q.holdSnapshot(t)
 	q.worker = value[uuid.UUID](t, q.pool, "select pgqueue.open_lease('w', '1 day', '{*}', namespace => $1)", q.ns)
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
@@ -36,7 +36,7 @@ func newBesideSnapshot(t *testing.T, base tenants, fields string) besideSnapshot
 }
 
 // reads runs f in a new session, as behind a pooler, and returns its work in the claim index.
-func (q besideSnapshot) reads(t *testing.T, f func(gen.DB)) int64 {
+func (q oldSnapshotEnv) reads(t *testing.T, f func(gen.DB)) int64 {
 	t.Helper()
 	conn := q.db.Conn(t)
 	const counter = "select pgqueue._claim_reads($1)"
@@ -52,7 +52,7 @@ func (q besideSnapshot) reads(t *testing.T, f func(gen.DB)) int64 {
 }
 
 // settle makes a claim that saves a position.
-func (q besideSnapshot) settle(t *testing.T) {
+func (q oldSnapshotEnv) settle(t *testing.T) {
 	t.Helper()
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, 50*time.Millisecond)
@@ -67,10 +67,10 @@ func (e *env) ignoreOpenTransactions(t *testing.T) {
 		as 'begin p_position.valid_at := p_now; p_position.searched_from := null; return p_position; end'`)
 }
 
-// newQuietTenants is newTenants for tests that measure or rule out such searches.
-func newQuietTenants(t *testing.T) tenants {
+// newQuietFairnessEnv is newFairnessEnv for tests that measure or rule out such searches.
+func newQuietFairnessEnv(t *testing.T) fairnessEnv {
 	t.Helper()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.ignoreOpenTransactions(t)
 	return q
 }
@@ -78,7 +78,7 @@ func newQuietTenants(t *testing.T) tenants {
 func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newQuietTenants(t)
+	base := newQuietFairnessEnv(t)
 	for name, fields := range map[string]string{
 		"plain":            `'{}'::jsonb`,
 		"other priorities": `jsonb_build_object('priority', i % 5)`,
@@ -86,7 +86,7 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 		"a key for each":   `jsonb_build_object('fairness_key', 'a' || i)`,
 		"other queues":     `jsonb_build_object('queue', 'q' || i % 50)`,
 	} {
-		q := newBesideSnapshot(t, base, fields)
+		q := newOldSnapshotEnv(t, base, fields)
 		if reads := q.reads(t, func(db gen.DB) { q.wantTurns(t, db, "", 1) }); reads < deadTasks {
 			t.Fatalf("%s: the first claim read only %d entries", name, reads)
 		}
@@ -119,7 +119,7 @@ func TestL32_Case54_ClaimsSkipWhatAnOldSnapshotKeeps(t *testing.T) {
 func TestL32_PositionPassesALockedTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	locked := q.add(t, gen.EnqueueParams{TaskName: "first"})
 	q.clock.forward(t, time.Millisecond)
 	q.load(t, "-", 1000)
@@ -143,7 +143,7 @@ func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 	notOnCitus(t, "a claim sees only the snapshots of the node that it calls")
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	for minutes := range 30 {
 		q.clock.forward(t, time.Minute)
@@ -155,7 +155,7 @@ func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 
 func TestL32_ClaimFromManyQueues(t *testing.T) {
 	t.Parallel()
-	q := besideSnapshot{newTenants(t)}
+	q := oldSnapshotEnv{newFairnessEnv(t)}
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('t'::text, '{600}'),
 		queues => array(select 'q' || i / 2 from generate_series(0, 599) i), namespace => $1::text)`, q.ns)
 	served := map[string]bool{}
@@ -172,7 +172,7 @@ func TestL32_ClaimFromManyQueues(t *testing.T) {
 func TestL33_LateCommit(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	producer := q.session(t, readCommitted)
 	exec(t, producer, "begin")
@@ -189,7 +189,7 @@ func TestL33_LateCommit(t *testing.T) {
 func TestL33_BatchThatWaited(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	holder, producer := q.session(t, readCommitted), q.session(t, readCommitted)
 	exec(t, holder, "begin")
 	exec(t, holder, "select pgqueue.enqueue('a', window_key => 'k', window_length => '1 day', namespace => $1::text)", q.ns)
@@ -215,7 +215,7 @@ func TestL33_BatchThatWaited(t *testing.T) {
 func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	q.load(t, "-", 2*deadTasks, `"priority": 1`) // in front of the dead entries, so that claims are cheap without a position
 	q.clock.forward(t, time.Second)
@@ -233,7 +233,7 @@ func TestL32_PositionIsReplacedAfterABurst(t *testing.T) {
 func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	strict := q.session(t, repeatableRead)
 	exec(t, strict, "begin")
@@ -250,7 +250,7 @@ func TestL33_RepeatableReadSavesNoPosition(t *testing.T) {
 func TestL33_PositionIsOnlyAHint(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'::jsonb`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'::jsonb`)
 	q.settle(t)
 	q.wantTurns(t, q.pool, "", 1)
 	q.clock.forward(t, -200*time.Millisecond) // as if its enqueue had stalled for that long after reading the clock
@@ -276,12 +276,12 @@ func TestL33_PositionIsOnlyAHint(t *testing.T) {
 func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newTenants(t)
+	base := newFairnessEnv(t)
 	for seed := range uint64(3) {
-		q, random := newBesideSnapshot(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
+		q, random := newOldSnapshotEnv(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
 		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 		exec(t, q.pool, "select pgqueue.declare_scope('one', capacity => 1, namespace => $1::text)", q.ns)
-		q.weigh(t, "a", 1+int(seed))
+		q.setWeight(t, "a", 1+int(seed))
 		leases := []uuid.UUID{q.worker, q.lease(t, 24*time.Hour), q.handling(t, "x").worker}
 		slowSession, reference := q.session(t, readCommitted), q.session(t, readCommitted)
 		exec(t, slowSession, "begin")

@@ -355,7 +355,7 @@ func TestL9_ScheduledAt(t *testing.T) {
 		"at once":   {request{}, nil},
 	} {
 		for _, way := range []string{"single", "batch"} {
-			e := e.scope()
+			e := e.newNamespace()
 			r := c.request
 			r.TaskName, r.Namespace = "send", &e.ns
 			if way == "single" {

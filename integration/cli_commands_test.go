@@ -15,7 +15,7 @@ import (
 
 // cliCommands tests the commands for operators.
 func cliCommands(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	s.run(t, "", "stats")
 	held := s.created(t, "t", "--active-key", "k", "--max-attempts", "1")
 	s.run(t, "", "work", "--exec", "echo broken >&2; exit 1", "--drain")
@@ -64,7 +64,7 @@ func cliCommands(t *testing.T, bin string) {
 
 // cliHelp: every command explains itself, and has an example.
 func cliHelp(t *testing.T, bin string) {
-	s := onURL(bin, "")
+	s := cliWithURL(bin, "")
 	for _, name := range []string{
 		"migrate", "sql", "uninstall", "dev", "enqueue", "work", "stats", "tasks", "task", "key", "windows", "scopes", "workers", "retry", "discard", "cancel",
 		"pause", "resume", "adopt", "prune", "reap", "completion", "doctor", "version",
@@ -88,12 +88,12 @@ func cliHelp(t *testing.T, bin string) {
 
 // cliErrors: errors have plain messages and the right exit code.
 func cliErrors(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
-	nowhere := onURL(bin, "postgres://me:secret@127.0.0.1:1/none")
-	bare := onURL(bin, pgtest.Empty(t).URL())
+	s := cliWithDatabase(t, bin)
+	nowhere := cliWithURL(bin, "postgres://me:secret@127.0.0.1:1/none")
+	bare := cliWithURL(bin, pgtest.Empty(t).URL())
 	const unknown = "0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e"
 	for _, c := range []struct {
-		site    site
+		site    cliEnv
 		code    int
 		message string
 		args    string
@@ -140,7 +140,7 @@ func cliErrors(t *testing.T, bin string) {
 		{bare, 1, "run: pgqueue migrate", "work --exec true --drain"},
 		{nowhere, 1, `cannot connect to database "none" at 127.0.0.1:1 as user "me": connection refused`, "stats"},
 		{nowhere, 1, "cannot connect", "migrate"},
-		{onURL(bin, "postgres://me:secret@host:port/none"), 1, "invalid database URL", "stats"},
+		{cliWithURL(bin, "postgres://me:secret@host:port/none"), 1, "invalid database URL", "stats"},
 	} {
 		c.site.fails(t, c.code, "", c.message, strings.Split(c.args, " ")...)
 	}
@@ -158,7 +158,7 @@ func cliErrors(t *testing.T, bin string) {
 
 // cliMigrate installs into an empty database, once.
 func cliMigrate(t *testing.T, bin string) {
-	s := onURL(bin, pgtest.Empty(t).URL())
+	s := cliWithURL(bin, pgtest.Empty(t).URL())
 	if out := s.run(t, "", "migrate"); !strings.HasPrefix(out, "schema installed: version ") {
 		t.Errorf("migrate prints %q", out)
 	}
@@ -175,14 +175,14 @@ func cliMigrate(t *testing.T, bin string) {
 
 // cliUninstall counts the tasks, and removes the schema once that is confirmed and the queue is not in use.
 func cliUninstall(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	s.created(t, "t")
 	for _, out := range []string{s.fails(t, 2, "", "nothing was done", "uninstall"), s.run(t, "", "uninstall", "--dry-run")} {
 		if !strings.HasSuffix(out, " has 1 task (1 pending, 0 of them running)\n") {
 			t.Errorf("uninstall prints %q", out)
 		}
 	}
-	reader := direct(t, e.db.URL())
+	reader := connectPlain(t, e.db.URL())
 	exec(t, reader, "begin")
 	exec(t, reader, "select from pgqueue.task")
 	p := s.start(t, "", "uninstall", "--yes")
@@ -199,7 +199,7 @@ func cliUninstall(t *testing.T, bin string) {
 
 // cliDev keeps the development server running for other commands until it is stopped.
 func cliDev(t *testing.T, bin string) {
-	s := onDevServer(t, bin)
+	s := cliWithDevServer(t, bin)
 	dev := s.start(t, "", "dev", "--json")
 	dev.stdout.await(t, "\n", 1)
 	var server struct {

@@ -9,7 +9,7 @@ import (
 
 // cliDoctor checks a healthy database and an unhealthy one. A remedy names the CLI command if one matches its SQL.
 func cliDoctor(t *testing.T, bin string) {
-	everySite(t, bin, func(t *testing.T, s site) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		s.created(t, "t", "--delay", "1h")
 		out := s.run(t, "", "doctor", "--thorough")
 		for _, want := range []string{"Database ", "\nok  old snapshots    No ", "\nok  invariants ", "\nok  connection       Direct; a round trip takes ", "\n28 checks fine.\n"} {
@@ -23,7 +23,7 @@ func cliDoctor(t *testing.T, bin string) {
 	})
 
 	db := pgtest.New(t)
-	s := onURL(bin, db.URL())
+	s := cliWithURL(bin, db.URL())
 	conn := db.Conn(t)
 	exec(t, conn, "grant usage on schema pgqueue to public")
 	exec(t, conn, `select pgqueue.enqueue('t', queue => 'red', namespace => 'ns' || i) from generate_series(1, 5) i`)
@@ -86,5 +86,5 @@ func cliDoctor(t *testing.T, bin string) {
 	if counts["OK"] != 22 || counts["WARNING"] != 9 || counts["CRITICAL"] != 5 {
 		t.Errorf("doctor --json finds %v", counts)
 	}
-	onURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")
+	cliWithURL(bin, pgtest.Empty(t).URL()).fails(t, 1, "", "run: pgqueue migrate", "doctor")
 }

@@ -11,7 +11,7 @@ import (
 
 // cliLife takes a task through its lifecycle with the CLI.
 func cliLife(t *testing.T, bin string) {
-	everySite(t, bin, func(t *testing.T, s site) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		const line = `{"task":"t","payload":{"n":1}}` + "\n"
 		got := lines(s.run(t, line+line, "enqueue", "--unique", "--ndjson", "-"))
 		if len(got) != 2 || got[0][0] != "CREATED" || got[1][0] != "REUSED" || got[0][1] != got[1][1] {
@@ -30,7 +30,7 @@ func cliLife(t *testing.T, bin string) {
 
 // cliEnqueue tests the flags of a single enqueue.
 func cliEnqueue(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	const digits = "12345678901234567890.12345678901234567890"
 	id := s.created(t, "a", "--payload", `{"n":`+digits+`}`, "--metadata", `{"m":[1]}`, "--queue", "q", "--priority", "5",
 		"--delay", "7d", "--max-attempts", "3", "--backoff", "1m", "--max-backoff", "1h30m", "--timeout", "10s", "--active-key", "k")
@@ -63,7 +63,7 @@ func cliEnqueue(t *testing.T, bin string) {
 
 // cliBatch prints one line per input line, in order, even if some are invalid.
 func cliBatch(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	cases := []struct{ line, want string }{
 		{`{"task":"x","payload":{"a":1,"b":2}}`, "CREATED"},
 		{` {"payload":{"b":2,"a":1}, "task":"x"} `, "REUSED"},

@@ -10,7 +10,7 @@ import (
 
 // cliExport: tasks that are exported and enqueued in another namespace are equal to the originals, and in the same order.
 func cliExport(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	items := []string{`{"task_name": "all ' \"options\"", "queue": "q 1", "priority": -7, "max_attempts": 3, "active_key": "007",
 		"metadata": {"trace": null}, "resource_keys": ["a", "b:1"], "fairness_key": "tenant:1", "sequence_key": "s", "continue_sequence": true,
 		"backoff": "1.5 seconds", "max_backoff": "26 hours", "timeout": "1 millisecond", "lease": "2 minutes",

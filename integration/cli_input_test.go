@@ -19,7 +19,7 @@ func windowsText(text string) string {
 
 // cliFileForms checks that each form of a file gives the same tasks as its clean form.
 func cliFileForms(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	const (
 		a     = `{"task":"a","payload":"é😀","delay":"10m","priority":5,"max_attempts":100,"active_key":"42","latest":true,"resource_keys":["7","x,y"]}`
 		b     = `{"task":"b","run_after":"2090-01-31T09:00:00Z","window_key":"12345678901234567890","window":"1d"}`
@@ -71,8 +71,10 @@ func cliFileForms(t *testing.T, bin string) {
 
 // cliPasteValues gives the times, durations and IDs that commands print back to other commands, which run in UTC.
 func cliPasteValues(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	in := func(zone string) site { return site{bin: bin, env: append(s.env[:len(s.env):len(s.env)], "TZ="+zone)} }
+	s, e := newCLIEnv(t, bin)
+	in := func(zone string) cliEnv {
+		return cliEnv{bin: bin, env: append(s.env[:len(s.env):len(s.env)], "TZ="+zone)}
+	}
 	find := func(pattern, text string) []string {
 		m := regexp.MustCompile(pattern).FindStringSubmatch(text)
 		if m == nil {
@@ -105,8 +107,8 @@ func cliPasteValues(t *testing.T, bin string) {
 
 // cliPasteRemedies runs doctor's remedies for awkward names in a shell or in SQL, and checks that they act on those names.
 func cliPasteRemedies(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	shell := site{bin: "sh", env: s.env}
+	s, e := newCLIEnv(t, bin)
+	shell := cliEnv{bin: "sh", env: s.env}
 	for namespace, names := range map[string][]string{
 		"default": {"-x", "o'clock", "a `quoted`  name that is long enough to be wrapped, with one more ` in it"},
 		"-n":      {"--help", "$HOME \"a\"", "right\u200fto\\left"},

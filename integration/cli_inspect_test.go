@@ -16,7 +16,7 @@ import (
 
 // cliTasks lists the tasks that match a filter. An age counts from the server's clock (L11).
 func cliTasks(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	failed := e.create(t, request{TaskName: "mail", ActiveKey: ptr("k"), Namespace: &e.ns})
 	e.settle(t, failed, pgqueue.Failed)
 	old := uuid.MustParse(value[string](t, e.pool, "select pgqueue._new_id(now() - interval '3 hours')::text"))
@@ -63,7 +63,7 @@ func cliTasks(t *testing.T, bin string) {
 
 // cliKeys shows a key's holder, in the key and task commands, and lets an operator expire a window early (W8).
 func cliKeys(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	r := e.active("order:42")
 	r.WindowKey, r.WindowLength = ptr("request-1"), ptr(time.Hour)
 	first := e.create(t, r)
@@ -95,7 +95,7 @@ func cliKeys(t *testing.T, bin string) {
 
 // cliScopes shows the limits that block tasks, and changes them (S11, S15, S16).
 func cliScopes(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	shows := func(command string, words ...string) {
 		t.Helper()
 		out := s.run(t, "", strings.Fields(command)...)
@@ -106,7 +106,7 @@ func cliScopes(t *testing.T, bin string) {
 		}
 	}
 	shows("scopes", "")
-	e.keepBack(t, 2, "tenant:42")
+	e.blockOnResourceKey(t, 2, "tenant:42")
 	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
 	waiting := value[string](t, e.pool, "select max(id::text) from pgqueue.task where status = 'READY'")
 	taken := "Its only slot is in use: task " + running + " has run for "
@@ -127,7 +127,7 @@ func cliScopes(t *testing.T, bin string) {
 
 // cliGroups shows the progress of a group's members (G1), and makes a discarded task wait again (G8).
 func cliGroups(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	ids := e.items(t, []map[string]any{{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": []int{1, 2}}})
 	report := ids[2].String()
 	shows := func(want string, args ...string) {
@@ -153,7 +153,7 @@ func cliGroups(t *testing.T, bin string) {
 
 // cliCauses shows a line for each cause of failures, and retries the tasks of one.
 func cliCauses(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	if out := s.run(t, "", "errors"); out != "" {
 		t.Errorf("without failures errors prints %s", out)
 	}
@@ -181,7 +181,7 @@ func cliCauses(t *testing.T, bin string) {
 
 // cliSchedules lists schedules (T1) and runs the operator commands on them.
 func cliSchedules(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	e.schedule(t, gen.DeclareScheduleParams{Name: "daily report", Cron: ptr("0 9 * * mon-fri"), Zone: ptr("Europe/Berlin")})
 	e.schedule(t, gen.DeclareScheduleParams{Name: "sync", Every: ptr(90 * time.Minute), Task: json.RawMessage(`{"task_name": "sync", "active_key": "k"}`)})
 	listed := lines(s.run(t, "", "schedules"))
@@ -205,7 +205,7 @@ func cliSchedules(t *testing.T, bin string) {
 
 // cliQueues pauses and resumes queues (L9), and lists the workers.
 func cliQueues(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	task := e.create(t, request{TaskName: "t", Queue: ptr("mail"), Namespace: &e.ns})
 	p := s.start(t, "", "pause", "mail", "mial")
 	if code := p.wait(t); code != 0 || p.stdout.String() != "PAUSED mail\nPAUSED mial\n" || !strings.Contains(p.stderr.String(), `queue "mial" has no tasks; check the name`) ||
@@ -239,7 +239,7 @@ func cliQueues(t *testing.T, bin string) {
 
 // cliAdopt is D6: every key with more than one pending task is reported.
 func cliAdopt(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	var ids []string
 	for _, payload := range []string{`{"id":"a"}`, `{"id":"a"}`, `{"id":"b"}`, `{}`} {
 		ids = append(ids, s.created(t, "t", "--payload", payload))
@@ -258,7 +258,7 @@ func cliAdopt(t *testing.T, bin string) {
 
 // cliCompletion: the completion scripts exist, and values come from the CLI itself or from the database, if one is configured.
 func cliCompletion(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	s.created(t, "t", "--queue", "billing")
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
 		if out := s.run(t, "", "completion", shell); !strings.Contains(out, "pgqueue") {
@@ -275,7 +275,7 @@ func cliCompletion(t *testing.T, bin string) {
 			return strings.HasPrefix(out, want)
 		}, func() string { return fmt.Sprintf("%sTAB offers %q, want %q", args, out, want) })
 	}
-	nowhere := onDevServer(t, bin)
+	nowhere := cliWithDevServer(t, bin)
 	if out := nowhere.run(t, "", "__complete", "pause", ""); out != ":4\n" {
 		t.Errorf("without a database pause TAB offers %q", out)
 	}
@@ -283,7 +283,7 @@ func cliCompletion(t *testing.T, bin string) {
 
 // cliWatch keeps running when its connections break.
 func cliWatch(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	s.created(t, "t")
 	p := s.start(t, "", "stats", "--watch", "20ms", "--json")
 	p.stdout.await(t, `"ready":1`, 2)

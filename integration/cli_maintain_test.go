@@ -23,7 +23,7 @@ type maintenance struct {
 	url string
 }
 
-func (s site) maintain(t *testing.T, args ...string) maintenance {
+func (s cliEnv) maintain(t *testing.T, args ...string) maintenance {
 	t.Helper()
 	p := s.start(t, "", append([]string{"maintain", "--address", "127.0.0.1:0"}, args...)...)
 	p.stderr.await(t, "maintenance started", 1)
@@ -65,21 +65,21 @@ func (m maintenance) scrape(t *testing.T) map[string]float64 {
 	return samples
 }
 
-// roleSite runs commands as a new role with these grants for all namespaces.
-func (e *env) roleSite(t *testing.T, kinds ...gen.RoleKind) (site, string) {
+// cliAsRole runs commands as a new role with these grants for all namespaces.
+func (e *env) cliAsRole(t *testing.T, kinds ...gen.RoleKind) (cliEnv, string) {
 	t.Helper()
 	role := e.role(t, "maintain")
 	for _, kind := range kinds {
 		e.grant(t, kind, role)
 	}
-	return onURL(cliBinary(t), e.db.URL("user", role, "password", rolePassword)), role
+	return cliWithURL(cliBinary(t), e.db.URL("user", role, "password", rolePassword)), role
 }
 
 func TestMaintain_Jobs(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	s, role := e.roleSite(t, gen.RoleKindWorker, gen.RoleKindReader)
+	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
 	exec(t, e.pool, "select pgqueue.enqueue('crashed', namespace => $1::text)", e.ns)
 	exec(t, e.pool, "select pgqueue.claim($1, namespace => $2::text)", e.lease(t, time.Hour), e.ns)
 	e.expireLeases(t)
@@ -110,13 +110,13 @@ func TestMaintain_CannotStart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	reader, _ := e.roleSite(t, gen.RoleKindReader)
+	reader, _ := e.cliAsRole(t, gen.RoleKindReader)
 	reader.fails(t, 1, "", "permission denied for function reap_lost", "maintain", "--address", "127.0.0.1:0")
-	worker, _ := e.roleSite(t, gen.RoleKindWorker)
+	worker, _ := e.cliAsRole(t, gen.RoleKindWorker)
 	worker.fails(t, 1, "", "permission denied for function list_namespaces", "maintain", "--address", "127.0.0.1:0")
 	worker.fails(t, 2, "", "--metrics-timeout must be positive", "maintain", "--address", "127.0.0.1:0", "--metrics-timeout", "0s")
 	worker.fails(t, 2, "", "it must be HOST:PORT", "maintain", "--address", "7433")
-	onURL(cliBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").fails(t, 2, "", "no database: set DATABASE_URL", "stats")
+	cliWithURL(cliBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").fails(t, 2, "", "no database: set DATABASE_URL", "stats")
 
 	m := worker.maintain(t, "--namespace", "one")
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)
@@ -128,7 +128,7 @@ func TestQ5_Metrics(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	s, role := e.roleSite(t, gen.RoleKindWorker, gen.RoleKindReader)
+	s, role := e.cliAsRole(t, gen.RoleKindWorker, gen.RoleKindReader)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // views need it there
 		exec(t, e.pool, "grant pg_read_all_data to "+quoted(role))
 	}

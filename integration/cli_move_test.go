@@ -28,7 +28,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test holds the command with a trigger")
 	t.Parallel()
-	s, e := onEnv(t, cliBinary(t))
+	s, e := newCLIEnv(t, cliBinary(t))
 	n := *movedTasks
 	const batch = 20_000
 	for first := 0; first < n; first += batch {
@@ -37,7 +37,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 	}
 	await := func(what string, reached func() bool) {
 		t.Helper()
-		for deadline := time.Now().Add(patience + time.Duration(n)*time.Millisecond); !reached(); time.Sleep(10 * time.Millisecond) {
+		for deadline := time.Now().Add(waitTimeout + time.Duration(n)*time.Millisecond); !reached(); time.Sleep(10 * time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatal("timed out waiting for " + what)
 			}
@@ -80,13 +80,13 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 	work("right", 100)
 	work("wrong", 10)
 
-	move := func(during func(*os.Process, *watched)) (screen string, code int) {
+	move := func(during func(*os.Process, *syncBuffer)) (screen string, code int) {
 		cmd := osexec.CommandContext(t.Context(), s.bin, "change", "--queue", "wrong", "--set-queue", "right", "--yes")
 		cmd.Env = s.env
 		terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: 80})
 		noError(t, err)
 		defer terminal.Close()
-		var output watched
+		var output syncBuffer
 		var reading sync.WaitGroup
 		reading.Go(func() { _, _ = io.Copy(&output, terminal) }) // Linux reports the end of the command as an error
 		during(cmd.Process, &output)
@@ -94,7 +94,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 		if err := cmd.Wait(); cmd.ProcessState == nil {
 			t.Fatal(err)
 		}
-		return wiped.ReplaceAllString(strings.ReplaceAll(output.String(), "\r\n", "\n"), ""), cmd.ProcessState.ExitCode()
+		return erasedProgressBar.ReplaceAllString(strings.ReplaceAll(output.String(), "\r\n", "\n"), ""), cmd.ProcessState.ExitCode()
 	}
 	changed := func(screen string) int {
 		found := regexp.MustCompile(`(\d+) CHANGED\n`).FindStringSubmatch(screen)
@@ -107,7 +107,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 	}
 
 	began := time.Now()
-	first, code := move(func(command *os.Process, screen *watched) {
+	first, code := move(func(command *os.Process, screen *syncBuffer) {
 		await("the trigger", func() bool {
 			return value[bool](t, e.pool, `select exists (select from pg_locks l join pg_database d on d.oid = l.database
 				where l.locktype = 'advisory' and not l.granted and d.datname = current_database())`)
@@ -120,7 +120,7 @@ func TestMoveWhileWorkersRun(t *testing.T) {
 	if wantInOutput(t, first, "NOT TRIED", "repeat the command", "Error: interrupted"); code != 1 {
 		t.Errorf("the interrupted command has exit code %d", code)
 	}
-	second, code := move(func(*os.Process, *watched) {})
+	second, code := move(func(*os.Process, *syncBuffer) {})
 	if code != 0 {
 		t.Errorf("the repeated command has exit code %d", code)
 	}

@@ -13,7 +13,7 @@ import (
 
 // cliSweep: retry, discard and cancel (L7, L8) with a filter show a preview, and change exactly those tasks once confirmed.
 func cliSweep(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	const each = 3
 	for _, status := range []pgqueue.TaskStatus{pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded} {
 		for i := range each {
@@ -73,10 +73,10 @@ func cliSweep(t *testing.T, bin string) {
 	}
 }
 
-// cliSweepRefusals is Case19: a task that changed meanwhile is skipped, and a task whose key has a newer holder runs alongside it (L7). An error
+// cliSweepRejections is Case19: a task that changed meanwhile is skipped, and a task whose key has a newer holder runs alongside it (L7). An error
 // that would affect every task stops the command, and the summary says how many are left.
-func cliSweepRefusals(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+func cliSweepRejections(t *testing.T, bin string) {
+	s, e := newCLIEnv(t, bin)
 	s.env = append(s.env, "DATABASE_URL="+e.db.URL("pool_max_conns", "1")) // one task after the other, the newest first
 	for _, key := range []string{"moved", "free", "settled meanwhile"} {
 		e.settle(t, e.create(t, e.active(key)), pgqueue.Failed)
@@ -87,7 +87,7 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	}
 	newest := pick("active_key = 'settled meanwhile'")
 
-	sweep, tx := s.heldUp(t, e, newest, "retry", "--all", "--yes")
+	sweep, tx := s.startBlocked(t, e, newest, "retry", "--all", "--yes")
 	exec(t, tx, "update pgqueue.task set status = 'SUCCESSFUL' where "+newest)
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	}
 
 	first := pick("status = 'READY'")
-	sweep, tx = s.heldUp(t, e, first, "discard", "--all", "--yes")
+	sweep, tx = s.startBlocked(t, e, first, "discard", "--all", "--yes")
 	exec(t, e.pool, "select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and query like '%pgqueue.discard(%' and pid <> pg_backend_pid()")
 	if code := sweep.wait(t); code != 1 || sweep.stdout.String() != "3 NOT TRIED\n" {
 		t.Errorf("exit code %d, output %q, want that 3 were not tried", code, &sweep.stdout)
@@ -114,8 +114,8 @@ func cliSweepRefusals(t *testing.T, bin string) {
 	}
 }
 
-// heldUp starts a command that blocks on a task's row, which the returned transaction has locked.
-func (s site) heldUp(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
+// startBlocked starts a command that blocks on a task's row, which the returned transaction has locked.
+func (s cliEnv) startBlocked(t *testing.T, e *env, task string, args ...string) (*process, pgx.Tx) {
 	t.Helper()
 	tx, err := e.session(t, readCommitted).Begin(t.Context())
 	if err != nil {

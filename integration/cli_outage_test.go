@@ -7,7 +7,7 @@ import (
 )
 
 func cliOutage(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	prints := func(want string, args ...string) {
 		t.Helper()
 		p := s.start(t, "", args...)
@@ -24,7 +24,7 @@ func cliOutage(t *testing.T, bin string) {
 	const refusal = "dial tcp 127.0.0.1:25: connect: connection refused"
 	failed := e.failWith(t, 1, refusal)[0].String()
 	e.failWith(t, 5, "HTTP 503", "HTTP 503", "HTTP 503", "HTTP 429", refusal)
-	later := e.flow(t, `[{"task_name": "a", "delay": "1 day", "payload": {"t": 1}, "metadata": {"m": 2}, "resource_keys": ["k"]}]`)[0].String()
+	later := e.enqueueItems(t, `[{"task_name": "a", "delay": "1 day", "payload": {"t": 1}, "metadata": {"m": 2}, "resource_keys": ["k"]}]`)[0].String()
 
 	listed := lines(s.run(t, "", "errors"))
 	if len(listed) != 4 || fmt.Sprint(listed[1][1:3], listed[1][5:]) != "[3 0] [call HTTP 503]" {

@@ -10,9 +10,9 @@ import (
 
 // cliPrune: prune (L10) counts what it would delete, and deletes that after confirmation. stats shows how long tasks are kept (M2).
 func cliPrune(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	e.old(t, 4, gen.TaskStatusSuccessful, time.Hour)
-	e.old(t, 2, gen.TaskStatusFailed, time.Hour)
+	s, e := newCLIEnv(t, bin)
+	e.addFinishedTasks(t, 4, gen.TaskStatusSuccessful, time.Hour)
+	e.addFinishedTasks(t, 2, gen.TaskStatusFailed, time.Hour)
 	for _, c := range []struct{ message, args string }{
 		{"nothing was done: cannot prompt without a terminal, add --yes", "--retention 0s"},
 		{"are mutually exclusive", "--retention 0s --yes --dry-run"},

@@ -33,7 +33,7 @@ func findPSQL(t *testing.T) string {
 func psql(t *testing.T, url, stdin string, args ...string) string {
 	t.Helper()
 	cmd := osexec.CommandContext(t.Context(), findPSQL(t), append([]string{"-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", url}, args...)...)
-	cmd.Env = onURL("", "").env
+	cmd.Env = cliWithURL("", "").env
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -44,26 +44,26 @@ func psql(t *testing.T, url, stdin string, args ...string) string {
 
 // cliSQL: what the command prints for psql installs the same as migrate.
 func cliSQL(t *testing.T, bin string) {
-	script := onURL(bin, "").run(t, "", "sql")
+	script := cliWithURL(bin, "").run(t, "", "sql")
 	migrated, installed := pgtest.Empty(t), pgtest.Empty(t)
-	onURL(bin, migrated.URL()).run(t, "", "migrate")
+	cliWithURL(bin, migrated.URL()).run(t, "", "migrate")
 	if out := psql(t, installed.URL(), script, "-1"); out != "" {
 		t.Errorf("psql prints %q", out)
 	}
 	if got, want := catalog(t, installed.Conn(t)), catalog(t, migrated.Conn(t)); got != want {
 		t.Errorf("the script makes another schema than migrate:\n%s", difference(got, want))
 	}
-	onURL(bin, installed.URL()).created(t, "t")
-	if out := onURL(bin, installed.URL()).run(t, "", "migrate"); !strings.HasSuffix(out, ": up to date\n") {
+	cliWithURL(bin, installed.URL()).created(t, "t")
+	if out := cliWithURL(bin, installed.URL()).run(t, "", "migrate"); !strings.HasSuffix(out, ": up to date\n") {
 		t.Errorf("migrate after psql prints %q", out)
 	}
 	partial := pgtest.Empty(t)
 	psql(t, partial.URL(), "", "-c", "create schema pgqueue; create table pgqueue.schema_migration as select 1 as version", "-f", "../sql/001_types.sql")
-	psql(t, partial.URL(), onURL(bin, "").run(t, "", "sql", "--from", "1"), "-1")
-	onURL(bin, partial.URL()).created(t, "t")
+	psql(t, partial.URL(), cliWithURL(bin, "").run(t, "", "sql", "--from", "1"), "-1")
+	cliWithURL(bin, partial.URL()).created(t, "t")
 
 	folder := filepath.Join(t.TempDir(), "release")
-	written := strings.Fields(onURL(bin, "").run(t, "", "sql", "--files", folder))
+	written := strings.Fields(cliWithURL(bin, "").run(t, "", "sql", "--files", folder))
 	if len(written) < 4 || !slices.Contains(written, filepath.Join(folder, "pgqueue.control")) {
 		t.Errorf("sql --files prints %q", written)
 	}

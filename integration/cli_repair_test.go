@@ -15,7 +15,7 @@ import (
 )
 
 // prints runs a command, and expects an exit code, exactly this stdout, and these texts on stderr.
-func (s site) prints(t *testing.T, code int, command, stdout string, notes ...string) {
+func (s cliEnv) prints(t *testing.T, code int, command, stdout string, notes ...string) {
 	t.Helper()
 	p := s.start(t, "", strings.Fields(command)...)
 	if got := p.wait(t); got != code || p.stdout.String() != stdout {
@@ -25,7 +25,7 @@ func (s site) prints(t *testing.T, code int, command, stdout string, notes ...st
 }
 
 // onNarrowTerminal runs a command on a terminal, and expects output that fits 80 columns and cannot control the terminal.
-func (s site) onNarrowTerminal(t *testing.T, args ...string) string {
+func (s cliEnv) onNarrowTerminal(t *testing.T, args ...string) string {
 	t.Helper()
 	screen := s.onTerminal(t, "", args...)
 	for line := range strings.Lines(screen) {
@@ -38,7 +38,7 @@ func (s site) onNarrowTerminal(t *testing.T, args ...string) string {
 }
 
 // remedy returns the arguments of the command that doctor offers, which must start with prefix.
-func (s site) remedy(t *testing.T, prefix string) string {
+func (s cliEnv) remedy(t *testing.T, prefix string) string {
 	t.Helper()
 	out := s.fails(t, 1, "", "", "doctor")
 	found := regexp.MustCompile("`pgqueue (" + prefix + "[^`]*)`").FindStringSubmatch(out)
@@ -56,8 +56,8 @@ func systemUser(t *testing.T) string {
 }
 
 func cliWrongQueue(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	ids := e.flow(t, `[{"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"},
+	s, e := newCLIEnv(t, bin)
+	ids := e.enqueueItems(t, `[{"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"}, {"task_name": "m", "queue": "mails"},
 		{"task_name": "m", "queue": "other", "delay": "1 day", "backoff": "90 seconds"}]`)
 	move := strings.Replace(s.remedy(t, "change"), "RIGHT_QUEUE", "mail", 1)
 	running, other := e.claimMany(t, e.pool, e.lease(t, time.Hour), 1, "mails")[0].ID.String(), ids[3].String()
@@ -101,7 +101,7 @@ func cliWrongQueue(t *testing.T, bin string) {
 }
 
 func cliBadPayload(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	var ids []uuid.UUID
 	for i := range 3 {
 		r := e.active(fmt.Sprint("k", i))
@@ -134,8 +134,8 @@ func cliBadPayload(t *testing.T, bin string) {
 }
 
 func cliTenantFlood(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	ids := e.flow(t, `[{"task_name": "a", "fairness_key": "tenant:13"}, {"task_name": "a", "fairness_key": "tenant:13"},
+	s, e := newCLIEnv(t, bin)
+	ids := e.enqueueItems(t, `[{"task_name": "a", "fairness_key": "tenant:13"}, {"task_name": "a", "fairness_key": "tenant:13"},
 		{"task_name": "a", "fairness_key": "tenant:1"}, {"task_name": "b"}]`)
 	lease := e.lease(t, time.Hour)
 	s.fails(t, 0, "", "Tasks have it as their fairness key", "scopes", "tenant:13", "--capacity", "0")
@@ -150,14 +150,14 @@ func cliTenantFlood(t *testing.T, bin string) {
 	s.prints(t, 0, "pause --fairness-key tenant:13", "PAUSED fairness key tenant:13\n", "was already paused")
 	s.prints(t, 0, "pause --name b --name typo", "PAUSED task type b\nPAUSED task type typo\n", `task type "typo" has no tasks`)
 	wantInOutput(t, s.run(t, "", "task", ids[1].String()), "waits for     fairness key tenant:13 to be resumed\n")
-	e.starts(t, e.pool, lease, ids[2])
+	e.wantStarts(t, e.pool, lease, ids[2])
 	wantInOutput(t, s.onNarrowTerminal(t, "pauses"), "tenant:13  fairness key")
 	wantInOutput(t, s.run(t, "", "tasks", "--name", "b"), "waits for task type b to be resumed")
 
 	s.prints(t, 0, s.remedy(t, "resume --name"), "RESUMED task type b\n")
-	e.starts(t, e.pool, lease, ids[3])
+	e.wantStarts(t, e.pool, lease, ids[3])
 	s.prints(t, 0, s.remedy(t, "resume --fairness-key"), "RESUMED fairness key tenant:13\n")
-	e.starts(t, e.pool, lease, ids[0], ids[1])
+	e.wantStarts(t, e.pool, lease, ids[0], ids[1])
 
 	s.prints(t, 0, "resume default", "RESUMED default\n", `no effect: queue "default" was not paused`)
 	s.prints(t, 0, "pause mial", "PAUSED mial\n")
@@ -168,9 +168,9 @@ func cliTenantFlood(t *testing.T, bin string) {
 }
 
 func cliSignalRepairs(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	waiting := func(key string) (*stepTask, string) {
-		task := &stepTask{env: e, t: t, leaseID: e.lease(t, time.Hour)}
+	s, e := newCLIEnv(t, bin)
+	waiting := func(key string) (*stepEnv, string) {
+		task := &stepEnv{env: e, t: t, leaseID: e.lease(t, time.Hour)}
 		r := e.active(key)
 		r.Backoff = ptr(time.Hour)
 		task.claimed.ID = e.create(t, r)
@@ -222,12 +222,12 @@ func cliSignalRepairs(t *testing.T, bin string) {
 func cliRetryPreview(t *testing.T, bin string) {
 	e, clock := newClockEnv(t)
 	e.ns = "default"
-	s := onURL(bin, e.db.URL())
+	s := cliWithURL(bin, e.db.URL())
 	e.declareRefund(t, true)
 	_, refund := e.failedOrder(t)
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), refund, "refunds"))
 	for _, item := range []string{`[{"task_name": "a"}]`, `[{"task_name": "a", "expires_after": "1 minute"}]`, `[{"task_name": "a", "expires_after": "2 minutes"}]`} {
-		e.settle(t, e.flow(t, item)[0], gen.TaskStatusFailed)
+		e.settle(t, e.enqueueItems(t, item)[0], gen.TaskStatusFailed)
 	}
 	clock.forward(t, 3*time.Minute)
 	wantInOutput(t, s.onNarrowTerminal(t, "retry", "--all", "--dry-run"), "1 task to retry:", "Cannot retry 3 tasks:", "the expiry of 2 tasks")

@@ -17,7 +17,7 @@ import (
 )
 
 // onTerminal runs a command on a terminal of 80 columns, answers its question, and returns what the terminal got.
-func (s site) onTerminal(t *testing.T, answer string, args ...string) string {
+func (s cliEnv) onTerminal(t *testing.T, answer string, args ...string) string {
 	t.Helper()
 	cmd := osexec.CommandContext(t.Context(), s.bin, args...)
 	cmd.Env = s.env
@@ -26,7 +26,7 @@ func (s site) onTerminal(t *testing.T, answer string, args ...string) string {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	var screen watched
+	var screen syncBuffer
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -42,15 +42,15 @@ func (s site) onTerminal(t *testing.T, answer string, args ...string) string {
 	if err := cmd.Wait(); err != nil && cmd.ProcessState.ExitCode() != 1 {
 		t.Errorf("%v: %v\n%s", args, err, &screen)
 	}
-	return wiped.ReplaceAllString(strings.ReplaceAll(screen.String(), "\r\n", "\n"), "")
+	return erasedProgressBar.ReplaceAllString(strings.ReplaceAll(screen.String(), "\r\n", "\n"), "")
 }
 
-// wiped matches a progress bar that a slow command drew and then erased.
-var wiped = regexp.MustCompile(`.*\x1b\[2K\r`)
+// erasedProgressBar matches a progress bar that a slow command drew and then erased.
+var erasedProgressBar = regexp.MustCompile(`.*\x1b\[2K\r`)
 
 // cliTerminal: on a terminal the CLI prompts, its tables fit, and a task's text cannot inject control sequences.
 func cliTerminal(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	long := strings.Repeat("漢字-long-", 15)
 	key := "\u202ekey:" + long
 	for range 2 {
@@ -112,7 +112,7 @@ func cliTerminal(t *testing.T, bin string) {
 }
 
 // wantTaskPageFits checks that long step names and errors are wrapped.
-func wantTaskPageFits(t *testing.T, s site, e *env) {
+func wantTaskPageFits(t *testing.T, s cliEnv, e *env) {
 	t.Helper()
 	words := strings.Repeat("several words ", 12)
 	id := e.add(t, gen.EnqueueParams{Queue: ptr("wordy")})

@@ -12,7 +12,7 @@ import (
 
 // cliUI requests a page from a running pgqueue ui. On addresses other than loopback, it requires a token.
 func cliUI(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	id := s.created(t, "hello")
 	for listen, guarded := range map[string]bool{"127.0.0.1:0": false, "localhost:0": false, "[::1]:0": false, "0.0.0.0:0": true, ":0": true} {
 		if strings.HasPrefix(listen, "[::1]") && !hasIPv6() {

@@ -20,7 +20,7 @@ import (
 
 // cliKilledWorker kills a worker with SIGKILL. All its tasks return to the queue once its lease has expired and been reaped.
 func cliKilledWorker(t *testing.T, bin string) {
-	everySite(t, bin, func(t *testing.T, s site) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		const tasks, running = 12, 3
 		input := ""
 		for n := range tasks {
@@ -77,11 +77,11 @@ func cliKilledWorker(t *testing.T, bin string) {
 }
 
 // connect opens a connection to the site's database.
-func (s site) connect(t *testing.T) *pgx.Conn {
+func (s cliEnv) connect(t *testing.T) *pgx.Conn {
 	t.Helper()
 	for _, entry := range s.env {
 		if url, found := strings.CutPrefix(entry, "DATABASE_URL="); found {
-			return direct(t, url)
+			return connectPlain(t, url)
 		}
 		if dir, found := strings.CutPrefix(entry, devserver.DirEnv+"="); found {
 			server, err := devserver.Open(t.Context(), devserver.Options{Dir: dir})
@@ -93,7 +93,7 @@ func (s site) connect(t *testing.T) *pgx.Conn {
 					t.Error(err)
 				}
 			})
-			return direct(t, server.URL)
+			return connectPlain(t, server.URL)
 		}
 	}
 	t.Fatal("the site has no database")
@@ -140,7 +140,7 @@ func awaitEnd(t *testing.T, pid string) {
 
 // cliInterrupts: the first signal lets running tasks finish, and the second returns them to the queue.
 func cliInterrupts(t *testing.T, bin string) {
-	everySite(t, bin, func(t *testing.T, s site) {
+	onDatabaseAndDevServer(t, bin, func(t *testing.T, s cliEnv) {
 		gate := filepath.Join(t.TempDir(), "gate")
 		id := s.created(t, "t", "--unique")
 		w := s.start(t, "", "work", "--exec", "echo started; while [ ! -e '"+gate+"' ]; do sleep 0.05; done; echo finished")
@@ -180,7 +180,7 @@ func cliInterrupts(t *testing.T, bin string) {
 
 // cliExitCodes: what a command's exit code does to its task.
 func cliExitCodes(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	for i, c := range []struct {
 		command, attempts     string
 		status, outcome, text string
@@ -209,11 +209,11 @@ func cliExitCodes(t *testing.T, bin string) {
 
 // cliTimeout: a command that ignores SIGTERM is killed, together with its children.
 func cliTimeout(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	var id string
 	var w *process
 	// On a busy machine the time may be up before the shell has begun.
-	for timeout := 200 * time.Millisecond; w == nil || w.stdout.String() == "" && timeout < patience; timeout *= 4 {
+	for timeout := 200 * time.Millisecond; w == nil || w.stdout.String() == "" && timeout < waitTimeout; timeout *= 4 {
 		id = s.created(t, "t", "--timeout", timeout.String(), "--max-attempts", "1")
 		w = s.start(t, "", "work", "--drain", "--exec", "trap '' TERM; sleep 300 & echo started $! $$; while :; do wait; done")
 		if code := w.wait(t); code != 0 {
@@ -231,7 +231,7 @@ func cliTimeout(t *testing.T, bin string) {
 
 // cliResult: what a command gets, and what is kept of its output.
 func cliResult(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	id := s.created(t, "t", "--payload", `{"n":1.50}`, "--metadata", `{"m":"é"}`, "--queue", "q", "--max-attempts", "4")
 	s.run(t, "", "work", "--queue", "other", "--queue", "q", "--drain", "--result", "--exec",
 		`printf '{"payload":%s,"metadata":%s,"env":"%s"}' "$(cat)" "$PGQUEUE_METADATA" `+
@@ -264,7 +264,7 @@ func cliResult(t *testing.T, bin string) {
 
 // cliEnvironment: a command inherits the worker's environment, but the database settings and the web UI's token only on request.
 func cliEnvironment(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	s.env = append(s.env, "PGPASSWORD=secret", "PGSERVICEFILE=secret", "PGQUEUE_UI_TOKEN=secret secret secret", "OTHER=kept", "PGQUEUE_DEV_DIR=kept")
 	seen := func(args ...string) []string {
 		t.Helper()
@@ -296,7 +296,7 @@ func cliEnvironment(t *testing.T, bin string) {
 
 // L31: work listens where --listen-url says, and with --no-listen it does not announce that it waits for notifications.
 func cliListenFlags(t *testing.T, bin string) {
-	s := onDatabase(t, bin)
+	s := cliWithDatabase(t, bin)
 	if code := s.start(t, "", "work", "--exec", "true", "--no-listen", "--listen-url", "postgres://").wait(t); code != 2 {
 		t.Errorf("both flags give exit code %d", code)
 	}

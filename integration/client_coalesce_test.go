@@ -19,9 +19,9 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// waitingHouse returns a client for tests whose calls block on the server. It bypasses the pooler, whose few connections they would
+// newDirectClient returns a client for tests whose calls block on the server. It bypasses the pooler, whose few connections they would
 // exhaust.
-func waitingHouse(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
+func newDirectClient(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	t.Helper()
 	db := pgtest.New(t)
 	client, err := pgqueue.NewClient(t.Context(), db.DirectPool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t)})
@@ -31,8 +31,8 @@ func waitingHouse(t *testing.T) (*pgqueue.Client, *pgxpool.Pool) {
 	return client, db.DirectPool(t)
 }
 
-// many calls f from several goroutines concurrently, and returns when all have finished.
-func many(callers int, f func(caller int)) {
+// runCallers calls f from several goroutines concurrently, and returns when all have finished.
+func runCallers(callers int, f func(caller int)) {
 	var all sync.WaitGroup
 	for i := range callers {
 		all.Go(func() { f(i) })
@@ -44,13 +44,13 @@ func many(callers int, f func(caller int)) {
 func TestA1_Coalesced(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t)
 	exec(t, pool, "select pgqueue.declare_task('small', max_payload_bytes => 10)")
 	const callers, rounds, keys = 32, 40, 50
 	var mu sync.Mutex
 	created, holders := 0, map[string]pgqueue.TaskID{}
-	many(callers, func(caller int) {
+	runCallers(callers, func(caller int) {
 		for round := range rounds {
 			key := fmt.Sprint((caller + round*7) % keys)
 			got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: "send", ActiveKey: key, Payload: json.RawMessage(fmt.Sprint(caller))})
@@ -79,7 +79,7 @@ func TestA1_Coalesced(t *testing.T) {
 		t.Errorf("%d tasks for %d keys, %d receipts say CREATED", n, keys, created)
 	}
 
-	many(callers, func(int) {
+	runCallers(callers, func(int) {
 		for range rounds {
 			if got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: "plain"}); err != nil || !got.Created() {
 				t.Errorf("a task without a key: %+v, %v", got, err)
@@ -98,7 +98,7 @@ func TestA1_Coalesced(t *testing.T) {
 // be waiting for one of them.
 func TestA16_CoalescedWaitAlone(t *testing.T) {
 	t.Parallel()
-	client, pool := waitingHouse(t)
+	client, pool := newDirectClient(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
@@ -123,7 +123,7 @@ func TestA16_CoalescedWaitAlone(t *testing.T) {
 				}
 			}
 		}()
-		many(20, func(caller int) {
+		runCallers(20, func(caller int) {
 			if got, err := client.Enqueue(ctx, pgqueue.Request{TaskName: "send", ActiveKey: fmt.Sprint(caller)}); err != nil || !got.Created() {
 				t.Errorf("%+v, %v", got, err)
 			}
@@ -143,7 +143,7 @@ func TestA16_CoalescedWaitAlone(t *testing.T) {
 func TestCoalescedErrors(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t)
 	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin
@@ -152,7 +152,7 @@ func TestCoalescedErrors(t *testing.T) {
 		end $$;
 		create trigger fault before insert on pgqueue.task for each row execute function public.fault()`)
 	const callers = 24
-	many(callers, func(caller int) {
+	runCallers(callers, func(caller int) {
 		name := "send"
 		if caller%4 == 0 {
 			name = "fault"
@@ -174,7 +174,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t)
 	exec(t, pool, `create function public.fault() returns trigger language plpgsql as $$
 		begin
@@ -184,7 +184,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 		create trigger fault before insert on pgqueue.task for each row execute function public.fault()`)
 	var mu sync.Mutex
 	created := 0
-	many(24, func(caller int) {
+	runCallers(24, func(caller int) {
 		for round := range 10 {
 			name := "send"
 			if caller == 0 && round%3 == 0 {
@@ -206,7 +206,7 @@ func TestCoalescedConnectionLost(t *testing.T) {
 func TestCoalescedContext(t *testing.T) {
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
-	client, pool := waitingHouse(t)
+	client, pool := newDirectClient(t)
 	exec(t, pool, `create function public.slow() returns trigger language plpgsql as $$
 		begin perform pg_sleep(600); return new; end $$;
 		create trigger slow before insert on pgqueue.task for each row execute function public.slow()`)
@@ -246,7 +246,7 @@ func TestNoCoalescing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	many(16, func(int) {
+	runCallers(16, func(int) {
 		for range 5 {
 			if _, err := client.Enqueue(t.Context(), pgqueue.Request{TaskName: "send"}); err != nil {
 				t.Error(err)
@@ -302,7 +302,7 @@ func TestCoalescedWindowKeys(t *testing.T) {
 	}
 	var receipts [callers * rounds]pgqueue.Receipt
 	var conflicts [callers * rounds]error
-	many(callers, func(caller int) {
+	runCallers(callers, func(caller int) {
 		for n := caller * rounds; n < (caller+1)*rounds; n++ {
 			var err error
 			if receipts[n], err = client.Enqueue(t.Context(), request(n)); err != nil || !receipts[n].Created() {

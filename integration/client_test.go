@@ -37,7 +37,7 @@ func jsonOf(v any) string {
 // A1, A5 through the typed client: the receipt of a duplicate is the stored row.
 func TestClientEnqueue(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	first, err := sendInvoice.Enqueue(t.Context(), h.Client, invoice{OrderID: 42})
 	if err != nil || !first.Created() || first.Queue != "billing" || first.Priority != 3 || first.Status != pgqueue.Ready {
 		t.Fatalf("receipt %+v, %v", first, err)
@@ -57,7 +57,7 @@ func TestClientEnqueue(t *testing.T) {
 // A10, A16: the task commits or rolls back with the caller's transaction, and a rejection leaves the transaction usable. Case09.
 func TestClientEnqueueTx(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t)
 	request := pgqueue.Request{TaskName: "w", Payload: json.RawMessage(`1`), WindowKey: "k", Window: time.Hour}
 	rolledBack := errors.New("roll back")
@@ -94,7 +94,7 @@ func TestClientEnqueueTx(t *testing.T) {
 // Every SQLSTATE of the queue has its error in Go, in both forms: raised by a function, or a value in a receipt.
 func TestClientErrors(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, `select pgqueue.declare_task('declared', active_key_selector => '$.id')`)
 	h.exec(t, `select pgqueue.declare_task('strict', active_key_selector => 'strict $.id')`)
 	unknown := pgqueue.TaskID{1}
@@ -147,7 +147,7 @@ func TestClientErrors(t *testing.T) {
 // D4: a registered Go type rejects a SQL enqueue without the key, and accepts the client's.
 func TestClientRegister(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	daily := pgqueue.Define("daily", pgqueue.TaskOptions[invoice]{
 		UniqueRequest: func(a invoice) string { return jsonOf(a.OrderID) }, Window: 24 * time.Hour,
 	})
@@ -195,7 +195,7 @@ func TestDefinePanics(t *testing.T) {
 		"two keys":       func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{UniquePayload: true, UniqueWhileActive: key}) },
 		"no window":      func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{UniqueRequest: key}) },
 		"window alone":   func() { pgqueue.Define("t", pgqueue.TaskOptions[job]{Window: time.Hour}) },
-		"second handler": func() { w := pgqueue.NewWorker(newHouse(t).Client, pgqueue.WorkerConfig{}); handleTwice(w) },
+		"second handler": func() { w := pgqueue.NewWorker(newClientEnv(t).Client, pgqueue.WorkerConfig{}); handleTwice(w) },
 	} {
 		func() {
 			defer func() {
@@ -228,7 +228,7 @@ func TestClientNeedsSchema(t *testing.T) {
 // B1 through the typed client: outcomes in input order, later items find what earlier ones created.
 func TestClientEnqueueMany(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	receipts, err := sendInvoice.EnqueueMany(t.Context(), h.Client, []invoice{{OrderID: 1}, {OrderID: 2}, {OrderID: 1, Note: "x"}})
 	if err != nil || len(receipts) != 3 || !receipts[0].Created() || !receipts[1].Created() || receipts[2].Created() ||
 		receipts[2].TaskID != receipts[0].TaskID || receipts[2].Queue != "billing" {

@@ -21,7 +21,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 	t.Parallel()
 	failed := func(t *testing.T, e *env, items string) []uuid.UUID {
 		t.Helper()
-		ids := e.flow(t, items)
+		ids := e.enqueueItems(t, items)
 		e.fail(t, e.pool, e.wantDue(t, ids[0])[0], gen.TaskStatusFailed)
 		return ids
 	}
@@ -33,7 +33,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 			e.retry(t, e.pool, ids[0])
 			e.complete(t, e.pool, e.wantDue(t, ids[0])[0])
 			e.wantDue(t)
-			if free := e.free(t); free != "delete delete" {
+			if free := e.claimableNames(t); free != "delete delete" {
 				t.Errorf("%q wait only for their time", free)
 			}
 		},
@@ -43,7 +43,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 				e.retry(t, e.pool, ids[i])
 				e.wake(t)
 				e.wantDue(t)
-				if said := e.stuck(t); !strings.Contains(said, "member "+ids[i-1].String()) {
+				if said := e.stuckFindings(t); !strings.Contains(said, "member "+ids[i-1].String()) {
 					t.Errorf("diagnose says %q", said)
 				}
 			}
@@ -62,7 +62,7 @@ func TestG12_RetryKeepsDependencies(t *testing.T) {
 			e.wantDue(t, ids[2])
 		},
 		"late success": func(t *testing.T, e *env) {
-			ids := e.flow(t, failingChain)
+			ids := e.enqueueItems(t, failingChain)
 			lost := e.wantDue(t, ids[0])[0]
 			e.expireLeases(t)
 			e.reap(t, e.pool)
@@ -91,7 +91,7 @@ func TestG9_OutcomesOutliveMembers(t *testing.T) {
 		"reused by its active key": func(t *testing.T, e *env) {
 			e.keepNothing(t, "")
 			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.flow(t, reusingFlow)
+			ids := e.enqueueItems(t, reusingFlow)
 			e.completeWith(t, e.pool, running, "7")
 			finish(t, e, ids[1], "SUCCESSFUL:7")
 		},
@@ -114,7 +114,7 @@ func TestG9_OutcomesOutliveMembers(t *testing.T) {
 			worker := e.session(t, repeatableRead)
 			exec(t, worker, "begin")
 			exec(t, worker, "select 1")
-			ids := e.flow(t, reusingFlow)
+			ids := e.enqueueItems(t, reusingFlow)
 			e.completeWith(t, worker, running, "7")
 			exec(t, worker, "commit")
 			finish(t, e, ids[1], "SUCCESSFUL:7")
@@ -122,12 +122,12 @@ func TestG9_OutcomesOutliveMembers(t *testing.T) {
 		"reused by its window after it was deleted": func(t *testing.T, e *env) {
 			const part = `{"task_name": "part", "window_key": "w", "window_length": "1 hour"}`
 			e.keepNothing(t, "")
-			e.complete(t, e.pool, e.wantDue(t, e.flow(t, `[`+part+`]`)...)[0])
-			finish(t, e, e.flow(t, `[`+part+`, {"task_name": "report", "after": [1]}]`)[1], "SUCCESSFUL:")
+			e.complete(t, e.pool, e.wantDue(t, e.enqueueItems(t, `[`+part+`]`)...)[0])
+			finish(t, e, e.enqueueItems(t, `[`+part+`, {"task_name": "report", "after": [1]}]`)[1], "SUCCESSFUL:")
 		},
 		"pruned before a sibling is retried": func(t *testing.T, e *env) {
 			e.keepNothing(t, "")
-			ids := e.flow(t, `[{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": [1, 2]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "good"}, {"task_name": "bad", "max_attempts": 1}, {"task_name": "report", "after": [1, 2]}]`)
 			running := e.wantDue(t, ids[0], ids[1])
 			e.completeWith(t, e.pool, running[0], "1")
 			e.fail(t, e.pool, running[1], gen.TaskStatusFailed)
@@ -173,7 +173,7 @@ func TestG2_EveryJoinCounts(t *testing.T) {
 		"a reused member behind many approvals": func(t *testing.T, e *env) {
 			exec(t, e.pool, `select count(pgqueue.open_group('{"task_name": "approval"}', $1)) from generate_series(1, 1100)`, e.ns)
 			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.flow(t, reusingFlow)
+			ids := e.enqueueItems(t, reusingFlow)
 			e.complete(t, e.pool, running)
 			e.wake(t)
 			e.wantDue(t, ids[1])
@@ -200,7 +200,7 @@ func TestG14_Cycles(t *testing.T) {
 	}
 	e.wantDue(t, ids["self"])
 	violations := value[string](t, e.pool, "select coalesce(string_agg(task_id::text, ' '), '') from pgqueue.check_invariants($1)", e.ns)
-	for _, report := range []string{violations, e.stuck(t)} {
+	for _, report := range []string{violations, e.stuckFindings(t)} {
 		for key, id := range ids {
 			if inCycle := len(key) == 1; strings.Contains(report, id.String()) != inCycle {
 				t.Errorf("%s (%s) is in the cycle: %t, but the report is %q", key, id, inCycle, report)

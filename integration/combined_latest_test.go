@@ -34,14 +34,14 @@ func TestF7_LatestWithDependencies(t *testing.T) {
 		},
 		"a follower waits for after": func(t *testing.T, e *env) {
 			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.flow(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
 			e.complete(t, e.pool, running)
 			e.complete(t, e.pool, e.wantDue(t, ids[0])[0])
 			e.wantDue(t, ids[1])
 		},
 		"a replaced task waits for old and new members": func(t *testing.T, e *env) {
 			const items = `[{"task_name": "extract"}, {` + latestItem + `, "after": [1]}]`
-			first, second := e.flow(t, items), e.flow(t, items)
+			first, second := e.enqueueItems(t, items), e.enqueueItems(t, items)
 			running := e.wantDue(t, first[0], second[0])
 			e.complete(t, e.pool, running[0])
 			e.wantDue(t)
@@ -92,7 +92,7 @@ func TestF2_Superseded(t *testing.T) {
 			e.wantDue(t, follower)
 		},
 		"its group waits for the follower": func(t *testing.T, e *env) {
-			ids := e.flow(t, `[{`+latestItem+`}, {"task_name": "report", "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{`+latestItem+`}, {"task_name": "report", "after": [1]}]`)
 			running := e.wantDue(t, ids[0])[0]
 			follower := e.create(t, e.latest("k", "2"))
 			e.fail(t, e.pool, running, gen.TaskStatusDiscarded)

@@ -52,7 +52,7 @@ func TestG14_NoMaintenance(t *testing.T) {
 	ids := e.graph(t, nil, []int{1})
 	e.complete(t, e.session(t, repeatableRead), e.wantDue(t, ids[0])[0])
 	clock.forward(t, 5*time.Minute)
-	if said := e.stuck(t); !strings.Contains(said, ids[1].String()) || !strings.Contains(said, "maintenance is not running") {
+	if said := e.stuckFindings(t); !strings.Contains(said, ids[1].String()) || !strings.Contains(said, "maintenance is not running") {
 		t.Errorf("diagnose says %q", said)
 	}
 	checkInvariants(t, e.pool)
@@ -90,7 +90,7 @@ func TestG13_PagesDoNotGrow(t *testing.T) {
 		return id
 	}
 	measure := func(queue string) map[string]int {
-		ids := e.flow(t, failingChain)
+		ids := e.enqueueItems(t, failingChain)
 		read := map[string]int{"fail": pages(work, "fail", e.ns, lease, "default")}
 		read["retry"] = pages("select pgqueue.retry('%s', '%s')", ids[0], e.ns)
 		for i := range ids {

@@ -13,7 +13,7 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	e.create(t, e.active("k")) // the reused member has the lowest id
-	ids := e.flow(t, `[{"task_name": "a"}, {"task_name": "b"}, {"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [3, 2, 1]}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "a"}, {"task_name": "b"}, {"task_name": "send", "active_key": "k"}, {"task_name": "report", "after": [3, 2, 1]}]`)
 	var got []uuid.UUID
 	want := ids[:3]
 	for _, m := range e.members(t, ids[3]) {
@@ -28,7 +28,7 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	ids := e.flow(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
 	e.discard(t, e.pool, ids[0])
 	e.wake(t)
 	exec(t, e.pool, "select pgqueue.retry($1, $2)", ids[1], e.ns)
@@ -47,7 +47,7 @@ func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 	const withDependent = `[` + first + `, {"task_name": "report", "after": [1]}]`
 	supersede := func(t *testing.T, e *env, db gen.DB, id uuid.UUID) uuid.UUID {
 		running := e.wantDue(t, id)[0]
-		follower := e.flow(t, `[{`+latestItem+`}]`)[0]
+		follower := e.enqueueItems(t, `[{`+latestItem+`}]`)[0]
 		exec(t, db, "select pgqueue.snooze($1, $2, '0', $3)", id, running.LeaseNumber, e.ns)
 		return follower
 	}
@@ -60,12 +60,12 @@ func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 	}
 	scenarios(t, map[string]func(*testing.T, *env){
 		"superseded above READ COMMITTED": func(t *testing.T, e *env) {
-			ids := e.flow(t, withDependent)
+			ids := e.enqueueItems(t, withDependent)
 			finish(t, e, supersede(t, e, e.session(t, repeatableRead), ids[0]), ids[1])
 		},
 		"joined by the superseded task's window key": func(t *testing.T, e *env) {
-			follower := supersede(t, e, e.pool, e.flow(t, `[`+first+`]`)[0])
-			finish(t, e, follower, e.flow(t, withDependent)[1])
+			follower := supersede(t, e, e.pool, e.enqueueItems(t, `[`+first+`]`)[0])
+			finish(t, e, follower, e.enqueueItems(t, withDependent)[1])
 		},
 	})
 }
@@ -74,11 +74,11 @@ func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
 func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	id := e.flow(t, `[{`+latestItem+`, "resource_keys": ["old"]}]`)[0]
+	id := e.enqueueItems(t, `[{`+latestItem+`, "resource_keys": ["old"]}]`)[0]
 	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", id, e.wantDue(t, id)[0].LeaseNumber, e.ns)
-	e.flow(t, `[{`+latestItem+`, "resource_keys": ["new"]}]`)
+	e.enqueueItems(t, `[{`+latestItem+`, "resource_keys": ["new"]}]`)
 	e.wantDue(t, id)
-	e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["old"]}]`)...)
+	e.wantDue(t, e.enqueueItems(t, `[{"task_name": "other", "resource_keys": ["old"]}]`)...)
 }
 
 // S8, S9: a task with several keys loses its precedence when it no longer competes for them.
@@ -87,12 +87,12 @@ func TestS9_PrecedenceEndsWithTheWait(t *testing.T) {
 	const both = latestItem + `, "priority": 1, "resource_keys": ["a", "b"]`
 	replacedBy := func(items string) func(*testing.T, *env) {
 		return func(t *testing.T, e *env) {
-			e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["a"]}]`)...)
-			e.flow(t, `[{`+both+`, "run_after": "2000-01-01T00:00:00Z"}]`)
+			e.wantDue(t, e.enqueueItems(t, `[{"task_name": "other", "resource_keys": ["a"]}]`)...)
+			e.enqueueItems(t, `[{`+both+`, "run_after": "2000-01-01T00:00:00Z"}]`)
 			e.wantDue(t)
-			e.flow(t, items)
+			e.enqueueItems(t, items)
 			e.wantDue(t)
-			e.wantDue(t, e.flow(t, `[{"task_name": "other", "resource_keys": ["b"]}]`)...)
+			e.wantDue(t, e.enqueueItems(t, `[{"task_name": "other", "resource_keys": ["b"]}]`)...)
 		}
 	}
 	scenarios(t, map[string]func(*testing.T, *env){

@@ -42,7 +42,7 @@ func TestRepairOfSchema4Rows(t *testing.T) {
 		},
 		"a follower without its after": func(t *testing.T, e *env) {
 			running := e.wantDue(t, e.create(t, e.active("k")))[0]
-			ids := e.flow(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
 			set(t, e, ids[1], "also_waits_for = null")
 			repair(t, e)
 			e.complete(t, e.pool, running)
@@ -50,7 +50,7 @@ func TestRepairOfSchema4Rows(t *testing.T) {
 			e.wantDue(t, ids[1])
 		},
 		"an erased start time": func(t *testing.T, e *env) {
-			ids := e.flow(t, `[{"task_name": "export"}, {"task_name": "delete", "delay": "30 days", "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "export"}, {"task_name": "delete", "delay": "30 days", "after": [1]}]`)
 			set(t, e, ids[1], "run_after = now(), lease_number = 1")
 			repair(t, e)
 			e.complete(t, e.pool, e.wantDue(t, ids[0])[0])

@@ -10,9 +10,9 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// trap fills a schema that precedes pg_catalog in the session's search_path. It shadows every function and operator that the queue's
+// hostileSchemaSQL fills a schema that precedes pg_catalog in the session's search_path. It shadows every function and operator that the queue's
 // functions use with one that raises an error, and has tables with the queue's names.
-const trap = `
+const hostileSchemaSQL = `
 do $$
 declare
 	v record;
@@ -53,7 +53,7 @@ func TestR2_HostilePath(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "create schema trap")
-	exec(t, e.pool, trap)
+	exec(t, e.pool, hostileSchemaSQL)
 	if n := value[int](t, e.pool, "select count(*) from pg_proc where pronamespace = 'trap'::regnamespace"); n < 60 {
 		t.Fatalf("%d traps", n)
 	}

@@ -53,7 +53,7 @@ func TestL17_WorkerPrefetch(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for off, attempts := range map[bool]int{false: 1, true: 10} {
-		h := newHouse(t)
+		h := newClientEnv(t)
 		// A few ordinary tasks make the worker start prefetching.
 		h.exec(t, "select count(pgqueue.enqueue('job', '{}', max_attempts => case when i <= 3 then 10 else $1::integer end)) from generate_series(1, 40) i", attempts)
 		largest := 0
@@ -120,12 +120,12 @@ func TestL18_Suspects(t *testing.T) {
 		e.crash(t)
 	}
 	lease := e.lease(t, time.Hour)
-	first := e.starts(t, e.pool, lease, ids[0], e.add(t, gen.EnqueueParams{}))[0]
-	e.starts(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
+	first := e.wantStarts(t, e.pool, lease, ids[0], e.add(t, gen.EnqueueParams{}))[0]
+	e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
 	e.wantDue(t, ids[1])
 	// A reported outcome clears the suspicion.
 	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", first.ID, first.LeaseNumber, e.ns)
-	e.starts(t, e.pool, lease, ids[2], ids[0])
+	e.wantStarts(t, e.pool, lease, ids[2], ids[0])
 	checkInvariants(t, e.pool)
 }
 
@@ -143,7 +143,7 @@ func TestL19_NextDue(t *testing.T) {
 	}
 	expect(0, 24*time.Hour)
 	exec(t, e.pool, "select pgqueue.pause_queue('paused', $1)", e.ns)
-	e.flow(t, `[{"task_name": "other", "delay": "1 s"}, {"task_name": "mine", "delay": "2 s", "queue": "paused"}, {"task_name": "mine", "delay": "3 s", "after": [1]},
+	e.enqueueItems(t, `[{"task_name": "other", "delay": "1 s"}, {"task_name": "mine", "delay": "2 s", "queue": "paused"}, {"task_name": "mine", "delay": "3 s", "after": [1]},
 		{"task_name": "mine", "delay": "4 s", "priority": -100}, {"task_name": "mine", "delay": "9 s"}]`)
 	expect(0, 4*time.Second)
 	clock.forward(t, 5*time.Second)
@@ -155,15 +155,15 @@ func TestL19_NextDue(t *testing.T) {
 func TestL19_WorkerWakesWhenDue(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Attempt == 1 {
 			return errors.New("try again")
 		}
 		return nil
 	})
-	start(t, w)
+	startWorker(t, w)
 	h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
 	h.exec(t, "select pgqueue.enqueue('job', '{}', delay => '200 ms', backoff => '200 ms')")
 	h.awaitRow(t, "select from pgqueue.task where status = 'SUCCESSFUL'")
@@ -194,13 +194,13 @@ func TestL20_LeaseNumbersAcrossTimelines(t *testing.T) {
 func TestL18_FormerSuspect(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	ids := e.flow(t, `[{"task_name": "a", "priority": 1}, {"task_name": "b"}, {"task_name": "last attempt", "max_attempts": 2}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "a", "priority": 1}, {"task_name": "b"}, {"task_name": "last attempt", "max_attempts": 2}]`)
 	e.wantDue(t, ids...)
 	e.crash(t)
 	lease := e.lease(t, time.Hour)
-	running := e.starts(t, e.pool, lease, ids[0], ids[1])
+	running := e.wantStarts(t, e.pool, lease, ids[0], ids[1])
 	exec(t, e.pool, "select pgqueue.snooze($1, $2, '0', $3)", ids[0], running[0].LeaseNumber, e.ns)
-	e.starts(t, e.pool, lease, ids[0])
+	e.wantStarts(t, e.pool, lease, ids[0])
 	e.complete(t, e.pool, running[1])
-	e.starts(t, e.pool, lease, ids[2])
+	e.wantStarts(t, e.pool, lease, ids[2])
 }

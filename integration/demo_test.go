@@ -34,7 +34,7 @@ func TestDemoCommand(t *testing.T) {
 	program := cliBinary(t)
 	t.Run("own server", func(t *testing.T) {
 		t.Parallel()
-		onLocalPrograms(t)
+		requireLocalBinaries(t)
 		stdout, _ := runDemo(t, program, nil, "--limit", "600")
 		if !demoLine.MatchString(stdout) {
 			t.Errorf("the last line is missing in\n%s", stdout)

@@ -82,7 +82,7 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 	t.Parallel()
 	type key struct{}
 	var claimed, written atomic.Int64
-	var results watched
+	var results syncBuffer
 	c := hookedClient(t, newEnv(t), pgqueue.Hooks{
 		Execute: func(ctx context.Context, x pgqueue.Execution) (context.Context, func(pgqueue.ExecutionResult)) {
 			return context.WithValue(ctx, key{}, x.ID), func(r pgqueue.ExecutionResult) {
@@ -96,7 +96,7 @@ func TestDeprecatedWorkerHooks(t *testing.T) {
 			}
 		},
 	})
-	ctx, stop := context.WithTimeout(t.Context(), patience)
+	ctx, stop := context.WithTimeout(t.Context(), waitTimeout)
 	defer stop()
 	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{Name: "w", Concurrency: 1, DrainTimeout: time.Millisecond})
 	for i, name := range []string{"succeeds", "panics", "interrupted"} {
@@ -162,9 +162,9 @@ func TestDeprecatedPruneOptions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	c := hookedClient(t, e, pgqueue.Hooks{})
-	e.old(t, 1, pgqueue.Lost, time.Hour)
-	e.old(t, 2, pgqueue.Discarded, time.Hour)
-	e.old(t, 4, pgqueue.Failed, time.Hour)
+	e.addFinishedTasks(t, 1, pgqueue.Lost, time.Hour)
+	e.addFinishedTasks(t, 2, pgqueue.Discarded, time.Hour)
+	e.addFinishedTasks(t, 4, pgqueue.Failed, time.Hour)
 	for want, options := range map[int64]pgqueue.PruneOptions{1: {LostRetention: new(time.Minute)}, 2: {DiscardedRetention: new(time.Minute)}} {
 		if found, err := c.PreviewPrune(t.Context(), options); !errors.Is(err, pgqueue.ErrInvalidArgument) {
 			t.Errorf("the preview ignores an option: %v, %v", found, err)
@@ -177,8 +177,8 @@ func TestDeprecatedPruneOptions(t *testing.T) {
 
 // cliDoctorRetention: doctor --retention decides whether old tasks count as overdue for pruning.
 func cliDoctorRetention(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
-	e.old(t, 1, pgqueue.Successful, 20*24*time.Hour)
+	s, e := newCLIEnv(t, bin)
+	e.addFinishedTasks(t, 1, pgqueue.Successful, 20*24*time.Hour)
 	for retention, wantOK := range map[string]bool{"1d": false, "30d": true} {
 		p := s.start(t, "", "doctor", "--json", "--namespace", e.ns, "--retention", retention)
 		p.wait(t)
@@ -197,7 +197,7 @@ func cliDoctorRetention(t *testing.T, bin string) {
 
 // cliSQLExtension: sql --extension, and with it sql.Extension, writes exactly the extension's files of sql --files.
 func cliSQLExtension(t *testing.T, bin string) {
-	s, all, extension := onURL(bin, ""), t.TempDir(), t.TempDir()
+	s, all, extension := cliWithURL(bin, ""), t.TempDir(), t.TempDir()
 	s.run(t, "", "sql", "--files", all)
 	scripts, err := filepath.Glob(filepath.Join(all, "pgqueue--*.sql"))
 	if err != nil || len(scripts) == 0 {

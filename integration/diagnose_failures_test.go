@@ -11,7 +11,7 @@ import (
 // The failure rate includes successes that were deleted, and those of the past do not hide an outage.
 func TestDiagnose_FailuresBesideDeletedSuccesses(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.keepNothing(t, "")
 	run := func(n int, outcome string) {
 		t.Helper()

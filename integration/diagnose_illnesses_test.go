@@ -9,8 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/integration/pgtest"
 )
 
-// illness is one kind of problem that diagnose must find.
-type illness struct {
+// diagnosisCase is one kind of problem that diagnose must find.
+type diagnosisCase struct {
 	check    string
 	severity gen.Severity
 	words    string // expected in the description
@@ -21,7 +21,7 @@ type illness struct {
 	byHand bool
 }
 
-var illnesses = map[string]illness{
+var diagnosisCases = map[string]diagnosisCase{
 	"no worker": {
 		check: "waiting_tasks", severity: gen.SeverityCritical, words: "No worker serves queue default: a task has been due for 6 minutes.", byHand: true,
 		cause: func(t *testing.T, e *env, clock clock) {
@@ -50,7 +50,7 @@ var illnesses = map[string]illness{
 		check: "waiting_tasks", severity: gen.SeverityWarning, words: "No worker serves queue other: a task has been due for 0 seconds.", byHand: true,
 		cause: func(t *testing.T, e *env, clock clock) {
 			clock.stop(t, noon)
-			e.serve(t, []string{"default"}, nil)
+			e.openWorkerLease(t, []string{"default"}, nil)
 			e.create(t, e.active("served"))
 			e.create(t, request{TaskName: "t", Queue: ptr("other"), Namespace: &e.ns})
 		},
@@ -58,8 +58,8 @@ var illnesses = map[string]illness{
 	"no handler": {
 		check: "waiting_tasks", severity: gen.SeverityWarning, words: "No worker of queue default can run misspelt: a task has been due for 2 minutes.",
 		cause: func(t *testing.T, e *env, clock clock) {
-			e.serve(t, []string{"*"}, []string{"send"})
-			e.serve(t, []string{"other"}, nil)
+			e.openWorkerLease(t, []string{"*"}, []string{"send"})
+			e.openWorkerLease(t, []string{"other"}, nil)
 			e.create(t, e.active("served"))
 			e.create(t, request{TaskName: "misspelt", Namespace: &e.ns})
 			clock.forward(t, 2*time.Minute)
@@ -116,7 +116,7 @@ var illnesses = map[string]illness{
 	"busy resource key": {
 		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key it's:1 blocks 2 tasks, due for 6 minutes: its capacity is 1, and task ",
 		cause: func(t *testing.T, e *env, clock clock) {
-			e.keepBack(t, 2, "it's:1")
+			e.blockOnResourceKey(t, 2, "it's:1")
 			clock.forward(t, 6*time.Minute)
 			exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
 		},
@@ -125,7 +125,7 @@ var illnesses = map[string]illness{
 		check: "resource_keys", severity: gen.SeverityWarning, words: "Resource key api:acme blocks 1 task, due for 6 minutes: it is closed for another 5",
 		cause: func(t *testing.T, e *env, clock clock) {
 			exec(t, e.pool, "select pgqueue.close_scope('api:*', delay => '1 hour', namespace => $1)", e.ns)
-			e.keepBack(t, 1, "api:acme")
+			e.blockOnResourceKey(t, 1, "api:acme")
 			clock.forward(t, 6*time.Minute)
 			exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
 		},
@@ -134,7 +134,7 @@ var illnesses = map[string]illness{
 		check: "resource_keys", severity: gen.SeverityWarning, words: "blocks 1 task, due for 6 minutes: only 1 may start within 2 hours.",
 		cause: func(t *testing.T, e *env, clock clock) {
 			exec(t, e.pool, "select pgqueue.declare_scope('mail:*', rate => 1, per => '2 hours', namespace => $1)", e.ns)
-			e.keepBack(t, 1, "mail:acme")
+			e.blockOnResourceKey(t, 1, "mail:acme")
 			clock.forward(t, 6*time.Minute)
 			exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
 		},
@@ -142,7 +142,7 @@ var illnesses = map[string]illness{
 	"nobody looks after resource keys": {
 		check: "resource_keys", severity: gen.SeverityWarning, words: "it has free capacity, but its tasks have not been woken.",
 		cause: func(t *testing.T, e *env, clock clock) {
-			e.keepBack(t, 1, "tenant:42")
+			e.blockOnResourceKey(t, 1, "tenant:42")
 			exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'")
 			clock.forward(t, 6*time.Minute)
 		},
@@ -189,7 +189,7 @@ var illnesses = map[string]illness{
 	"nobody archives": {
 		check: "archiving", severity: gen.SeverityWarning, words: "finished over an hour ago are not archived",
 		cause: func(t *testing.T, e *env, _ clock) {
-			e.old(t, 1000, gen.TaskStatusSuccessful, 2*time.Hour)
+			e.addFinishedTasks(t, 1000, gen.TaskStatusSuccessful, 2*time.Hour)
 			exec(t, e.pool, "update pgqueue.task set lease_id = id where namespace = $1::text", e.ns)
 		},
 	},

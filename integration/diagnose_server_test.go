@@ -19,7 +19,7 @@ import (
 func TestDiagnose_Server(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	server, conn := ownServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
+	server, conn := startOwnServer(t, map[string]string{"autovacuum_max_workers": "1", "autovacuum_naptime": "1s"})
 
 	// Occupy the only autovacuum worker with a table that takes it minutes.
 	exec(t, conn, "create table slow with (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1) as select i from generate_series(1, 500000) i")
@@ -27,41 +27,41 @@ func TestDiagnose_Server(t *testing.T) {
 	eventually(t, func() bool {
 		return value[bool](t, conn, "select exists (select from pg_stat_progress_vacuum where relid = 'slow'::regclass)")
 	}, func() string { return "autovacuum does not come to the slow table" })
-	burst := direct(t, server.URL)
+	burst := connectPlain(t, server.URL)
 	exec(t, burst, "insert into pgqueue.unique_lock select 'ns', gen_random_uuid(), gen_random_uuid() from generate_series(1, 100000) i")
 	exec(t, burst, "delete from pgqueue.unique_lock")
 	closeConn(t, burst.PgConn()) // PostgreSQL 14 may not count a session's dead rows until its next statement or its end
-	healed(t, server.URL, "dead_rows", "all its workers are busy elsewhere (autovacuum_max_workers is 1)")
+	wantRemedyWorks(t, server.URL, "dead_rows", "all its workers are busy elsewhere (autovacuum_max_workers is 1)")
 	exec(t, conn, "drop table slow")
 
 	exec(t, conn, "alter system set autovacuum = off")
 	exec(t, conn, "select pg_reload_conf()")
-	healed(t, server.URL, "settings", "autovacuum is off: dead rows from finished tasks accumulate")
+	wantRemedyWorks(t, server.URL, "settings", "autovacuum is off: dead rows from finished tasks accumulate")
 
-	listener := direct(t, server.URL)
+	listener := connectPlain(t, server.URL)
 	exec(t, listener, "listen other")
 	exec(t, listener, "begin")
 	exec(t, conn, "select pg_notify('other', i || repeat('x', 7900)) from generate_series(1, 12000) i")
-	awaitedOne(t, conn, "notify_queue", "notification queue is 1")
+	awaitOneFinding(t, conn, "notify_queue", "notification queue is 1")
 	exec(t, listener, "rollback")
 	eventually(t, func() bool { return len(problems(t, conn, gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the queue of notifications stays full"
 	})
 
 	feedback := standbyFeedback(t, server.URL, "")
-	awaitedOne(t, conn, "old_snapshots", "A standby (session")
+	awaitOneFinding(t, conn, "old_snapshots", "A standby (session")
 	closeConn(t, feedback)
 	exec(t, conn, "select pg_create_physical_replication_slot('replica', true)")
 	feedback = standbyFeedback(t, server.URL, "replica")
-	awaitedOne(t, conn, "old_snapshots", "Replication slot replica, in use, holds a snapshot that is 1500")
+	awaitOneFinding(t, conn, "old_snapshots", "Replication slot replica, in use, holds a snapshot that is 1500")
 	closeConn(t, feedback)
 	eventually(t, func() bool {
 		return !value[bool](t, conn, "select active from pg_replication_slots")
 	}, func() string { return "the slot stays in use" })
-	healed(t, server.URL, "old_snapshots", "Replication slot replica, not in use, holds a snapshot that is 1500")
+	wantRemedyWorks(t, server.URL, "old_snapshots", "Replication slot replica, not in use, holds a snapshot that is 1500")
 
 	becomeStandby(t, server, conn)
-	awaitedOne(t, direct(t, server.URL), "server", "This server is a standby")
+	awaitOneFinding(t, connectPlain(t, server.URL), "server", "This server is a standby")
 }
 
 func closeConn(t *testing.T, conn *pgconn.PgConn) {
@@ -71,22 +71,22 @@ func closeConn(t *testing.T, conn *pgconn.PgConn) {
 	}
 }
 
-// awaitedOne waits for a finding, which must be the only one.
-func awaitedOne(t *testing.T, conn *pgx.Conn, check, words string) gen.Finding {
+// awaitOneFinding waits for a finding, which must be the only one.
+func awaitOneFinding(t *testing.T, conn *pgx.Conn, check, words string) gen.Finding {
 	t.Helper()
-	found := awaited(t, conn, check)
+	found := awaitFindings(t, conn, check)
 	if len(found) != 1 || !strings.Contains(found[0].Description, words) || found[0].Remedy == nil {
 		t.Fatalf("found %s, want only %s %q", show(found), check, words)
 	}
 	return found[0]
 }
 
-// healed waits for a finding, and then for its remedy to work. It uses new sessions, which see the current settings.
-func healed(t *testing.T, url, check, words string) {
+// wantRemedyWorks waits for a finding, and then for its remedy to work. It uses new sessions, which see the current settings.
+func wantRemedyWorks(t *testing.T, url, check, words string) {
 	t.Helper()
-	found := awaitedOne(t, direct(t, url), check, words)
-	heal(t, direct(t, url), *found.Remedy)
-	eventually(t, func() bool { return len(problems(t, direct(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
+	found := awaitOneFinding(t, connectPlain(t, url), check, words)
+	applyRemedy(t, connectPlain(t, url), *found.Remedy)
+	eventually(t, func() bool { return len(problems(t, connectPlain(t, url), gen.DiagnoseParams{})) == 0 }, func() string {
 		return "the remedy does not help: " + *found.Remedy
 	})
 }
@@ -99,7 +99,7 @@ func standbyFeedback(t *testing.T, url, slot string) *pgconn.PgConn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := direct(t, url)
+	conn := connectPlain(t, url)
 	next := value[int64](t, conn, "select pg_current_xact_id()::text::bigint")
 	position := value[string](t, conn, "select pg_current_wal_flush_lsn()::text") // the server rejects a position that is not flushed yet
 	config.RuntimeParams["replication"] = "true"

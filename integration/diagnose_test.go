@@ -19,7 +19,7 @@ func TestDiagnose_Illnesses(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
 	t.Parallel()
-	for name, sick := range illnesses {
+	for name, sick := range diagnosisCases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e, clock := newClockEnv(t)
@@ -29,7 +29,7 @@ func TestDiagnose_Illnesses(t *testing.T) {
 			}
 			sick.cause(t, e, clock)
 			var found *gen.Finding
-			for _, f := range awaited(t, e.pool, sick.check) {
+			for _, f := range awaitFindings(t, e.pool, sick.check) {
 				switch {
 				case f.CheckName == sick.check && found == nil:
 					found = &f
@@ -43,7 +43,7 @@ func TestDiagnose_Illnesses(t *testing.T) {
 			if sick.byHand {
 				return
 			}
-			heal(t, e.session(t, readCommitted), *found.Remedy)
+			applyRemedy(t, e.session(t, readCommitted), *found.Remedy)
 			var left []gen.Finding
 			eventually(t, func() bool {
 				left = slices.DeleteFunc(problems(t, e.pool, gen.DiagnoseParams{Thorough: ptr(true)}), func(f gen.Finding) bool {
@@ -90,8 +90,8 @@ func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	return bad
 }
 
-// awaited polls for a finding, because the server's statistics lag slightly.
-func awaited(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
+// awaitFindings polls for a finding, because the server's statistics lag slightly.
+func awaitFindings(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 	t.Helper()
 	eventually(t, func() bool {
 		found = problems(t, db, gen.DiagnoseParams{Thorough: ptr(true)})
@@ -107,8 +107,8 @@ func awaited(t *testing.T, db gen.DB, check string) (found []gen.Finding) {
 
 var command = regexp.MustCompile("`((?:select|call|alter|grant|revoke|vacuum|rollback|reindex) [^`]*)`")
 
-// heal runs the commands of a remedy, except the alternatives for other cases.
-func heal(t *testing.T, conn *pgx.Conn, remedy string) {
+// applyRemedy runs the commands of a remedy, except the alternatives for other cases.
+func applyRemedy(t *testing.T, conn *pgx.Conn, remedy string) {
 	t.Helper()
 	remedy, _, _ = strings.Cut(remedy, "`, or ")
 	remedy, _, _ = strings.Cut(remedy+"`", "`, then grant")
@@ -121,8 +121,8 @@ func heal(t *testing.T, conn *pgx.Conn, remedy string) {
 	}
 }
 
-// serve opens a lease for a worker with these queues and task types.
-func (e *env) serve(t *testing.T, queues, taskNames []string) {
+// openWorkerLease opens a lease for a worker with these queues and task types.
+func (e *env) openWorkerLease(t *testing.T, queues, taskNames []string) {
 	t.Helper()
 	p := gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Queues: queues, TaskNames: taskNames, Namespace: &e.ns}
 	if _, err := gen.OpenLease(t.Context(), e.pool, p); err != nil {
@@ -130,8 +130,8 @@ func (e *env) serve(t *testing.T, queues, taskNames []string) {
 	}
 }
 
-// keepBack blocks n tasks on a resource key by claiming them. One more task starts if the key allows it.
-func (e *env) keepBack(t *testing.T, n int, key string) {
+// blockOnResourceKey blocks n tasks on a resource key by claiming them. One more task starts if the key allows it.
+func (e *env) blockOnResourceKey(t *testing.T, n int, key string) {
 	t.Helper()
 	lease := e.lease(t, time.Hour)
 	for waiting := 0; waiting < n; {
@@ -202,7 +202,7 @@ func TestDiagnose_OrdinaryOwner(t *testing.T) {
 	if len(found) != 1 || found[0].CheckName != "statistics" || found[0].Severity != gen.SeverityUnknown {
 		t.Fatalf("found %s, want a word on the statistics", show(found))
 	}
-	heal(t, e.session(t, readCommitted), *found[0].Remedy)
+	applyRemedy(t, e.session(t, readCommitted), *found[0].Remedy)
 	if found = problems(t, e.pool, gen.DiagnoseParams{}); len(found) > 0 {
 		t.Errorf("still found %s", show(found))
 	}
@@ -212,7 +212,7 @@ func TestDiagnose_OrdinaryOwner(t *testing.T) {
 func TestR1_DiagnoseOneNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	other.create(t, other.active("k"))
 	exec(t, e.pool, "update pgqueue.task set run_after = pgqueue._add_delay(run_after, '-1 hour')")
 	name := e.role(t, "bound")

@@ -35,7 +35,7 @@ func TestDiagnose_Wraparound(t *testing.T) {
 	exec(t, conn, ageTable, forced/100*76)
 	want(gen.SeverityOK, "No table")
 	exec(t, conn, ageTable, forced/100*81)
-	heal(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
+	applyRemedy(t, conn, *want(gen.SeverityWarning, "1 table of about 0 bytes in total, the largest being public.orders").Remedy)
 	want(gen.SeverityOK, "No table")
 
 	exec(t, conn, "begin") // autovacuum must not see this

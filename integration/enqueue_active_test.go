@@ -78,7 +78,7 @@ func TestA5_A7_TheStoredRowAnswers(t *testing.T) {
 func TestA9_Scope(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	otherNamespace := e.scope()
+	otherNamespace := e.newNamespace()
 	otherTask := e.active("k")
 	otherTask.TaskName = "other"
 	seen := map[uuid.UUID]bool{}
@@ -104,7 +104,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 	e := newEnv(t)
 	for _, level := range levels {
 		t.Run(level, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			conn := e.session(t, level)
 			exec(t, conn, "begin")
 			first := wantCreated(t, enqueue(t, conn, e.active("k")))
@@ -113,7 +113,7 @@ func TestA17_TwiceInOneTransaction(t *testing.T) {
 			if n := e.tasks(t); n != 1 {
 				t.Errorf("%d tasks", n)
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }

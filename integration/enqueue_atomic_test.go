@@ -68,7 +68,7 @@ func TestA10_BothCommitOrNeither(t *testing.T) {
 // waitGone waits until the server has ended a session.
 func waitGone(t *testing.T, e *env, pid uint32) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(2 * time.Millisecond) {
 		if n := value[int](t, e.pool, "select count(*) from pg_catalog.pg_stat_activity where pid = $1::int", int(pid)); n == 0 {
 			return
 		}
@@ -92,7 +92,7 @@ func TestCase05_ManyRacersOneKey(t *testing.T) {
 		for _, racers := range []int{8, len(conns)} {
 			for _, before := range []string{"free", "settled", "window"} {
 				t.Run(fmt.Sprintf("%s/%d/%s", level, racers, before), func(t *testing.T) {
-					e := e.scope()
+					e := e.newNamespace()
 					r := e.active("k")
 					switch before {
 					case "settled":
@@ -117,7 +117,7 @@ func TestCase05_ManyRacersOneKey(t *testing.T) {
 func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r request) {
 	t.Helper()
 	begin := make(chan struct{})
-	answers := make([]answer, len(conns))
+	answers := make([]enqueueResult, len(conns))
 	var all sync.WaitGroup
 	for i, conn := range conns {
 		all.Go(func() {
@@ -152,5 +152,5 @@ func raceForOneKey(t *testing.T, e *env, level string, conns []*pgx.Conn, r requ
 			wantReused(t, a.receipt, created[0], match)
 		}
 	}
-	e.checkScope(t)
+	e.checkNamespace(t)
 }

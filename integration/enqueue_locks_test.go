@@ -20,7 +20,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 	e := newEnv(t)
 	for _, level := range levels {
 		t.Run(level, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			worker := e.session(t, readCommitted, pgtest.RuntimeParam("lock_timeout", "1ms"))
 			producer := e.session(t, level)
 			// In each round the long transaction enqueues the duplicate first, and then another session acts on the holder.
@@ -184,7 +184,7 @@ func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 	exec(t, operator, "begin")
 	e.retry(t, operator, id)
 	exec(t, producer, "begin")
-	done := e.blocked(t, producer, e.active("k"))
+	done := e.startBlockedEnqueue(t, producer, e.active("k"))
 	exec(t, operator, "commit")
 	got := wait(t, done)
 	if got.err != nil {

@@ -80,7 +80,7 @@ func TestP1_Size(t *testing.T) {
 		"spaces too many":   {"small", `{"a":[` + strings.Repeat("1,", 31) + `1]}`, 103, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			e.ns = "ns1"
 			r := e.active(name)
 			r.TaskName, r.Payload = test.task, json.RawMessage(test.payload)
@@ -92,7 +92,7 @@ func TestP1_Size(t *testing.T) {
 			_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
 			failed := wantError(t, err, "22023")
 			got := tryEnqueue(t, e.pool, r)
-			wantRefusal(t, got, "22023")
+			wantRejection(t, got, "22023")
 			want := fmt.Sprintf("payload has %d bytes, at most %d are allowed", test.size, test.limit)
 			if !strings.Contains(failed.Message, want) || !strings.Contains(*got.ErrorMessage, want) {
 				t.Errorf("the errors are %s and %s, want %s", failed.Message, *got.ErrorMessage, want)
@@ -151,7 +151,7 @@ func TestP1_ZerosWrittenOut(t *testing.T) {
 	for _, call := range []string{"enqueue('t', $1::jsonb, namespace => $2)", "open_lease('w', details => $1::jsonb, namespace => $2)"} {
 		for _, zero := range []string{"0e-16383", "-0.0e-2000", `{"a": [0e-16383]}`} {
 			_, err := e.pool.Exec(t.Context(), "select pgqueue."+call, zeros(zero), e.ns)
-			refused(t, err, "with its numbers written out")
+			wantInvalidArgument(t, err, "with its numbers written out")
 		}
 	}
 	for _, zero := range []string{"0", "0e131000", "0e-1000"} {

@@ -105,7 +105,7 @@ func (tr *traffic) raced() bool {
 }
 
 func (tr *traffic) produce(t *testing.T, conn *pgx.Conn, level string) {
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for n := 0; n < tr.calls || !tr.raced() && time.Now().Before(deadline); n++ {
 		key := rand.IntN(tr.keys)
 		got, err := gen.EnqueueUnique(t.Context(), conn, tr.request(key))

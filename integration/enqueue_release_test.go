@@ -83,7 +83,7 @@ func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 	for _, status := range settled {
 		for _, way := range []string{"by its functions", "by hand", "pruned", "deleted by hand"} {
 			t.Run(string(status)+"/"+way, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				old := e.create(t, e.active("k"))
 				if way == "by hand" {
 					exec(t, e.pool, `update pgqueue.task set status = $2::text::pgqueue.task_status, claimable = false, finished_at = now()
@@ -101,7 +101,7 @@ func TestA3_A11_FreeOnceTheRowIsSettled(t *testing.T) {
 				}
 				next := e.create(t, e.active("k"))
 				wantReused(t, e.enqueue(t, e.active("k")), next, gen.DuplicateMatchActive)
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}
@@ -214,7 +214,7 @@ func TestA11_ReleaseStaleWithAnOldSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels[1:] {
-		e, conn := e.scope(), e.session(t, level)
+		e, conn := e.newNamespace(), e.session(t, level)
 		id := e.create(t, e.active("k"))
 		e.leaveStale(t, func() { e.discard(t, e.pool, id) })
 		exec(t, conn, "begin")
@@ -276,7 +276,7 @@ func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			old := e.create(t, e.active("k"))
 			e.lastAttempt(t, old)
 			late := e.claim(t, e.pool, e.lease(t, time.Hour), old)
@@ -291,7 +291,7 @@ func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
 				t.Errorf("the key points to %s, want %s", holder, next)
 			}
 			wantReused(t, e.enqueue(t, e.active("k")), next, gen.DuplicateMatchActive)
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }

@@ -93,7 +93,7 @@ func checkLogIsSilent(t *testing.T, session *pgx.Conn) {
 	if _, err := session.Exec(t.Context(), "select 1 / 0"); err == nil {
 		t.Fatal("no error")
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(10 * time.Millisecond) {
 		lines := value[[]string](t, session, `select array(
 			select line from string_to_table(encode(pg_read_binary_file(pg_current_logfile()), 'escape'), E'\n') as line
 			where position(format('[%s]', pg_backend_pid()) in line) > 0 and line not like '%STATEMENT:%')`)

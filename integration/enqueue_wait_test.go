@@ -127,7 +127,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 	for _, level := range levels {
 		for _, name := range []string{"free", "settled", "window"} {
 			t.Run(level+"/"+name, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				r := e.active("k")
 				switch name {
 				case "settled":
@@ -149,7 +149,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 				}
 				exec(t, limited, "begin")
 				got := tryEnqueue(t, limited, r)
-				wantRefusal(t, got, "40001")
+				wantRejection(t, got, "40001")
 				if cause := member(t, got.ErrorDetail, "cause"); cause != "lock_timeout" {
 					t.Errorf("the cause is %s", cause)
 				}
@@ -163,7 +163,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 				exec(t, atOnce, "begin")
 				exec(t, atOnce, "set local lock_timeout = '7s'")
 				got = tryEnqueue(t, atOnce, r)
-				wantRefusal(t, got, "40001")
+				wantRejection(t, got, "40001")
 				free := e.active("another key")
 				free.Wait = ptr(false)
 				enqueue(t, atOnce, free)
@@ -177,7 +177,7 @@ func TestA16_BoundedWaits(t *testing.T) {
 					t.Errorf("%d rows are left, want %d", n, rows)
 				}
 				wantCreated(t, enqueue(t, limited, r))
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}
@@ -194,7 +194,7 @@ func TestA16_CancelledWait(t *testing.T) {
 	_, err := gen.EnqueueUnique(t.Context(), second, e.active("k"))
 	wantError(t, err, "57014")
 	third := e.session(t, readCommitted)
-	done := e.blocked(t, third, e.active("k"))
+	done := e.startBlockedEnqueue(t, third, e.active("k"))
 	exec(t, e.pool, "select pg_cancel_backend($1::int)", int(third.PgConn().PID()))
 	wantError(t, wait(t, done).err, "57014")
 	exec(t, first, "rollback")
@@ -209,7 +209,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, end := range []string{"commit prepared", "rollback prepared"} {
-		e := e.scope()
+		e := e.newNamespace()
 		name := "'" + e.db.Name + end + "'"
 		first := e.session(t, readCommitted)
 		exec(t, first, "begin")
@@ -217,7 +217,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 		exec(t, first, "prepare transaction "+name)
 		first.Close(t.Context())
 
-		done := e.blocked(t, e.session(t, readCommitted), e.active("k"))
+		done := e.startBlockedEnqueue(t, e.session(t, readCommitted), e.active("k"))
 		exec(t, e.pool, end+" "+name)
 		got := wait(t, done)
 		if got.err != nil {
@@ -228,7 +228,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 		} else {
 			wantCreated(t, got.receipt)
 		}
-		e.checkScope(t)
+		e.checkNamespace(t)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestA16_CreatedAfterTheWait(t *testing.T) {
 			first := e.session(t, readCommitted)
 			exec(t, first, "begin")
 			other := wantCreated(t, enqueue(t, first, e.active("k")))
-			done := e.blocked(t, e.session(t, readCommitted), r)
+			done := e.startBlockedEnqueue(t, e.session(t, readCommitted), r)
 			e.complete(t, first, e.claim(t, first, lease, other))
 			exec(t, first, "commit")
 			got := wait(t, done)
@@ -270,9 +270,9 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	const sessions = 8
-	pool := e.db.Pool(t, atLevel(readCommitted), bounded(), pgtest.MaxConns(sessions))
+	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(sessions))
 	refused := make([]int, sessions)
-	many(sessions, func(session int) {
+	runCallers(sessions, func(session int) {
 		for i := range orOnCitus(3000, 300) {
 			r := e.active(fmt.Sprint(session, " ", i))
 			r.Wait = ptr(false)
@@ -303,7 +303,7 @@ func TestA16_TableLock(t *testing.T) {
 	for _, wait := range []bool{true, false} {
 		r := e.active("k")
 		r.Wait = &wait
-		wantRefusal(t, tryEnqueue(t, bounded, r), "55P03")
+		wantRejection(t, tryEnqueue(t, bounded, r), "55P03")
 		for _, item := range []request{r, e.both("k", "w")} {
 			p := e.batch([]batchItem{{request: item}})
 			p.Wait = &wait

@@ -33,28 +33,28 @@ func TestExampleConformance(t *testing.T) {
 	const shortLease = "LEASE_SECONDS=6" // for scenarios that wait for a heartbeat
 	scenarios := []struct {
 		name string
-		run  func(*candidate, *testing.T)
+		run  func(*conformanceEnv, *testing.T)
 		env  []string
 	}{
-		{"outcomes", (*candidate).outcomes, []string{"POLL_SECONDS=1"}},
-		{"namespace", (*candidate).namespace, []string{"PGQUEUE_NAMESPACE=Other"}},
-		{"timer", (*candidate).timer, nil},
-		{"concurrency", (*candidate).concurrency, nil},
-		{"timeout", (*candidate).timeout, nil},
-		{"cancel", (*candidate).cancellation, []string{shortLease}},
-		{"reconnect", (*candidate).reconnect, nil},
-		{"lost claim reply", (*candidate).lostClaimReply, nil},
-		{"lost lease", (*candidate).lostLease, []string{shortLease}},
-		{"silent server", (*candidate).silentServer, []string{shortLease, "POLL_SECONDS=1"}},
-		{"shutdown", (*candidate).shutdown, []string{shortLease}},
-		{"shutdown deadline", (*candidate).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
-		{"stuck", (*candidate).stuck, []string{"GRACE_SECONDS=0.1"}},
-		{"maintenance", (*candidate).maintenance, nil},
-		{"steps", (*candidate).steps, nil},
-		{"careless handlers", (*candidate).carelessHandlers, []string{"SHUTDOWN_SECONDS=1"}},
-		{"health", (*candidate).health, []string{shortLease, "POLL_SECONDS=1"}},
+		{"outcomes", (*conformanceEnv).outcomes, []string{"POLL_SECONDS=1"}},
+		{"namespace", (*conformanceEnv).namespace, []string{"PGQUEUE_NAMESPACE=Other"}},
+		{"timer", (*conformanceEnv).timer, nil},
+		{"concurrency", (*conformanceEnv).concurrency, nil},
+		{"timeout", (*conformanceEnv).timeout, nil},
+		{"cancel", (*conformanceEnv).cancellation, []string{shortLease}},
+		{"reconnect", (*conformanceEnv).reconnect, nil},
+		{"lost claim reply", (*conformanceEnv).lostClaimReply, nil},
+		{"lost lease", (*conformanceEnv).lostLease, []string{shortLease}},
+		{"silent server", (*conformanceEnv).silentServer, []string{shortLease, "POLL_SECONDS=1"}},
+		{"shutdown", (*conformanceEnv).shutdown, []string{shortLease}},
+		{"shutdown deadline", (*conformanceEnv).shutdownDeadline, []string{"SHUTDOWN_SECONDS=1", "GRACE_SECONDS=2"}},
+		{"stuck", (*conformanceEnv).stuck, []string{"GRACE_SECONDS=0.1"}},
+		{"maintenance", (*conformanceEnv).maintenance, nil},
+		{"steps", (*conformanceEnv).steps, nil},
+		{"careless handlers", (*conformanceEnv).carelessHandlers, []string{"SHUTDOWN_SECONDS=1"}},
+		{"health", (*conformanceEnv).health, []string{shortLease, "POLL_SECONDS=1"}},
 	}
-	for language, command := range candidates {
+	for language, command := range conformanceWorkers {
 		for _, scenario := range scenarios {
 			// The Go worker does not exit over a stuck handler, and Go has no exceptions to catch.
 			if language == "go" && (scenario.name == "stuck" || scenario.name == "careless handlers") {
@@ -62,32 +62,32 @@ func TestExampleConformance(t *testing.T) {
 			}
 			t.Run(language+"/"+scenario.name, func(t *testing.T) {
 				t.Parallel()
-				scenario.run(newCandidate(t, programs, command, scenario.env), t)
+				scenario.run(newConformanceEnv(t, programs, command, scenario.env), t)
 			})
 		}
 	}
 	t.Run("relay", func(t *testing.T) {
 		t.Parallel()
-		newCandidate(t, programs, candidates["go"], nil).relay(t)
+		newConformanceEnv(t, programs, conformanceWorkers["go"], nil).relay(t)
 	})
 }
 
-var candidates = map[string]string{
+var conformanceWorkers = map[string]string{
 	"go": "go run ./integration/conformance", "python": "examples/python/conformance.py", "node": "node examples/node/conformance.js",
 }
 
-// candidate is a worker under test. It has only a worker's privileges, on a database that defaults to SERIALIZABLE.
-type candidate struct {
-	shop
+// conformanceEnv is a worker under test. It has only a worker's privileges, on a database that defaults to SERIALIZABLE.
+type conformanceEnv struct {
+	exampleEnv
 
 	command, role, gates string
 	proxy                *faultProxy
 	p                    *process
 }
 
-func newCandidate(t *testing.T, programs, command string, settings []string) *candidate {
+func newConformanceEnv(t *testing.T, programs, command string, settings []string) *conformanceEnv {
 	t.Helper()
-	c := &candidate{shop: newShop(t, programs, pgtest.WithIsolation(serializable)), command: command, gates: t.TempDir()}
+	c := &conformanceEnv{exampleEnv: newExampleEnv(t, programs, pgtest.WithIsolation(serializable)), command: command, gates: t.TempDir()}
 	c.role = (&env{pool: c.pool}).role(t, "worker")
 	exec(t, c.pool, "select pgqueue.grant_worker($1)", c.role)
 	exec(t, c.pool, "grant insert on public.shop_invoice, public.shop_reservation to "+quoted(c.role))
@@ -102,7 +102,7 @@ func newCandidate(t *testing.T, programs, command string, settings []string) *ca
 }
 
 // launch starts the worker and waits until it is idle.
-func (c *candidate) launch(t *testing.T) {
+func (c *conformanceEnv) launch(t *testing.T) {
 	t.Helper()
 	p := c.example(t, c.command)
 	c.p = p
@@ -118,20 +118,20 @@ func (c *candidate) launch(t *testing.T) {
 }
 
 // add enqueues a task. The payload also identifies it in the other helpers.
-func (c *candidate) add(t *testing.T, name, payload string, options ...string) {
+func (c *conformanceEnv) add(t *testing.T, name, payload string, options ...string) {
 	t.Helper()
 	args := append([]string{"$1", "to_jsonb($2::text)"}, options...)
 	exec(t, c.pool, "select pgqueue.enqueue("+strings.Join(args, ", ")+")", name, payload)
 }
 
 // begin enqueues a task and waits for its handler to start.
-func (c *candidate) begin(t *testing.T, name, payload string, options ...string) {
+func (c *conformanceEnv) begin(t *testing.T, name, payload string, options ...string) {
 	t.Helper()
 	c.add(t, name, payload, options...)
 	c.p.stdout.await(t, "started "+payload, 1)
 }
 
-func (c *candidate) release(t *testing.T, payload string) {
+func (c *conformanceEnv) release(t *testing.T, payload string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(c.gates, payload), nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func (c *candidate) release(t *testing.T, payload string) {
 }
 
 // reaches waits until the task's "STATUS attempt result errors" matches a LIKE pattern.
-func (c *candidate) reaches(t *testing.T, payload, pattern string) {
+func (c *conformanceEnv) reaches(t *testing.T, payload, pattern string) {
 	t.Helper()
 	const state = `(select concat_ws(' ', status, attempt, result #>> '{}', (select string_agg(error, '; ') from pgqueue.attempt where task_id = t.id))
 		from pgqueue.task t where payload = to_jsonb($1::text))`
@@ -148,7 +148,7 @@ func (c *candidate) reaches(t *testing.T, payload, pattern string) {
 	})
 }
 
-func (c *candidate) outcomes(t *testing.T) {
+func (c *conformanceEnv) outcomes(t *testing.T) {
 	c.launch(t)
 	c.add(t, "unknown", "unhandled")
 	const text = `'); \' "é" %s $1`
@@ -170,13 +170,13 @@ func (c *candidate) outcomes(t *testing.T) {
 	c.reaches(t, "unhandled", "READY 0")
 }
 
-func (c *candidate) fields(t *testing.T) {
+func (c *conformanceEnv) fields(t *testing.T) {
 	t.Helper()
 	c.add(t, "fields", "all", "priority => 7", "max_attempts => 3", "timeout => '90.5 s'", `metadata => '{"trace": [1]}'`, "resource_keys => '{a,b}'",
 		"run_after => '2001-02-03 04:05:06.789+00'", "scheduled_at => '1969-07-20 20:17:40.5+00'")
 	c.reaches(t, "all", "SUCCESSFUL 1 %")
 	var missing []string
-	if c.command == candidates["go"] {
+	if c.command == conformanceWorkers["go"] {
 		missing = []string{"timeout", "run_after", "claimed_at"} // it has a context with a deadline, and Waited
 	}
 	var got, want string
@@ -196,7 +196,7 @@ func (c *candidate) fields(t *testing.T) {
 	}
 }
 
-func (c *candidate) namespace(t *testing.T) {
+func (c *conformanceEnv) namespace(t *testing.T) {
 	c.launch(t)
 	c.add(t, "echo", "outside")
 	c.add(t, "echo", "inside", "namespace => 'Other'")
@@ -204,13 +204,13 @@ func (c *candidate) namespace(t *testing.T) {
 	c.reaches(t, "outside", "READY 0")
 }
 
-func (c *candidate) timer(t *testing.T) {
+func (c *conformanceEnv) timer(t *testing.T) {
 	c.launch(t)
 	c.add(t, "echo", "later", "delay => '2 s'")
 	c.reaches(t, "later", "SUCCESSFUL 1 later")
 }
 
-func (c *candidate) concurrency(t *testing.T) {
+func (c *conformanceEnv) concurrency(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	exec(t, c.pool, `select pgqueue.enqueue('wait', '"b"', priority => 1), pgqueue.enqueue('wait', '"c"', max_attempts => 1)`)
@@ -226,7 +226,7 @@ func (c *candidate) concurrency(t *testing.T) {
 }
 
 // A timeout also aborts a guarded transaction that is waiting for a lock.
-func (c *candidate) timeout(t *testing.T) {
+func (c *conformanceEnv) timeout(t *testing.T) {
 	c.launch(t)
 	locked := c.lockedOrder(t, 1)
 	c.add(t, "wait", "slow", "timeout => '100 ms'", "max_attempts => 1")
@@ -245,7 +245,7 @@ func (c *candidate) timeout(t *testing.T) {
 	}
 }
 
-func (c *candidate) cancellation(t *testing.T) {
+func (c *conformanceEnv) cancellation(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "wait", "b")
@@ -256,7 +256,7 @@ func (c *candidate) cancellation(t *testing.T) {
 }
 
 // Dropped connections neither interrupt a handler nor lose its outcome.
-func (c *candidate) reconnect(t *testing.T) {
+func (c *conformanceEnv) reconnect(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	exec(t, c.pool, "select pg_terminate_backend(pid) from pg_stat_activity where usename = $1", c.role)
@@ -272,7 +272,7 @@ func (c *candidate) reconnect(t *testing.T) {
 	}
 }
 
-func (c *candidate) lostClaimReply(t *testing.T) {
+func (c *conformanceEnv) lostClaimReply(t *testing.T) {
 	c.launch(t)
 	lose := func(payload string) {
 		c.proxy.dropReply.Store(&payload)
@@ -292,7 +292,7 @@ func (c *candidate) lostClaimReply(t *testing.T) {
 	}
 }
 
-func (c *candidate) lostLease(t *testing.T) {
+func (c *conformanceEnv) lostLease(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	exec(t, c.pool, "select pgqueue.close_lease(id) from pgqueue.lease")
@@ -303,7 +303,7 @@ func (c *candidate) lostLease(t *testing.T) {
 }
 
 // The worker stops its handlers by its own clock, and abandons connections that never reply.
-func (c *candidate) silentServer(t *testing.T) {
+func (c *conformanceEnv) silentServer(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.proxy.silent.Store(true)
@@ -314,7 +314,7 @@ func (c *candidate) silentServer(t *testing.T) {
 	c.reaches(t, "a", "SUCCESSFUL%")
 }
 
-func (c *candidate) shutdown(t *testing.T) {
+func (c *conformanceEnv) shutdown(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "wait", "b")
@@ -331,7 +331,7 @@ func (c *candidate) shutdown(t *testing.T) {
 	c.reaches(t, "late", "READY 0")
 }
 
-func (c *candidate) shutdownDeadline(t *testing.T) {
+func (c *conformanceEnv) shutdownDeadline(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b")
@@ -343,7 +343,7 @@ func (c *candidate) shutdownDeadline(t *testing.T) {
 }
 
 // A handler that ignores its timeout ends the process, after other tasks have finished, and uses an attempt.
-func (c *candidate) stuck(t *testing.T) {
+func (c *conformanceEnv) stuck(t *testing.T) {
 	c.launch(t)
 	c.begin(t, "wait", "a")
 	c.begin(t, "hang", "b", "timeout => '1 s'")
@@ -358,7 +358,7 @@ func (c *candidate) stuck(t *testing.T) {
 }
 
 // reports waits until the health endpoint returns want, with any time of the last heartbeat.
-func (c *candidate) reports(t *testing.T, want pgqueue.Health) {
+func (c *conformanceEnv) reports(t *testing.T, want pgqueue.Health) {
 	t.Helper()
 	c.p.stdout.await(t, "health ", 1)
 	_, printed, _ := strings.Cut(c.p.stdout.String(), "health ")
@@ -378,7 +378,7 @@ func (c *candidate) reports(t *testing.T, want pgqueue.Health) {
 	}
 }
 
-func (c *candidate) health(t *testing.T) {
+func (c *conformanceEnv) health(t *testing.T) {
 	c.launch(t)
 	healthy := pgqueue.Health{Healthy: true, Running: true, LeaseValid: true}
 	c.reports(t, healthy)
@@ -388,7 +388,7 @@ func (c *candidate) health(t *testing.T) {
 	c.reports(t, healthy)
 }
 
-func (c *candidate) maintenance(t *testing.T) {
+func (c *conformanceEnv) maintenance(t *testing.T) {
 	c.add(t, "expired", "old")
 	exec(t, c.pool, "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('dead'))")
 	exec(t, c.pool, "select pgqueue.set_retention('1 ms', task_name => 'expired')")

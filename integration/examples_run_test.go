@@ -33,7 +33,7 @@ func TestExamples(t *testing.T) {
 		t.Fatalf("%s is %q, it must be all or not set", languagesEnv, wanted)
 	}
 	programs := buildExamples(t)
-	produced := newShop(t, programs, pgtest.WithIsolation(serializable))
+	produced := newExampleEnv(t, programs, pgtest.WithIsolation(serializable))
 	exampleRequest(t, produced, spoken)
 	exampleImport(t, produced)
 	exampleService(t, produced)
@@ -48,9 +48,9 @@ func TestExamples(t *testing.T) {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
 			t.Run("keys", func(t *testing.T) { exampleKeys(t, produced, l) })
-			t.Run("refusal", func(t *testing.T) { exampleRefusal(t, produced, l, 100+i) })
+			t.Run("refusal", func(t *testing.T) { exampleRejection(t, produced, l, 100+i) })
 			t.Run("race", func(t *testing.T) { exampleRace(t, produced, l, 200+i) })
-			s := newShop(t, programs, pgtest.WithIsolation(serializable))
+			s := newExampleEnv(t, programs, pgtest.WithIsolation(serializable))
 			t.Run("drain", func(t *testing.T) { exampleDrain(t, s, l, spoken) })
 			if l.conforms {
 				t.Run("signals", func(t *testing.T) { exampleSignals(t, s, l) })
@@ -66,7 +66,7 @@ func TestExamples(t *testing.T) {
 }
 
 // exampleKeys, A8: every language gets the published keys.
-func exampleKeys(t *testing.T, s shop, l language) {
+func exampleKeys(t *testing.T, s exampleEnv, l language) {
 	vectors := readVectors(t)
 	printed := strings.Split(strings.TrimSuffix(s.succeeds(t, l.keys, "testdata/unique_key_vectors.json"), "\n"), "\n")
 	if len(printed) != len(vectors) {
@@ -84,7 +84,7 @@ func exampleKeys(t *testing.T, s shop, l language) {
 }
 
 // exampleRequest: a request is one task, whichever languages it is sent from.
-func exampleRequest(t *testing.T, s shop, spoken []language) {
+func exampleRequest(t *testing.T, s exampleEnv, spoken []language) {
 	t.Helper()
 	first := ""
 	for _, l := range spoken {
@@ -101,8 +101,8 @@ func exampleRequest(t *testing.T, s shop, spoken []language) {
 	}
 }
 
-// exampleRefusal, W4: a different order with the same request key is rejected and not placed.
-func exampleRefusal(t *testing.T, s shop, l language, order int) {
+// exampleRejection, W4: a different order with the same request key is rejected and not placed.
+func exampleRejection(t *testing.T, s exampleEnv, l language, order int) {
 	p := s.example(t, l.produce, strconv.Itoa(order), "request-1")
 	if code := p.wait(t); code != 1 || !strings.Contains(p.stderr.String(), "uniqueness_conflict") || p.stdout.String() != "" {
 		t.Errorf("exit code %d\n%s%s", code, &p.stdout, &p.stderr)
@@ -113,8 +113,8 @@ func exampleRefusal(t *testing.T, s shop, l language, order int) {
 }
 
 // exampleRace, I3, I5: at SERIALIZABLE the program loses a race for the key, and runs its transaction again.
-func exampleRace(t *testing.T, s shop, l language, order int) {
-	conn := s.db.Conn(t, atLevel(readCommitted), bounded())
+func exampleRace(t *testing.T, s exampleEnv, l language, order int) {
+	conn := s.db.Conn(t, atLevel(readCommitted), withStatementTimeout())
 	exec(t, conn, "begin")
 	holder := wantCreated(t, enqueue(t, conn, invoiceOf(order)))
 	p := s.example(t, l.produce, strconv.Itoa(order), fmt.Sprint("race of ", l.name))
@@ -130,7 +130,7 @@ func exampleRace(t *testing.T, s shop, l language, order int) {
 }
 
 // exampleDrain: a worker runs the tasks that all languages have produced, and records the error of one that fails.
-func exampleDrain(t *testing.T, s shop, l language, spoken []language) {
+func exampleDrain(t *testing.T, s exampleEnv, l language, spoken []language) {
 	for i, p := range spoken {
 		if out := s.succeeds(t, p.produce, strconv.Itoa(i+1), "request "+p.name); !strings.HasPrefix(out, "CREATED ") {
 			t.Errorf("%s prints %s", p.name, out)
@@ -167,7 +167,7 @@ func exampleDrain(t *testing.T, s shop, l language, spoken []language) {
 }
 
 // exampleSignals: SIGINT and SIGTERM shut the worker down cleanly.
-func exampleSignals(t *testing.T, s shop, l language) {
+func exampleSignals(t *testing.T, s exampleEnv, l language) {
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 		w := s.example(t, l.consume)
 		order := 300 + int(signal)
@@ -182,7 +182,7 @@ func exampleSignals(t *testing.T, s shop, l language) {
 // exampleStop: a notification wakes the worker. While a task runs it is guarded (S13), and the worker renews its lease (L3), reclaims a
 // dead worker's tasks (L5) and wakes tasks whose resource key has free capacity (S5). After SIGTERM it finishes that task and returns the
 // rest to the queue.
-func exampleStop(t *testing.T, s shop, l language) {
+func exampleStop(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 101)
 	exec(t, s.pool, "insert into public.shop_order (id) values (102), (103)")
@@ -217,7 +217,7 @@ func exampleStop(t *testing.T, s shop, l language) {
 
 // exampleCtrlC: Ctrl-C interrupts all of a worker's processes. The running task either finishes or returns to the queue as if it had not
 // started.
-func exampleCtrlC(t *testing.T, s shop, l language) {
+func exampleCtrlC(t *testing.T, s exampleEnv, l language) {
 	s.group = true
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 151)
@@ -240,7 +240,7 @@ func exampleCtrlC(t *testing.T, s shop, l language) {
 }
 
 // stopped waits for a worker to shut down gracefully after a signal.
-func (s shop) stopped(t *testing.T, w *process, l language, signal syscall.Signal) {
+func (s exampleEnv) stopped(t *testing.T, w *process, l language, signal syscall.Signal) {
 	t.Helper()
 	want := 0
 	if l.signaled {
@@ -255,13 +255,13 @@ func (s shop) stopped(t *testing.T, w *process, l language, signal syscall.Signa
 }
 
 // taskOf returns the status and the attempt of an order's task.
-func (s shop) taskOf(t *testing.T, order int) string {
+func (s exampleEnv) taskOf(t *testing.T, order int) string {
 	t.Helper()
 	return value[string](t, s.pool, "select status || ' ' || attempt from pgqueue.task where payload = jsonb_build_object('order_id', $1::int)", order)
 }
 
 // exampleLostLease, L2: a worker that loses its lease exits immediately. Its work is rolled back, and another worker repeats it.
-func exampleLostLease(t *testing.T, s shop, l language) {
+func exampleLostLease(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	locked := s.lockedOrder(t, 201)
 	wantCreated(t, enqueue(t, s.pool, invoiceOf(201)))
@@ -286,7 +286,7 @@ func exampleLostLease(t *testing.T, s shop, l language) {
 }
 
 // exampleKilled: nothing that a killed worker leaves behind renews its lease.
-func exampleKilled(t *testing.T, s shop, l language) {
+func exampleKilled(t *testing.T, s exampleEnv, l language) {
 	w := s.worker(t, l)
 	s.await(t, w, "open a lease", "pgqueue.lease")
 	w.signal(t, syscall.SIGKILL)
@@ -304,7 +304,7 @@ func invoiceOf(order int) request {
 
 // worker starts a language's worker, and returns once it is idle. Its lease is short enough for the test to see a renewal, and long enough
 // for a busy machine. A worker that listens polls too rarely to hide a missed notification.
-func (s shop) worker(t *testing.T, l language) *process {
+func (s exampleEnv) worker(t *testing.T, l language) *process {
 	t.Helper()
 	poll, waiting := "600", "pgqueue.queue where name = 'billing' and waiting_until > now() + interval '10 minutes'"
 	if l.polls {
@@ -317,36 +317,36 @@ func (s shop) worker(t *testing.T, l language) *process {
 }
 
 // lockedOrder places an order that no invoice can refer to before the session rolls back.
-func (s shop) lockedOrder(t *testing.T, id int) *pgx.Conn {
+func (s exampleEnv) lockedOrder(t *testing.T, id int) *pgx.Conn {
 	t.Helper()
 	exec(t, s.pool, "insert into public.shop_order (id) values ($1)", id)
-	conn := s.db.Conn(t, atLevel(readCommitted), bounded())
+	conn := s.db.Conn(t, atLevel(readCommitted), withStatementTimeout())
 	exec(t, conn, "begin")
 	exec(t, conn, "select from public.shop_order where id = $1 for update", id)
 	return conn
 }
 
 // rows counts the rows of a table or view. from may include a WHERE clause.
-func (s shop) rows(t *testing.T, from string, args ...any) int {
+func (s exampleEnv) rows(t *testing.T, from string, args ...any) int {
 	t.Helper()
 	return value[int](t, s.pool, "select count(*) from "+from, args...)
 }
 
-func (s shop) await(t *testing.T, p *process, what, from string, args ...any) {
+func (s exampleEnv) await(t *testing.T, p *process, what, from string, args ...any) {
 	t.Helper()
 	eventually(t, func() bool { return s.rows(t, from, args...) > 0 }, func() string {
 		return fmt.Sprintf("%v does not %s\n%s%s%s", p.cmd.Args, what, &p.stdout, &p.stderr, pgtest.Activity(t.Context(), s.pool))
 	})
 }
 
-func (s shop) awaitBlocked(t *testing.T, by uint32, p *process) {
+func (s exampleEnv) awaitBlocked(t *testing.T, by uint32, p *process) {
 	t.Helper()
 	s.await(t, p, "wait for the test's session", orOnCitus("pg_stat_activity where $1::int = any(pg_blocking_pids(pid))",
 		"citus_lock_waits where blocking_gpid % 10000000000 = $1::int"), int32(by))
 }
 
 // exampleImport: a file is imported in parts, and the final task sums their results. A file with an invalid line changes nothing.
-func exampleImport(t *testing.T, s shop) {
+func exampleImport(t *testing.T, s exampleEnv) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "orders.csv")
 	write := func(text string) {
@@ -372,7 +372,7 @@ func exampleImport(t *testing.T, s shop) {
 }
 
 // exampleService: an HTTP request creates an order and a task, the worker runs it, and the web UI shows what is next.
-func exampleService(t *testing.T, s shop) {
+func exampleService(t *testing.T, s exampleEnv) {
 	t.Helper()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -408,7 +408,7 @@ func exampleService(t *testing.T, s shop) {
 }
 
 // exampleGORM: an order that GORM writes commits or rolls back together with its task.
-func exampleGORM(t *testing.T, s shop) {
+func exampleGORM(t *testing.T, s exampleEnv) {
 	t.Helper()
 	if out, err := osexec.Command("go", "build", "-C", "../examples/go/gorm", "-buildvcs=false", "-o", s.programs).CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)

@@ -11,13 +11,13 @@ import (
 
 // The scenarios of TestExampleConformance for steps, sleeps and signals.
 
-func (c *candidate) taskID(t *testing.T, payload string) string {
+func (c *conformanceEnv) taskID(t *testing.T, payload string) string {
 	t.Helper()
 	return value[string](t, c.pool, "select id::text from pgqueue.task where payload = to_jsonb($1::text)", payload)
 }
 
 // suspendsAt waits until the task is suspended at a sleep or wait, without having used an attempt.
-func (c *candidate) suspendsAt(t *testing.T, payload, step string) {
+func (c *conformanceEnv) suspendsAt(t *testing.T, payload, step string) {
 	t.Helper()
 	c.await(t, c.p, fmt.Sprintf("suspend task %q at %q", payload, step), `pgqueue.task t, pgqueue.list_steps(t.id) s
 		where t.payload = to_jsonb($1::text) and t.status = 'READY' and t.attempt = 0 and t.run_after > now() + interval '50 minutes'
@@ -25,19 +25,19 @@ func (c *candidate) suspendsAt(t *testing.T, payload, step string) {
 }
 
 // skipWait ends the task's sleep, or makes its wait time out.
-func (c *candidate) skipWait(t *testing.T, payload, step string) {
+func (c *conformanceEnv) skipWait(t *testing.T, payload, step string) {
 	t.Helper()
 	c.suspendsAt(t, payload, step)
 	exec(t, c.pool, "select pgqueue.reschedule($1, delay => '0')", c.taskID(t, payload))
 }
 
-func (c *candidate) send(t *testing.T, payload, signal, text string) {
+func (c *conformanceEnv) send(t *testing.T, payload, signal, text string) {
 	t.Helper()
 	exec(t, c.pool, "select pgqueue.send_signal($1, to_jsonb($2::text), $3)", signal, text, c.taskID(t, payload))
 }
 
 // wantSteps compares what is stored, as "name KIND STATE value" for each step. The value of an error is its message.
-func (c *candidate) wantSteps(t *testing.T, payload string, want ...string) {
+func (c *conformanceEnv) wantSteps(t *testing.T, payload string, want ...string) {
 	t.Helper()
 	got := value[string](t, c.pool, `select coalesce(string_agg(concat_ws(' ', name, kind, state, coalesce(result -> 'message', result) #>> '{}'),
 		', ' order by name), '') from pgqueue.list_steps($1, errors => true)`, c.taskID(t, payload))
@@ -47,13 +47,13 @@ func (c *candidate) wantSteps(t *testing.T, payload string, want ...string) {
 }
 
 // idempotent describes a step that has returned its idempotency key.
-func (c *candidate) idempotent(t *testing.T, payload, step string) string {
+func (c *conformanceEnv) idempotent(t *testing.T, payload, step string) string {
 	t.Helper()
 	return step + " STEP DONE " + uuid.NewSHA1(uuid.MustParse(c.taskID(t, payload)), []byte(step)).String()
 }
 
 // wantRuns counts the runs of a step's function in this worker.
-func (c *candidate) wantRuns(t *testing.T, payload, step string, want int) {
+func (c *conformanceEnv) wantRuns(t *testing.T, payload, step string, want int) {
 	t.Helper()
 	line := step + " " + payload + "\n"
 	c.p.stdout.await(t, line, want)
@@ -63,18 +63,18 @@ func (c *candidate) wantRuns(t *testing.T, payload, step string, want int) {
 }
 
 // The parts share a worker, because starting one costs more than they do.
-func (c *candidate) steps(t *testing.T) {
+func (c *conformanceEnv) steps(t *testing.T) {
 	c.launch(t)
 	c.misusedSteps(t)
 	c.order(t)
 	c.failedSteps(t)
-	if c.command != candidates["python"] {
+	if c.command != conformanceWorkers["python"] {
 		c.branches(t)
 	}
 }
 
 // E2, E4, E5, E9. The reply to the saving of a step is lost, and the handler ignores the suspension of its sleep.
-func (c *candidate) order(t *testing.T) {
+func (c *conformanceEnv) order(t *testing.T) {
 	const id = "order"
 	c.add(t, "order", id, "delay => '1 hour'")
 	key := uuid.NewSHA1(uuid.MustParse(c.taskID(t, id)), []byte("charge")).String()
@@ -98,7 +98,7 @@ func (c *candidate) order(t *testing.T) {
 }
 
 // E8: how a run ends decides whether the declined card is tried again.
-func (c *candidate) failedSteps(t *testing.T) {
+func (c *conformanceEnv) failedSteps(t *testing.T) {
 	cases := []struct {
 		payload, outcome string
 		cardRuns         int
@@ -126,7 +126,7 @@ func (c *candidate) failedSteps(t *testing.T) {
 }
 
 // E11.
-func (c *candidate) misusedSteps(t *testing.T) {
+func (c *conformanceEnv) misusedSteps(t *testing.T) {
 	for _, payload := range []string{"huge", "nul"} {
 		c.add(t, "misuse", payload)
 		c.reaches(t, payload, "DISCARDED 1 %ran, but its result cannot be stored%")
@@ -145,7 +145,7 @@ func (c *candidate) misusedSteps(t *testing.T) {
 }
 
 // E10: a branch continues after its sibling has begun to wait, and its failure wins.
-func (c *candidate) branches(t *testing.T) {
+func (c *conformanceEnv) branches(t *testing.T) {
 	for _, payload := range []string{"both", "failing"} {
 		c.begin(t, "branches", payload, "max_attempts => 1")
 		c.await(t, c.p, "begin to wait", "pgqueue.list_steps($1) where state = 'WAITING'", c.taskID(t, payload))
@@ -159,7 +159,7 @@ func (c *candidate) branches(t *testing.T) {
 }
 
 // A handler that catches everything cannot skip a wait or a step.
-func (c *candidate) carelessHandlers(t *testing.T) {
+func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 	c.launch(t)
 	suspended := map[string]string{
 		"replace":  "paid", // throws Discard in place of the suspension
@@ -167,7 +167,7 @@ func (c *candidate) carelessHandlers(t *testing.T) {
 		"loop":     "nap",  // sleeps in an endless loop that catches errors
 		"inside":   "nap",  // sleeps in a step that catches the suspension
 	}
-	node := c.command == candidates["node"]
+	node := c.command == conformanceWorkers["node"]
 	if node {
 		suspended["unawaited sleep"] = "nap"
 	}
@@ -200,11 +200,11 @@ func (c *candidate) carelessHandlers(t *testing.T) {
 }
 
 // relay has each language continue what the previous one has stored. A stored error keeps its message, but not its type.
-func (c *candidate) relay(t *testing.T) {
+func (c *conformanceEnv) relay(t *testing.T) {
 	const id = "relayed"
 	c.add(t, "order", id)
 	for leg, name := range []string{"python", "node", "go", "python"} {
-		c.command = candidates[name]
+		c.command = conformanceWorkers[name]
 		c.launch(t)
 		switch leg {
 		case 0:

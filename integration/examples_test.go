@@ -107,9 +107,9 @@ func TestExampleFiles(t *testing.T) {
 	}
 }
 
-// shop is a database with the tables of examples/shop.sql, on which the examples run.
-type shop struct {
-	site
+// exampleEnv is a database with the tables of examples/shop.sql, on which the examples run.
+type exampleEnv struct {
+	cliEnv
 	db       *pgtest.DB
 	pool     *pgxpool.Pool
 	programs string // folder of the examples in Go
@@ -124,14 +124,14 @@ func buildExamples(t *testing.T) (programs string) {
 	return programs
 }
 
-func newShop(t *testing.T, programs string, options ...pgtest.Option) shop {
+func newExampleEnv(t *testing.T, programs string, options ...pgtest.Option) exampleEnv {
 	t.Helper()
 	db := pgtest.New(t, options...)
 	psql(t, db.URL(), "", "-f", "../examples/shop.sql")
 	path := filepath.Dir(findPSQL(t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
-	return shop{
-		site: onURL("", db.URL(), "JDBC_DATABASE_URL="+jdbcURL(t, db.URL()), "PGAPPNAME=example", "PATH="+path),
-		db:   db, pool: db.Pool(t, atLevel(readCommitted), bounded()), programs: programs,
+	return exampleEnv{
+		cliEnv: cliWithURL("", db.URL(), "JDBC_DATABASE_URL="+jdbcURL(t, db.URL()), "PGAPPNAME=example", "PATH="+path),
+		db:     db, pool: db.Pool(t, atLevel(readCommitted), withStatementTimeout()), programs: programs,
 	}
 }
 
@@ -165,7 +165,7 @@ func jdbcURL(t *testing.T, libpq string) string {
 }
 
 // example starts one of a language's commands.
-func (s shop) example(t *testing.T, command string, args ...string) *process {
+func (s exampleEnv) example(t *testing.T, command string, args ...string) *process {
 	t.Helper()
 	words := strings.Fields(strings.ReplaceAll(command, " examples/", " ../examples/"))
 	switch {
@@ -181,7 +181,7 @@ func (s shop) example(t *testing.T, command string, args ...string) *process {
 }
 
 // succeeds runs a command that must succeed, and returns its output.
-func (s shop) succeeds(t *testing.T, command string, args ...string) string {
+func (s exampleEnv) succeeds(t *testing.T, command string, args ...string) string {
 	t.Helper()
 	p := s.example(t, command, args...)
 	if code := p.wait(t); code != 0 {

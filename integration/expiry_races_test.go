@@ -12,8 +12,8 @@ import (
 func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	expiryCases(t, map[string]func(*testing.T, expiring){
-		"without maintenance": func(t *testing.T, q expiring) {
+	expiryCases(t, map[string]func(*testing.T, expiryEnv){
+		"without maintenance": func(t *testing.T, q expiryEnv) {
 			for _, level := range levels {
 				conn := q.session(t, level)
 				old := wantCreated(t, enqueue(t, conn, q.code()))
@@ -26,21 +26,21 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 				}
 			}
 			fresh := q.create(t, q.code())
-			q.checkScope(t)
+			q.checkNamespace(t)
 			q.sweep(t)
 			wantReused(t, q.enqueue(t, q.code()), fresh, gen.DuplicateMatchActive)
 			q.wantDue(t, fresh)
 		},
-		"in a batch": func(t *testing.T, q expiring) {
+		"in a batch": func(t *testing.T, q expiryEnv) {
 			old := q.create(t, q.code())
 			q.clock.forward(t, time.Minute)
-			ids := q.flow(t, `[{"task_name": "send", "active_key": "user:1", "on_duplicate": "LATEST"}, {"task_name": "send", "active_key": "user:1"}]`)
+			ids := q.enqueueItems(t, `[{"task_name": "send", "active_key": "user:1", "on_duplicate": "LATEST"}, {"task_name": "send", "active_key": "user:1"}]`)
 			if ids[0] == old || ids[1] != ids[0] {
 				t.Fatalf("the batch got %v, and the expired task is %s", ids, old)
 			}
 			q.wantDue(t, ids[0])
 		},
-		"a running holder is followed": func(t *testing.T, q expiring) {
+		"a running holder is followed": func(t *testing.T, q expiryEnv) {
 			old := q.wantDue(t, q.create(t, q.code()))[0]
 			q.clock.forward(t, time.Minute)
 			q.create(t, q.code())
@@ -51,7 +51,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			q.wantExpired(t, old.ID)
 			q.wantDue(t, fresh)
 		},
-		"an uncommitted claim is followed": func(t *testing.T, q expiring) {
+		"an uncommitted claim is followed": func(t *testing.T, q expiryEnv) {
 			worker := q.session(t, readCommitted)
 			exec(t, worker, "begin")
 			old := q.claim(t, worker, q.worker, q.create(t, q.code()))
@@ -62,21 +62,21 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			q.complete(t, q.pool, old)
 			q.wantDue(t, fresh)
 		},
-		"a claim that read the clock before": func(t *testing.T, q expiring) {
+		"a claim that read the clock before": func(t *testing.T, q expiryEnv) {
 			q.create(t, q.code())
 			q.clock.forward(t, time.Minute)
 			q.create(t, q.code())
 			q.clock.stop(t, noon.Add(time.Second))
 			q.wantDue(t)
 		},
-		"an uncommitted takeover": func(t *testing.T, q expiring) {
+		"an uncommitted takeover": func(t *testing.T, q expiryEnv) {
 			q.create(t, q.code())
 			q.clock.forward(t, time.Minute)
 			producer := q.session(t, readCommitted)
 			exec(t, producer, "begin")
 			fresh := wantCreated(t, enqueue(t, producer, q.code()))
 			q.sweep(t) // skips the locked task
-			duplicate := q.blocked(t, q.session(t, readCommitted), q.code())
+			duplicate := q.startBlockedEnqueue(t, q.session(t, readCommitted), q.code())
 			exec(t, producer, "commit")
 			got := wait(t, duplicate)
 			noError(t, got.err)
@@ -86,7 +86,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 				t.Errorf("%d tasks are discarded", got)
 			}
 		},
-		"a renewal that commits after the old expiry": func(t *testing.T, q expiring) {
+		"a renewal that commits after the old expiry": func(t *testing.T, q expiryEnv) {
 			r := q.code()
 			r.OnDuplicate, r.Payload = new("LATEST"), json.RawMessage("2")
 			id := q.create(t, q.code())
@@ -98,7 +98,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			enqueue(t, producer, r)
 			q.clock.forward(t, time.Second)
 			q.sweep(t)
-			duplicate := q.blocked(t, q.session(t, readCommitted), q.code())
+			duplicate := q.startBlockedEnqueue(t, q.session(t, readCommitted), q.code())
 			exec(t, producer, "commit")
 			got := wait(t, duplicate)
 			noError(t, got.err)
@@ -107,7 +107,7 @@ func TestX3_TheKeyIsFreeAtTheExpiry(t *testing.T) {
 			exec(t, snapshot, "rollback")
 			q.wantDue(t, id)
 		},
-		"claims that have passed a task find its renewal": func(t *testing.T, q expiring) {
+		"claims that have passed a task find its renewal": func(t *testing.T, q expiryEnv) {
 			r := q.code()
 			r.OnDuplicate = new("LATEST")
 			id := q.create(t, r)

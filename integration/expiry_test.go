@@ -16,8 +16,8 @@ import (
 func TestX1_NoAttemptStartsAfterTheExpiry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	expiryCases(t, map[string]func(*testing.T, expiring){
-		"the instant itself": func(t *testing.T, q expiring) {
+	expiryCases(t, map[string]func(*testing.T, expiryEnv){
+		"the instant itself": func(t *testing.T, q expiryEnv) {
 			for _, members := range []string{`"delay": "0"`, `"fairness_key": "a"`, `"fairness_key": "a", "delay": "1 s"`, `"resource_keys": ["r"]`} {
 				q.clock.stop(t, noon)
 				at := noon.Add(time.Minute)
@@ -27,8 +27,8 @@ func TestX1_NoAttemptStartsAfterTheExpiry(t *testing.T) {
 				q.wantDue(t, live)
 			}
 		},
-		"prefetching": func(t *testing.T, q expiring) {
-			ids := q.flow(t, `[{"task_name": "a", "expires_after": "1 s"}, {"task_name": "a", "expires_after": "1 s"},
+		"prefetching": func(t *testing.T, q expiryEnv) {
+			ids := q.enqueueItems(t, `[{"task_name": "a", "expires_after": "1 s"}, {"task_name": "a", "expires_after": "1 s"},
 				{"task_name": "a", "expires_after": "5 s"}]`)
 			got, err := gen.Claim(t.Context(), q.pool, gen.ClaimParams{LeaseID: q.worker, MaxTasks: new(3), Prefetch: new(2), Namespace: &q.ns})
 			if err != nil || len(got) != 2 || got[0].ID != ids[0] || got[1].ID != ids[2] {
@@ -36,15 +36,15 @@ func TestX1_NoAttemptStartsAfterTheExpiry(t *testing.T) {
 			}
 			q.wantDue(t, ids[1])
 		},
-		"a running attempt finishes": func(t *testing.T, q expiring) {
+		"a running attempt finishes": func(t *testing.T, q expiryEnv) {
 			task := q.wantDue(t, q.create(t, q.code()))[0]
 			q.clock.forward(t, 2*time.Minute)
 			q.sweep(t)
 			q.complete(t, q.pool, task)
 			q.wantStatus(t, task.ID, gen.TaskStatusSuccessful)
 		},
-		"an expired waiter uses no wake-up": func(t *testing.T, q expiring) {
-			ids := q.flow(t, `[{"task_name": "a", "resource_keys": ["r"]}, {"task_name": "a", "resource_keys": ["r"], "expires_after": "1 s"},
+		"an expired waiter uses no wake-up": func(t *testing.T, q expiryEnv) {
+			ids := q.enqueueItems(t, `[{"task_name": "a", "resource_keys": ["r"]}, {"task_name": "a", "resource_keys": ["r"], "expires_after": "1 s"},
 				{"task_name": "a", "resource_keys": ["r"]}]`)
 			first := q.wantDue(t, ids[0])[0]
 			q.clock.forward(t, time.Second)
@@ -57,8 +57,8 @@ func TestX1_NoAttemptStartsAfterTheExpiry(t *testing.T) {
 func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	expiryCases(t, map[string]func(*testing.T, expiring){
-		"a retry that would be too late": func(t *testing.T, q expiring) {
+	expiryCases(t, map[string]func(*testing.T, expiryEnv){
+		"a retry that would be too late": func(t *testing.T, q expiryEnv) {
 			id := q.create(t, q.code())
 			q.call(t, "fail", q.wantDue(t, id)[0], "'boom', retry_after => '59 s'")
 			q.clock.forward(t, 59*time.Second)
@@ -66,14 +66,14 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.wantExpired(t, id)
 			q.create(t, q.code())
 		},
-		"the last attempt fails as usual": func(t *testing.T, q expiring) {
+		"the last attempt fails as usual": func(t *testing.T, q expiryEnv) {
 			task := q.wantDue(t, q.one(t, `"max_attempts": 1, "expires_after": "1 s"`))[0]
 			q.clock.forward(t, time.Minute)
 			q.fail(t, q.pool, task, gen.TaskStatusFailed)
 		},
-		"a snooze, a hand-back and a reclaim": func(t *testing.T, q expiring) {
+		"a snooze, a hand-back and a reclaim": func(t *testing.T, q expiryEnv) {
 			const item = `{"task_name": "a", "expires_after": "1 minute"}`
-			ids := q.flow(t, "["+item+","+item+","+item+"]")
+			ids := q.enqueueItems(t, "["+item+","+item+","+item+"]")
 			tasks := q.wantDue(t, ids...)
 			q.call(t, "snooze", tasks[0], "'1 minute'")
 			q.wantExpired(t, ids[0])
@@ -84,7 +84,7 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			}
 			q.wantExpired(t, ids...)
 		},
-		"a wait whose deadline is after the expiry": func(t *testing.T, q expiring) {
+		"a wait whose deadline is after the expiry": func(t *testing.T, q expiryEnv) {
 			id := q.create(t, q.code())
 			for _, signal := range []string{"first", "second"} {
 				task := q.wantDue(t, id)[0]
@@ -101,9 +101,9 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.sweep(t)
 			q.wantExpired(t, id)
 		},
-		"paused, blocked and scheduled, with dependents": func(t *testing.T, q expiring) {
+		"paused, blocked and scheduled, with dependents": func(t *testing.T, q expiryEnv) {
 			exec(t, q.pool, "select pgqueue.pause_queue('paused', $1::text)", q.ns)
-			ids := q.flow(t, `[{"task_name": "a", "queue": "paused", "expires_after": "1 s"}, {"task_name": "b", "delay": "1 day"},
+			ids := q.enqueueItems(t, `[{"task_name": "a", "queue": "paused", "expires_after": "1 s"}, {"task_name": "b", "delay": "1 day"},
 				{"task_name": "c", "after": [2], "expires_after": "1 s"}, {"task_name": "d", "delay": "1 day", "expires_at": "2000-01-01Z"},
 				{"task_name": "needs", "after": [1]}, {"task_name": "finally", "after": [1, 3], "needs_success": false}]`)
 			q.clock.forward(t, time.Second)
@@ -112,9 +112,9 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.wantStatus(t, ids[4], gen.TaskStatusDiscarded)
 			q.wantDue(t, ids[5])
 		},
-		"a sequence continues, in order": func(t *testing.T, q expiring) {
+		"a sequence continues, in order": func(t *testing.T, q expiryEnv) {
 			const short, lasting = `{"task_name": "a", "sequence_key": "s", "expires_after": "1 s"}`, `{"task_name": "a", "sequence_key": "s"}`
-			ids := q.flow(t, "["+short+","+short+","+lasting+","+short+","+lasting+"]")
+			ids := q.enqueueItems(t, "["+short+","+short+","+lasting+","+short+","+lasting+"]")
 			q.fail(t, q.pool, q.wantDue(t, ids[0])[0], gen.TaskStatusDiscarded)
 			q.clock.forward(t, time.Second)
 			q.sweep(t)
@@ -124,7 +124,7 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 			q.sweep(t)
 			q.wantDue(t, ids[4])
 		},
-		"failure tasks and errors": func(t *testing.T, q expiring) {
+		"failure tasks and errors": func(t *testing.T, q expiryEnv) {
 			exec(t, q.pool, "select pgqueue.declare_task('alert', expires_after => '1 s', namespace => $1::text)", q.ns)
 			exec(t, q.pool, "select pgqueue.declare_task('send', on_failure => 'alert', on_failure_discarded => true, namespace => $1::text)", q.ns)
 			failed := q.one(t, `"expires_after": "1 s"`)
@@ -146,7 +146,7 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 				exec(t, q.pool, "select pgqueue.archive_step($1::text)", q.ns)
 			}
 		},
-		"maintain in a namespace where nothing else waits": func(t *testing.T, q expiring) {
+		"maintain in a namespace where nothing else waits": func(t *testing.T, q expiryEnv) {
 			id := q.create(t, q.code())
 			q.clock.forward(t, time.Minute)
 			exec(t, q.pool, "select pgqueue.maintain(namespace => $1::text)", q.ns)
@@ -158,8 +158,8 @@ func TestX2_ExpiredTasksAreDiscarded(t *testing.T) {
 func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	expiryCases(t, map[string]func(*testing.T, expiring){
-		"a type": func(t *testing.T, q expiring) {
+	expiryCases(t, map[string]func(*testing.T, expiryEnv){
+		"a type": func(t *testing.T, q expiryEnv) {
 			exec(t, q.pool, "select pgqueue.declare_task('send', expires_after => '5 minutes', timeout => '1 s', namespace => $1::text)", q.ns)
 			q.wantExpiry(t, q.create(t, q.active("a")), 5*time.Minute)
 			q.wantExpiry(t, q.create(t, q.code()), time.Minute)
@@ -167,7 +167,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			q.wantExpiry(t, q.one(t, `"run_after": "2000-01-01Z"`), 5*time.Minute)
 			q.wantExpiry(t, q.one(t, `"expires_at": `+show(noon.Add(time.Hour))), time.Hour)
 		},
-		"a schedule that catches up": func(t *testing.T, q expiring) {
+		"a schedule that catches up": func(t *testing.T, q expiryEnv) {
 			exec(t, q.pool, `select pgqueue.declare_schedule('s', '{"task_name": "send", "active_key": "k", "expires_after": "90 s"}',
 				every => '1 minute', catch_up => '1 hour', namespace => $1::text)`, q.ns)
 			q.clock.forward(t, 3*time.Minute)
@@ -179,7 +179,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			q.wantExpiry(t, second, 210*time.Second)
 			q.wantDue(t, second)
 		},
-		"LATEST": func(t *testing.T, q expiring) {
+		"LATEST": func(t *testing.T, q expiryEnv) {
 			r := q.code()
 			r.OnDuplicate = new("LATEST")
 			id := q.create(t, r)
@@ -195,7 +195,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			q.wantExpired(t, follower)
 			wantReused(t, q.enqueue(t, q.code()), id, gen.DuplicateMatchActive)
 		},
-		"a window": func(t *testing.T, q expiring) {
+		"a window": func(t *testing.T, q expiryEnv) {
 			r := q.window("w", time.Hour)
 			r.ExpiresAt = new(noon.Add(time.Minute))
 			id := q.create(t, r)
@@ -209,7 +209,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 			}
 			q.wantExpiry(t, id, time.Minute)
 		},
-		"bad input": func(t *testing.T, q expiring) {
+		"bad input": func(t *testing.T, q expiryEnv) {
 			for call, want := range map[string]string{
 				"enqueue('a', expires_after => '0'":                                                 "expires_after is 00:00:00",
 				"enqueue('a', expires_after => '1 month'":                                           "expires_after is 1 mon",
@@ -225,7 +225,7 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 				"find_tasks(discard_reason => 'exp'":                                                "discard_reason",
 			} {
 				_, err := q.pool.Exec(t.Context(), "select pgqueue."+call+", namespace => $1::text)", q.ns)
-				refused(t, err, want)
+				wantInvalidArgument(t, err, want)
 			}
 		},
 	})
@@ -234,8 +234,8 @@ func TestX4_ExpiryOfTypesSchedulesAndLatest(t *testing.T) {
 func TestX6_OperatorsAndExpiry(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	expiryCases(t, map[string]func(*testing.T, expiring){
-		"retry": func(t *testing.T, q expiring) {
+	expiryCases(t, map[string]func(*testing.T, expiryEnv){
+		"retry": func(t *testing.T, q expiryEnv) {
 			id := q.create(t, q.code())
 			q.call(t, "snooze", q.wantDue(t, id)[0], "'1 hour'")
 			q.retry(t, q.pool, id)
@@ -254,14 +254,14 @@ func TestX6_OperatorsAndExpiry(t *testing.T) {
 			}
 			q.wantDue(t, id)
 		},
-		"an expired dependent is not revived": func(t *testing.T, q expiring) {
-			ids := q.flow(t, `[{"task_name": "a"}, {"task_name": "b", "after": [1], "expires_after": "1 minute"}]`)
+		"an expired dependent is not revived": func(t *testing.T, q expiryEnv) {
+			ids := q.enqueueItems(t, `[{"task_name": "a"}, {"task_name": "b", "after": [1], "expires_after": "1 minute"}]`)
 			q.discard(t, q.pool, ids[0])
 			q.clock.forward(t, time.Minute)
 			q.retry(t, q.pool, ids[0])
 			q.wantStatus(t, ids[1], gen.TaskStatusDiscarded)
 		},
-		"run_now and reschedule": func(t *testing.T, q expiring) {
+		"run_now and reschedule": func(t *testing.T, q expiryEnv) {
 			id := q.create(t, q.code())
 			reschedule := func(p gen.RescheduleParams) error {
 				p.TaskID, p.Namespace = id, &q.ns
@@ -285,8 +285,8 @@ func TestX6_OperatorsAndExpiry(t *testing.T) {
 func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := expiring{newTenants(t)}
-	ids := q.flow(t, `[{"task_name": "a", "expires_after": "1 s"}, {"task_name": "a", "expires_after": "1 s"},
+	q := expiryEnv{newFairnessEnv(t)}
+	ids := q.enqueueItems(t, `[{"task_name": "a", "expires_after": "1 s"}, {"task_name": "a", "expires_after": "1 s"},
 		{"task_name": "b", "queue": "q", "expires_after": "2 hours"}, {"task_name": "c", "after": [1]}, {"task_name": "d", "expires_after": "1 s"}]`)
 	q.discard(t, q.pool, ids[4])
 	for _, wait := range []time.Duration{time.Minute, 2 * time.Hour} {
@@ -315,7 +315,7 @@ func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 	if q.tasks(t) != 0 {
 		t.Error("the tasks were not pruned")
 	}
-	q.checkScope(t)
+	q.checkNamespace(t)
 }
 
 // A backlog of expired tasks is read once by claims and once by maintenance, even while an old snapshot keeps its index entries.
@@ -324,9 +324,9 @@ func TestX5_ExpiredBacklogIsPassedOnce(t *testing.T) {
 	notOnCitus(t, "the counters are those of one node")
 	t.Parallel()
 	const backlog = 2200
-	base := newQuietTenants(t)
+	base := newQuietFairnessEnv(t)
 	for _, key := range []string{"-", "a"} {
-		q := besideSnapshot{base.fresh(t)}
+		q := oldSnapshotEnv{base.inNewNamespace(t)}
 		q.holdSnapshot(t)
 		q.load(t, key, backlog, `"expires_after": "1 s"`)
 		q.clock.forward(t, time.Minute)

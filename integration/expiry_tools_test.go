@@ -16,7 +16,7 @@ import (
 
 // X7: the command enqueues, shows, finds, counts and retries expired tasks.
 func cliExpiry(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	shows := func(want string, args ...string) {
 		t.Helper()
 		if out := s.run(t, "", args...); !strings.Contains(out, want) {
@@ -74,6 +74,6 @@ func TestX7_DrainAndWebUI(t *testing.T) {
 		t.Error("the search found a task that has not expired")
 	}
 	site.get(t, "/operate?do=retry&id="+id, http.StatusOK, `name="ignore_expiry"`)
-	site.ask(t, http.MethodPost, "/operate", url.Values{"do": {"retry"}, "id": {id}, "ignore_expiry": {"true"}}, nil)
+	site.send(t, http.MethodPost, "/operate", url.Values{"do": {"retry"}, "id": {id}, "ignore_expiry": {"true"}}, nil)
 	e.wantStatus(t, stale.TaskID, gen.TaskStatusReady)
 }

@@ -240,7 +240,7 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 	where := map[string]int{}
 	for rule, ways := range broken {
 		for _, way := range ways {
-			e := e.scope()
+			e := e.newNamespace()
 			r := e.window("w", time.Hour)
 			r.ActiveKey, r.ResourceKeys = ptr("k"), []string{"tenant:42"}
 			id := e.create(t, r)

@@ -41,7 +41,7 @@ func TestF8_F9_FailuresOfOneKey(t *testing.T) {
 
 	for attempts, status := range map[int]gen.TaskStatus{3: gen.TaskStatusDiscarded, 1: gen.TaskStatusFailed} {
 		t.Run("each run "+string(status), func(t *testing.T) {
-			e := base.scope()
+			e := base.newNamespace()
 			lease, id := e.lease(t, time.Hour), e.create(t, latest(e, attempts))
 			for n := range 5 {
 				task := e.claim(t, e.pool, lease, id)
@@ -74,12 +74,12 @@ func TestF8_F9_FailuresOfOneKey(t *testing.T) {
 			e.complete(t, e.pool, task)
 			e.fail(t, e.pool, e.claim(t, e.pool, lease, id), gen.TaskStatusReady)
 			wantDelay(t, e, id, time.Second)
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 
 	t.Run("follower that the outcome cannot see", func(t *testing.T) {
-		e := base.scope()
+		e := base.newNamespace()
 		task := e.claim(t, e.pool, e.lease(t, time.Hour), e.create(t, latest(e, 3)))
 		producer := e.openTransaction(t, readCommitted)
 		follower := wantCreated(t, enqueue(t, producer, latest(e, 3)))
@@ -94,7 +94,7 @@ func TestF8_F9_FailuresOfOneKey(t *testing.T) {
 	})
 
 	t.Run("a snooze is no failure", func(t *testing.T) {
-		e := base.scope()
+		e := base.newNamespace()
 		lease, id := e.lease(t, time.Hour), e.create(t, latest(e, 3))
 		e.fail(t, e.pool, e.claim(t, e.pool, lease, id), gen.TaskStatusReady)
 		wantDelay(t, e, id, time.Second)

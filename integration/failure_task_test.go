@@ -111,7 +111,7 @@ func failureOnEveryEnding(t *testing.T, e *env) {
 		"discard":            {"select pgqueue.snooze(id, 1, '1 hour', ns) from a; select pgqueue.discard(id, ns) from a", "DISCARDED", "discarded"},
 	} {
 		for _, discarded := range []bool{false, true} {
-			e := e.scope()
+			e := e.newNamespace()
 			e.declareRefund(t, discarded)
 			order := e.chargedOrder(t)
 			names := strings.NewReplacer("from a", "from (select '"+order.ID.String()+"'::uuid as id, '"+e.ns+"'::text as ns) a",
@@ -139,7 +139,7 @@ func failureOnEveryEnding(t *testing.T, e *env) {
 
 func failureOfDependent(t *testing.T, e *env) {
 	e.declareRefund(t, true)
-	ids := e.flow(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
 	e.settle(t, ids[0], gen.TaskStatusFailed)
 	first := e.failureTask(t, ids[1])
 	if got := *e.failureOf(t, first).Error; got != "member "+ids[0].String()+" did not succeed" {
@@ -227,7 +227,7 @@ func failureTaskRejected(t *testing.T, e *env) {
 		"variable":            {FairnessKey: ptr("tenant:{$unknown}")},
 		"payload":             {MaxPayloadBytes: ptr(2)},
 	} {
-		e := e.scope()
+		e := e.newNamespace()
 		e.declareRefund(t, false)
 		e.declare(t, gen.DeclareTaskParams{TaskName: "alert", Queue: ptr("alerts")})
 		p.TaskName, p.Queue, p.OnFailure = "refund", ptr("refunds"), ptr("alert")
@@ -386,7 +386,7 @@ func failureDeclaration(t *testing.T, e *env) {
 
 func failureLoopByTwoSessions(t *testing.T, e *env) {
 	for level, code := range map[string]string{readCommitted: "22023", repeatableRead: "40001"} {
-		e := e.scope()
+		e := e.newNamespace()
 		e.declare(t, gen.DeclareTaskParams{TaskName: "a"})
 		e.declare(t, gen.DeclareTaskParams{TaskName: "b"})
 		first, second := e.openTransaction(t, readCommitted), e.session(t, level)

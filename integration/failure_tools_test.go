@@ -18,14 +18,14 @@ import (
 func TestH2_F9_Worker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, ctx := newHouse(t), t.Context()
+	h, ctx := newClientEnv(t), t.Context()
 	refund := pgqueue.Define("refund", pgqueue.TaskOptions[job]{Queue: "refunds"})
 	order := pgqueue.Define("order", pgqueue.TaskOptions[job]{MaxAttempts: 1, Timeout: time.Hour, OnFailure: refund})
 	sync := pgqueue.Define("sync", pgqueue.TaskOptions[job]{Latest: true, UniqueWhileActive: func(job) string { return "k" }})
-	var log watched
+	var log syncBuffer
 	var key string
 	var failure *pgqueue.Failure
-	w := h.quick(logTo(t, &log))
+	w := h.newWorker(logTo(t, &log))
 	pgqueue.Handle(w, order, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if _, err := task.Failure(ctx); !errors.Is(err, pgqueue.ErrInvalidState) {
 			t.Errorf("Failure of an ordinary task: %v", err)
@@ -83,7 +83,7 @@ func TestH2_F9_Worker(t *testing.T) {
 
 // H4 for the command and the web UI.
 func cliFailureTasks(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	e.declareRefund(t, true)
 	refunded, refund := e.failedOrder(t)
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), refund, "refunds"))
@@ -107,20 +107,20 @@ func cliFailureTasks(t *testing.T, bin string) {
 	ui.get(t, "/tasks/"+refunded.String(), http.StatusOK, "Failure task", `href="tasks/`+refund.String())
 	ui.get(t, "/tasks/"+refund.String(), http.StatusOK, `<dt>Failure of</dt><dd>order <a href="tasks/`+refunded.String())
 	ui.get(t, "/operate?do=discard&id="+pending.String(), http.StatusOK, "includes failure tasks (1)")
-	ui.order(t, "retry", refunded, nil).shows(t, "may have undone its work")
+	ui.postAction(t, "retry", refunded, nil).wantText(t, "may have undone its work")
 
 	run(1, "retry --status FAILED --yes", "1 RETRIED", "1 REFUSED", "only with --ignore-failure-task", "discards the failure task")
 	e.wantStatus(t, refunded, gen.TaskStatusFailed)
 	e.wantStatus(t, waiting, gen.TaskStatusReady)
 	e.wantStatus(t, pending, gen.TaskStatusDiscarded)
 
-	sweep := ui.ask(t, http.MethodGet, "/sweeps?do=retry&status=FAILED", nil, nil).leadsTo(t)
-	ui.loaded(t, sweep, `name="ignore_failure_task" value="true"`)
-	ui.ask(t, http.MethodPost, sweep, url.Values{"ignore_failure_task": {"true"}}, nil)
-	ui.loaded(t, sweep, "1 changed")
+	sweep := ui.send(t, http.MethodGet, "/sweeps?do=retry&status=FAILED", nil, nil).redirectPath(t)
+	ui.getWhenLoaded(t, sweep, `name="ignore_failure_task" value="true"`)
+	ui.send(t, http.MethodPost, sweep, url.Values{"ignore_failure_task": {"true"}}, nil)
+	ui.getWhenLoaded(t, sweep, "1 changed")
 
 	// A dependent that is rejected does not count as revived by its member.
-	ids := e.flow(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "member"}, {"task_name": "order", "after": [1]}]`)
 	e.discard(t, e.pool, ids[0])
 	e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), e.failureTask(t, ids[1]), "refunds"))
 	run(1, "retry "+ids[0].String()+" "+ids[1].String(), "may have undone its work")

@@ -66,7 +66,7 @@ func TestJ6_KeyRulesOnEveryPath(t *testing.T) {
 
 func TestJ6_KeyThroughATasksLife(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	r := q.active("k")
 	r.FairnessKey = new("first")
 	id := q.create(t, r)
@@ -95,5 +95,5 @@ func TestJ6_KeyThroughATasksLife(t *testing.T) {
 	id = q.create(t, r)
 	wantReused(t, q.enqueue(t, r), id, gen.DuplicateMatchWindow)
 	r.FairnessKey = new("second")
-	wantRefusal(t, tryEnqueue(t, q.pool, r), "PQ001")
+	wantRejection(t, tryEnqueue(t, q.pool, r), "PQ001")
 }

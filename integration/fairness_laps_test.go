@@ -10,10 +10,10 @@ import (
 // J1: keys that are prefixes of each other, or that look like internal lanes, take one turn each wherever a claim begins or ends.
 func TestJ1_KeysNextToEachOther(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		round := []string{"a", "a ", "aa", "k", "l", "t", "u", "ü", "none"}
 		for size := 1; size <= 2*len(round)+1; size++ {
-			q := base.fresh(t)
+			q := base.inNewNamespace(t)
 			exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
 				select jsonb_agg(jsonb_build_object('task_name', 'x', 'payload', k, 'fairness_key', nullif(k, 'none')))
 				from unnest($1::text[]) k, generate_series(1, 3)), namespace => $2::text)`, round, q.ns)
@@ -33,7 +33,7 @@ func TestJ1_KeysNextToEachOther(t *testing.T) {
 // J5: a task in its key's lane does not start early if the clock is set back.
 func TestJ5_ClockSetBack(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "b", 1)
 		q.load(t, "a-", 1)
 		q.clock.stop(t, noon)
@@ -44,7 +44,7 @@ func TestJ5_ClockSetBack(t *testing.T) {
 // J3: a turn costs one index probe, even if a concurrent claim holds the key's first task.
 func TestJ3_OneProbePerTurn(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	const keys = "abcdefghijklmnopqrstuvwxyz"
 	q.load(t, keys, 2)
 	for _, conn := range []gen.DB{q.session(t, readCommitted), q.session(t, readCommitted)} {

@@ -20,7 +20,7 @@ func TestFairness_Search(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)
-	ids := e.flow(t, `[{"task_name": "a", "fairness_key": "tenant:35"}, {"task_name": "a", "fairness_key": "tenant:35", "queue": "other"},
+	ids := e.enqueueItems(t, `[{"task_name": "a", "fairness_key": "tenant:35"}, {"task_name": "a", "fairness_key": "tenant:35", "queue": "other"},
 		{"task_name": "a", "fairness_key": "tenant:350"}, {"task_name": "a", "fairness_key": "tenants:1"}, {"task_name": "a", "fairness_key": "t*"},
 		{"task_name": "a", "resource_keys": ["tenant:35"]}]`)
 	exec(t, e.pool, "select pgqueue.discard($1, namespace => $2)", ids[0], e.ns)
@@ -66,7 +66,7 @@ func TestFairness_SearchPages(t *testing.T) {
 	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:*")})
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 
-	fairness := site.loaded(t, "/fairness", "<td><code>tenant:*</code></td>").body // a link would select the whole class
+	fairness := site.getWhenLoaded(t, "/fairness", "<td><code>tenant:*</code></td>").body // a link would select the whole class
 	elsewhere := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new(key), Queue: new("elsewhere")})
 	task := site.get(t, "/tasks/"+keyed.String(), http.StatusOK, "<dt>Fairness key</dt>")
 	var list string
@@ -80,10 +80,10 @@ func TestFairness_SearchPages(t *testing.T) {
 	}
 	site.get(t, "/tasks?fairness=a%0Ab", http.StatusBadRequest, "control character")
 
-	sweep := site.ask(t, http.MethodGet, linkTo(t, list, "Discard…"), nil, nil).leadsTo(t)
-	site.loaded(t, sweep, "Discard 1 task?")
-	site.ask(t, http.MethodPost, sweep, nil, nil)
-	site.loaded(t, sweep, "Done: 1 changed")
+	sweep := site.send(t, http.MethodGet, linkTo(t, list, "Discard…"), nil, nil).redirectPath(t)
+	site.getWhenLoaded(t, sweep, "Discard 1 task?")
+	site.send(t, http.MethodPost, sweep, nil, nil)
+	site.getWhenLoaded(t, sweep, "Done: 1 changed")
 	e.wantStatus(t, keyed, pgqueue.Discarded)
 	for _, id := range []pgqueue.TaskID{unkeyed, other, elsewhere} {
 		e.wantStatus(t, id, pgqueue.Ready)
@@ -93,7 +93,7 @@ func TestFairness_SearchPages(t *testing.T) {
 func TestFairness_SearchCommands(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, e := onEnv(t, cliBinary(t))
+	s, e := newCLIEnv(t, cliBinary(t))
 	keyed := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:1")})
 	other := e.add(t, gen.EnqueueParams{TaskName: "a", FairnessKey: new("tenant:2")})
 	unkeyed := e.add(t, gen.EnqueueParams{TaskName: "a"})

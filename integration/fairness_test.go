@@ -16,16 +16,16 @@ import (
 func TestJ1_WeightedRoundRobin(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newTenants(t)
+	base := newFairnessEnv(t)
 	sessions := []gen.DB{base.pool, base.session(t, serializable)}
 	for seed := range uint64(12) {
-		q, random := base.fresh(t), rand.New(rand.NewPCG(seed, 0))
+		q, random := base.inNewNamespace(t), rand.New(rand.NewPCG(seed, 0))
 		rounds := make([][]string, 25)
 		for _, key := range strings.Split("abcd-", "")[seed%4 : 4+seed%3%2] {
 			n, weight := 1+random.IntN(len(rounds)), 1
 			if key != "-" && seed%5 > 0 {
 				weight += random.IntN(4)
-				q.weigh(t, key, weight)
+				q.setWeight(t, key, weight)
 			}
 			q.load(t, key, n, fmt.Sprintf(`"delay": "%d s"`, random.IntN(2)))
 			q.load(t, key, 1, `"delay": "1 day"`)
@@ -52,7 +52,7 @@ func TestJ1_WeightedRoundRobin(t *testing.T) {
 
 func TestJ1_PriorityComesFirst(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "-", 1, `"priority": 100`)
 		q.load(t, "z", 1, `"priority": 9, "delay": "1 hour"`)
 		q.load(t, "cd", 2, `"priority": 1`)
@@ -68,7 +68,7 @@ func TestJ1_PriorityComesFirst(t *testing.T) {
 // J1, N2: the order does not depend on the query plan. On Citus, a function's planner settings do not reach other nodes.
 func TestJ1_WithoutIndexScans(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		exec(t, q.pool, "alter function pgqueue.claim set enable_seqscan = on set enable_indexscan = off set enable_bitmapscan = off")
 		q.load(t, "-", 4)
 		q.load(t, "ab", 2)
@@ -80,13 +80,13 @@ func TestJ1_WithoutIndexScans(t *testing.T) {
 
 func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.load(t, "a", 20, `"fairness_key": "paid:1"`)
 	q.load(t, "b", 20, `"fairness_key": "paid:2"`)
 	q.load(t, "-", 20)
 	q.wantTurns(t, q.pool, "ab-", 3)
-	q.weigh(t, "paid:*", 3)
-	q.weigh(t, "paid:2", 2)
+	q.setWeight(t, "paid:*", 3)
+	q.setWeight(t, "paid:2", 2)
 	q.wantTurns(t, q.pool, "aaabb-", 6)
 	exec(t, q.pool, "select pgqueue.set_fairness_weight('paid:2', namespace => $1)", q.ns)
 	q.wantTurns(t, q.pool, "aaabbb-", 7)
@@ -99,11 +99,11 @@ func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 // J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
 func TestJ3_OpenTransactions(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		for _, level := range []string{readCommitted, repeatableRead, serializable} {
 			first, second := base.session(t, level), base.session(t, readCommitted)
 			for _, delay := range []string{`"delay": "0"`, `"delay": "1 ms"`} {
-				q := base.fresh(t)
+				q := base.inNewNamespace(t)
 				q.load(t, "abc", 3, delay)
 				exec(t, first, "begin")
 				q.wantTurns(t, first, "a", 1)
@@ -119,7 +119,7 @@ func TestJ3_OpenTransactions(t *testing.T) {
 // J3: a worker for other task types does not move this worker's turn.
 func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "abc", 4)
 		first, second := q.handling(t, "a", "b"), q.handling(t, "c")
 		for _, want := range []string{"a", "b", "a", "b"} {
@@ -132,11 +132,11 @@ func TestJ3_WorkersWithDifferentTypes(t *testing.T) {
 
 func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
 	t.Parallel()
-	base := newTenants(t)
+	base := newFairnessEnv(t)
 	for _, limit := range []string{"capacity => 2", "rate => 2, per => '1 hour'"} {
-		q := base.fresh(t)
+		q := base.inNewNamespace(t)
 		exec(t, q.pool, "select pgqueue.declare_scope('tenant:*', "+limit+", namespace => $1)", q.ns)
-		q.weigh(t, "a", 100)
+		q.setWeight(t, "a", 100)
 		q.load(t, "a", 200, `"resource_keys": ["tenant:a"]`)
 		q.wantTurns(t, q.pool, "aa", 2)
 		q.load(t, "b", 2, `"resource_keys": ["tenant:b"]`)
@@ -150,13 +150,13 @@ func TestJ4_BlockedKeyLosesItsTurn(t *testing.T) {
 // J5: however a task is postponed, it sets the workers' timer and then takes its key's turn.
 func TestJ5_PostponedTasks(t *testing.T) {
 	t.Parallel()
-	base := newTenants(t)
+	base := newFairnessEnv(t)
 	for _, call := range []string{
 		"fail(id, lease_number, 'e', retry_after => '1 minute'", "snooze(id, lease_number, delay => '1 minute'",
 		"reschedule(id, delay => '1 minute'", "run_now(array[id], delay => '1 minute'",
 		"enqueue('b', active_key => 'k', on_duplicate => 'LATEST', delay => '1 minute'",
 	} {
-		q := base.fresh(t)
+		q := base.inNewNamespace(t)
 		id := q.add(t, gen.EnqueueParams{TaskName: "b", FairnessKey: new("b"), ActiveKey: new("k")})
 		if strings.Contains(call, "lease_number") {
 			q.wantTurns(t, q.pool, "b", 1)
@@ -177,7 +177,7 @@ func TestJ5_PostponedTasks(t *testing.T) {
 
 func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.load(t, "a", 1500, `"delay": "1 minute"`)
 	q.load(t, "c", 1, `"delay": "1 minute"`)
 	q.load(t, "a", 1500, `"delay": "1 minute"`)
@@ -195,23 +195,23 @@ func TestJ5_ManyTasksBecomeDue(t *testing.T) {
 func TestJ5_ClaimsStayCheap(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, base tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		base.ignoreOpenTransactions(t)
 		const crowd = 3000
 		conn, report := base.session(t, readCommitted), base.session(t, repeatableRead)
 		exec(t, report, "begin")
 		exec(t, report, "select 1")
-		manyKeys := func(q tenants, delay string) {
+		manyKeys := func(q fairnessEnv, delay string) {
 			exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'x', 'fairness_key', 'a' || i, 'delay', $3::text))
 			from generate_series(1, $2::integer) i), namespace => $1::text)`, q.ns, crowd, delay)
 		}
-		for name, prepare := range map[string]func(tenants){
-			"future":       func(q tenants) { manyKeys(q, "1 day") },
-			"other types":  func(q tenants) { manyKeys(q, "0") },
-			"their timers": func(q tenants) { manyKeys(q, "1 s") },
-			"claimed":      func(q tenants) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
+		for name, prepare := range map[string]func(fairnessEnv){
+			"future":       func(q fairnessEnv) { manyKeys(q, "1 day") },
+			"other types":  func(q fairnessEnv) { manyKeys(q, "0") },
+			"their timers": func(q fairnessEnv) { manyKeys(q, "1 s") },
+			"claimed":      func(q fairnessEnv) { q.load(t, "a", crowd); q.turns(t, q.pool, crowd) },
 		} {
-			q := base.fresh(t).handling(t, "a", "b", "c")
+			q := base.inNewNamespace(t).handling(t, "a", "b", "c")
 			prepare(q)
 			q.load(t, "ab", 13)
 			q.clock.forward(t, time.Minute)
@@ -235,11 +235,11 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 // J5: plans made for a few tasks do not scan a backlog that has grown since.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		conn := q.session(t, readCommitted)
 		want := []string{"aba", "baa"}
 		if q.weighted {
-			q.weigh(t, "a", 2)
+			q.setWeight(t, "a", 2)
 			want = []string{"aab", "aab"}
 		}
 		const many = 1500
@@ -261,7 +261,7 @@ func TestJ5_PlansSuitABacklog(t *testing.T) {
 // J1: during an online upgrade the claim index has no lanes yet.
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 	t.Parallel()
-	withAndWithoutWeights(t, func(t *testing.T, q tenants) {
+	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		exec(t, q.pool, "drop index pgqueue.task_claim_idx")
 		exec(t, q.pool, "create index task_claim_idx on pgqueue.task_live (namespace, queue, priority desc, run_after, id) where claimable")
 		q.load(t, "-", 1)
@@ -287,7 +287,7 @@ func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
 
 func TestJ3_UnusedCursorsAreDeleted(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.load(t, "a", 1)
 	q.wantTurns(t, q.pool, "a", 1)
 	for _, want := range []int{1, 0} {

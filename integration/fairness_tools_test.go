@@ -11,14 +11,14 @@ import (
 
 func TestFairness_ListAndPage(t *testing.T) {
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	q.load(t, "a", 3, `"resource_keys": ["r"]`)
 	q.wantTurns(t, q.pool, "a", 3)
 	q.load(t, "a", 4, `"delay": "1 day"`)
 	q.load(t, "b", 5, `"fairness_key": "<b>"`)
 	q.load(t, "-", 1)
 	q.load(t, "-", 9, `"queue": "unkeyed"`)
-	q.weigh(t, "a", 7)
+	q.setWeight(t, "a", 7)
 	q.clock.stop(t, noon.Add(time.Minute))
 	const a, b, none = "(default,a,7,2,2,4,1,00:01:00)", "(default,<b>,1,5,0,0,0,00:00:59.998)", "(default,,1,1,0,0,0,00:00:59.997)"
 	for args, want := range map[string]string{"null": b + a + none, "'default', 'wait', 2": a + b, "'unkeyed'": ""} {
@@ -28,7 +28,7 @@ func TestFairness_ListAndPage(t *testing.T) {
 	}
 	ui := q.ui(t, pgqueueui.Options{})
 	for path, aFirst := range map[string]bool{"/fairness": false, "/fairness?sort=wait": true} {
-		page := ui.loaded(t, path, "<code>a<", "&lt;b&gt;", "No key").body
+		page := ui.getWhenLoaded(t, path, "<code>a<", "&lt;b&gt;", "No key").body
 		if strings.Index(page, "<code>a<") < strings.Index(page, "&lt;b&gt;") != aFirst {
 			t.Errorf("%s has the wrong order", path)
 		}
@@ -38,7 +38,7 @@ func TestFairness_ListAndPage(t *testing.T) {
 func TestFairness_Commands(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, _ := onEnv(t, cliBinary(t))
+	s, _ := newCLIEnv(t, cliBinary(t))
 	s.run(t, "", "enqueue", "import", "--fairness-key", "tenant:1")
 	for _, c := range []struct{ args, want string }{
 		{"weights tenant:* --set 5", "tenant:* 5"},

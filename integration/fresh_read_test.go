@@ -30,7 +30,7 @@ func TestFreshRead(t *testing.T) {
 		} {
 			t.Run(string(level)+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				h := newHouse(t)
+				h := newClientEnv(t)
 				held, tx := h.snapshot(t, level)
 				h.exec(t, c.change)
 				receipt, err := untilFresh(func() (pgqueue.Receipt, error) { return h.EnqueueTx(t.Context(), tx, keyed) })
@@ -52,7 +52,7 @@ func TestFreshRead(t *testing.T) {
 
 // untilFresh repeats a call whose fresh read has given up: it does so after 2 s, and a busy machine may need longer.
 func untilFresh[T any](call func() (T, error)) (T, error) {
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(waitTimeout); ; {
 		began := time.Now()
 		got, err := call()
 		if err == nil || time.Since(began) < 2*time.Second || time.Now().After(deadline) {
@@ -64,7 +64,7 @@ func untilFresh[T any](call func() (T, error)) (T, error) {
 var keyed = pgqueue.Request{TaskName: "t", ActiveKey: "k"}
 
 // snapshot enqueues the holder, and begins a transaction that has seen it pending.
-func (h *house) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
+func (h *clientEnv) snapshot(t *testing.T, level pgx.TxIsoLevel) (pgqueue.Receipt, pgx.Tx) {
 	t.Helper()
 	held, err := h.Enqueue(t.Context(), keyed)
 	if err != nil || !held.Created() {
@@ -87,7 +87,7 @@ func TestFreshReadGivesUp(t *testing.T) {
 	t.Parallel()
 	t.Run("pool exhausted", func(t *testing.T) {
 		t.Parallel()
-		h := newHouse(t)
+		h := newClientEnv(t)
 		small := h.db.Pool(t, pgtest.MaxConns(1))
 		client, err := pgqueue.NewClient(t.Context(), small, pgqueue.Config{})
 		if err != nil {
@@ -104,7 +104,7 @@ func TestFreshReadGivesUp(t *testing.T) {
 	})
 	t.Run("queued alter table", func(t *testing.T) {
 		t.Parallel()
-		h := newHouse(t)
+		h := newClientEnv(t)
 		_, tx := h.snapshot(t, pgx.RepeatableRead)
 		h.exec(t, `update pgqueue.task set priority = 9`)
 		other := h.db.Conn(t)
@@ -138,7 +138,7 @@ func mustRace(t *testing.T, client *pgqueue.Client, tx pgx.Tx) {
 		if !errors.Is(err, pgqueue.ErrRace) || !errors.As(err, &race) || race.Cause != "holder_changed" {
 			t.Errorf("error is %v, want the race", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Fatal("the fresh read does not give up")
 	}
 }

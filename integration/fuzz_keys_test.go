@@ -15,16 +15,16 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fuzzHouse is the database of a fuzz target, with a client for each call, in a namespace of its own.
-type fuzzHouse struct {
+// fuzzEnv is the database of a fuzz target, with a client for each call, in a namespace of its own.
+type fuzzEnv struct {
 	*env
 
 	calls atomic.Int64
 }
 
-func newFuzzHouse(f *testing.F) *fuzzHouse { return &fuzzHouse{env: newEnv(f)} }
+func newFuzzEnv(f *testing.F) *fuzzEnv { return &fuzzEnv{env: newEnv(f)} }
 
-func (h *fuzzHouse) client(t *testing.T) (*pgqueue.Client, *env) {
+func (h *fuzzEnv) client(t *testing.T) (*pgqueue.Client, *env) {
 	t.Helper()
 	e := *h.env
 	e.ns = fmt.Sprintf("fuzz%d", h.calls.Add(1))
@@ -36,7 +36,7 @@ func (h *fuzzHouse) client(t *testing.T) (*pgqueue.Client, *env) {
 }
 
 // inTransaction checks that a rejection leaves the transaction usable, and that an accepted task exists after the commit.
-func (h *fuzzHouse) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Request) (got pgqueue.Receipt, err error) {
+func (h *fuzzEnv) inTransaction(t *testing.T, c *pgqueue.Client, r pgqueue.Request) (got pgqueue.Receipt, err error) {
 	t.Helper()
 	failed := pgx.BeginFunc(t.Context(), h.pool, func(tx pgx.Tx) error {
 		got, err = c.EnqueueTx(t.Context(), tx, r)
@@ -57,7 +57,7 @@ func goodKey(key string) bool {
 // K1, K2, K3, K4, Case27, Case28: any string as an active or window key is either stored byte for byte, or rejected with ErrInvalidKey by
 // every form of enqueue, with nothing written. No other error occurs.
 func FuzzKeys(f *testing.F) {
-	h := newFuzzHouse(f)
+	h := newFuzzEnv(f)
 	for _, seed := range []string{
 		"k", " k ", "K", "é", "e\u0301", "😀", strings.Repeat("k", 512), strings.Repeat("k", 513), strings.Repeat("😀", 128), strings.Repeat("é", 257),
 		"a\x00b", "a\x01b", "\t", "\x7f", "\u0080", "\u009f", "\u00a0", "\u200b", "\ufeff", "\uffff", "\U0010ffff", "\xff", "a\xc3", "\xed\xa0\x80",
@@ -134,7 +134,7 @@ func FuzzKeys(f *testing.F) {
 // W3, K4: any duration as a window, a delay, or a part of the policy, from every form: a clear error, or stored exactly. A delay counts
 // in microseconds, as all times of the database do.
 func FuzzIntervals(f *testing.F) {
-	h := newFuzzHouse(f)
+	h := newFuzzEnv(f)
 	const day = 24 * time.Hour
 	for _, d := range []time.Duration{
 		1, -1, 999, time.Microsecond, -time.Microsecond, time.Millisecond - 1, time.Millisecond, time.Millisecond + 1, time.Millisecond + time.Microsecond,
@@ -210,7 +210,7 @@ func policyText(member string) string {
 
 // W5, P2: any start time is stored to the microsecond by every form of enqueue, and a repeated request is equal whatever its form.
 func FuzzRunAfter(f *testing.F) {
-	h := newFuzzHouse(f)
+	h := newFuzzEnv(f)
 	for _, s := range []int64{0, 1, -1, 1 << 31, -62135596800, 253402300799, 253402300800, 1 << 50, -1 << 50, 9223372036854, 1<<62 - 1, -1 << 62} {
 		f.Add(s, int64(0))
 		f.Add(s, int64(1))

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// refusesJSON reports whether the database itself rejects a text as jsonb.
-func (h *fuzzHouse) refusesJSON(t *testing.T, text string) bool {
+// rejectsJSON reports whether the database itself rejects a text as jsonb.
+func (h *fuzzEnv) rejectsJSON(t *testing.T, text string) bool {
 	t.Helper()
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return true // such text cannot even be sent
@@ -24,7 +24,7 @@ func (h *fuzzHouse) refusesJSON(t *testing.T, text string) bool {
 // P1, P2, Case60: for any bytes as a payload or metadata, the database stores exactly what the client accepts. What the client rejects is
 // either too large or also rejected by the database.
 func FuzzPayload(f *testing.F) {
-	h := newFuzzHouse(f)
+	h := newFuzzEnv(f)
 	for _, seed := range []string{
 		`null`, `1`, `1.0`, `-0`, `-0.0`, `1e2`, `1E+2`, `1e-2`, `12345678901234567890`, `0.1000`, `true`, `""`, `[]`, `{}`, ` [ 1 , 2 ] `,
 		`{"b": 1, "a": 2, "b": 3}`, `{"é": "😀"}`, `"\u00e9\ud83d\ude00"`, `"\u0000"`, `{"\u0000": 1}`, `"\\u0000"`, `"\ud800"`, `"\ud83d\ud83d"`, `"\udc00"`,
@@ -55,7 +55,7 @@ func FuzzPayload(f *testing.F) {
 			if n := e.rows(t); n != 0 {
 				t.Errorf("%.200q: %d rows were written", text, n)
 			}
-			if h.refusesJSON(t, string(text)) {
+			if h.rejectsJSON(t, string(text)) {
 				return
 			}
 			if size := value[int](t, h.pool, "select octet_length($1::text::jsonb::text)", string(text)); size > 1<<20 {
@@ -88,7 +88,7 @@ func FuzzPayload(f *testing.F) {
 
 // P1: any bytes as the metadata of a request with a window key are either rejected, or stored and compared as part of the request.
 func FuzzMetadata(f *testing.F) {
-	h := newFuzzHouse(f)
+	h := newFuzzEnv(f)
 	for _, seed := range []string{`null`, `{"a": 1}`, `1.0`, `"\u0000"`, `"\ud800"`, `1e131072`, "\xff", `{`, `{"b": 1, "a": [2]}`} {
 		f.Add([]byte(seed))
 	}
@@ -104,7 +104,7 @@ func FuzzMetadata(f *testing.F) {
 			if !errors.Is(err, pgqueue.ErrInvalidArgument) || !errors.Is(batchErr, pgqueue.ErrInvalidArgument) || e.rows(t) != 0 {
 				t.Errorf("%.200q: %v, %v, want ErrInvalidArgument", text, err, batchErr)
 			}
-			if json.Valid(text) && !h.refusesJSON(t, string(text)) {
+			if json.Valid(text) && !h.rejectsJSON(t, string(text)) {
 				t.Errorf("%.200q: %.300s, and the database would have taken it", text, err)
 			}
 			return

@@ -26,7 +26,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 		"deleted": func(e *env, id uuid.UUID) { exec(t, e.pool, "delete from pgqueue.task where id = $1", id) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			ids := e.items(t, []map[string]any{
 				{"task_name": "member"}, {"task_name": "needs", "after": []int{1}}, {"task_name": "next", "after": []int{2}},
 				{"task_name": "any", "after": []int{1}, "needs_success": false},
@@ -36,12 +36,12 @@ func TestG7_HowMembersEnd(t *testing.T) {
 				e.wake(t)
 			}
 			if name == "successful" {
-				if free := e.free(t); free != "any needs" {
+				if free := e.claimableNames(t); free != "any needs" {
 					t.Errorf("%q may start", free)
 				}
 				return
 			}
-			if free := e.free(t); free != "any" {
+			if free := e.claimableNames(t); free != "any" {
 				t.Errorf("%q may start", free)
 			}
 			for i, id := range ids[1:3] {
@@ -49,7 +49,7 @@ func TestG7_HowMembersEnd(t *testing.T) {
 					t.Errorf("%s is %s, want it discarded because of %s", task.Name, show(task), want)
 				}
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -154,7 +154,7 @@ func TestG8_TooLate(t *testing.T) {
 	if r := e.retry(t, e.pool, ids[0]); r.WaitingTasks != 0 {
 		t.Errorf("%d tasks wait for it", r.WaitingTasks)
 	}
-	if free := e.free(t); free != "member" {
+	if free := e.claimableNames(t); free != "member" {
 		t.Errorf("%q may start", free)
 	}
 	checkInvariants(t, e.pool)
@@ -216,7 +216,7 @@ func TestG2_KilledAtEachStatement(t *testing.T) {
 			}
 			if err != nil {
 				e.wake(t)
-				if free := e.free(t); free != "" {
+				if free := e.claimableNames(t); free != "" {
 					t.Fatalf("%q may start though the outcome was not committed", free)
 				}
 				e.complete(t, e.pool, running[ids[1]])

@@ -37,7 +37,7 @@ func TestG2_RandomGraphs(t *testing.T) {
 		e.items(t, items)
 	}
 
-	working, stop := context.WithTimeout(t.Context(), patience*time.Duration(*long))
+	working, stop := context.WithTimeout(t.Context(), waitTimeout*time.Duration(*long))
 	defer stop()
 	var all sync.WaitGroup
 	for range workers {

@@ -83,8 +83,8 @@ func (e *env) due(t testing.TB) map[uuid.UUID]gen.ClaimedTask {
 	return all
 }
 
-// free returns the names of the claimable tasks.
-func (e *env) free(t testing.TB) string {
+// claimableNames returns the names of the claimable tasks.
+func (e *env) claimableNames(t testing.TB) string {
 	t.Helper()
 	return value[string](t, e.pool, "select coalesce(string_agg(name, ' ' order by name), '') from pgqueue.task where namespace = $1 and claimable", e.ns)
 }
@@ -96,7 +96,7 @@ func TestG3_After(t *testing.T) {
 	ids := e.graph(t, nil, []int{1}, []int{1}, []int{2, 3})
 	running := map[uuid.UUID]gen.ClaimedTask{}
 	for i, want := range []string{"t1", "t2 t3", "", "t4"} {
-		if got := e.free(t); got != want {
+		if got := e.claimableNames(t); got != want {
 			t.Fatalf("after %d tasks %q may start, want %q", i, got, want)
 		}
 		maps.Copy(running, e.due(t))
@@ -148,11 +148,11 @@ func TestG3_OpenGroup(t *testing.T) {
 		e.complete(t, e.pool, task)
 	}
 	e.wake(t)
-	if free := e.free(t); free != "" {
+	if free := e.claimableNames(t); free != "" {
 		t.Errorf("%s may start before the seal", free)
 	}
 	e.seal(t, group, true)
-	wantRefusal(t, tryEnqueue(t, e.pool, join(e.active("late"))), "PQ009")
+	wantRejection(t, tryEnqueue(t, e.pool, join(e.active("late"))), "PQ009")
 	wantError(t, gen.SealGroup(t.Context(), e.pool, gen.SealGroupParams{GroupID: group, Namespace: &e.ns}), "PQ009")
 	_, err = gen.EnqueueArrays(t.Context(), e.pool, gen.EnqueueArraysParams{TaskNames: []string{"a"}, GroupID: &group, Namespace: &e.ns})
 	wantError(t, err, "PQ009")
@@ -160,7 +160,7 @@ func TestG3_OpenGroup(t *testing.T) {
 
 	approval := e.openGroup(t, `{"task_name": "approved"}`)
 	e.wake(t)
-	if free := e.free(t); free != "" {
+	if free := e.claimableNames(t); free != "" {
 		t.Errorf("%s may start before it is approved", free)
 	}
 	e.seal(t, approval, false)
@@ -180,7 +180,7 @@ func TestG5_OlderMember(t *testing.T) {
 	wantReused(t, e.enqueue(t, r), older, gen.DuplicateMatchActive)
 	e.seal(t, group, false)
 	e.wake(t)
-	if free := e.free(t); free != "send" {
+	if free := e.claimableNames(t); free != "send" {
 		t.Fatalf("%q may start, want the member", free)
 	}
 	e.settle(t, older, gen.TaskStatusSuccessful)
@@ -196,7 +196,7 @@ func TestG4_Isolation(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range []string{readCommitted, repeatableRead, serializable} {
-		e := e.scope()
+		e := e.newNamespace()
 		session := e.session(t, level)
 		approval := e.openGroup(t, `{"task_name": "approved"}`)
 		if err := gen.SealGroup(t.Context(), session, gen.SealGroupParams{GroupID: approval, Namespace: &e.ns}); err != nil {
@@ -205,7 +205,7 @@ func TestG4_Isolation(t *testing.T) {
 		if os.Getenv(pgtest.CitusURLEnv) != "" { // see _never_joined
 			exec(t, session, "select pgqueue.maintain(namespace => $1)", e.ns)
 		}
-		if free := e.free(t); free != "approved" {
+		if free := e.claimableNames(t); free != "approved" {
 			t.Errorf("%s: %q may start after the seal", level, free)
 		}
 		e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), approval))
@@ -214,7 +214,7 @@ func TestG4_Isolation(t *testing.T) {
 		if _, err := gen.WakeStep(t.Context(), session, gen.WakeStepParams{Namespace: &e.ns, MaxSteps: ptr(1)}); err != nil {
 			t.Fatal(err)
 		}
-		if free := e.free(t); free != "t2" {
+		if free := e.claimableNames(t); free != "t2" {
 			t.Errorf("%s: %q may start after the sweep", level, free)
 		}
 	}

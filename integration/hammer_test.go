@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// beat runs the stress test on its own database.
-func beat(t *testing.T, o hammer.Options, before ...string) (string, error) {
+// runHammer runs the stress test on its own database.
+func runHammer(t *testing.T, o hammer.Options, before ...string) (string, error) {
 	t.Helper()
 	db := pgtest.New(t)
 	conn := db.Conn(t)
@@ -39,7 +39,7 @@ var hammerLine = regexp.MustCompile(`(?m)^hammer: .*, errors 0, violations 0: ok
 func TestA10_Case04_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	out, err := beat(t, hammer.Options{Sessions: 16, Keys: 10, Workers: 4, Duration: 500 * time.Millisecond})
+	out, err := runHammer(t, hammer.Options{Sessions: 16, Keys: 10, Workers: 4, Duration: 500 * time.Millisecond})
 	if err != nil || !hammerLine.MatchString(out) {
 		t.Errorf("%s%v", out, err)
 	}
@@ -50,7 +50,7 @@ func TestA10_Case04_Hammer(t *testing.T) {
 func TestB4_Case45_Hammer(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	out, err := beat(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: 25 * *long})
+	out, err := runHammer(t, hammer.Options{Sessions: 8, Keys: 8, Workers: 2, Batches: true, Rounds: 25 * *long})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, fmt.Sprintf("%d batches, %d enqueues", 200**long, 2400**long)) {
 		t.Errorf("%s%v", out, err)
 	}
@@ -76,7 +76,7 @@ func TestB4_Case45_Hammer(t *testing.T) {
 func TestS1_S5_HammerLimits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	out, err := beat(t, hammer.Options{Sessions: 16, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})
+	out, err := runHammer(t, hammer.Options{Sessions: 16, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, ", deadlocks 0, ") {
 		t.Errorf("%s%v", out, err)
 	}
@@ -116,7 +116,7 @@ func TestHammerFindsFaults(t *testing.T) {
 				notOnCitus(t, "it sets a trigger on a table of the queue")
 			}
 			t.Parallel()
-			out, err := beat(t, fault.options, strings.SplitAfter(fault.sql, "$$;")...)
+			out, err := runHammer(t, fault.options, strings.SplitAfter(fault.sql, "$$;")...)
 			if !errors.Is(err, hammer.ErrNotOK) || !regexp.MustCompile(fault.want).MatchString(out) || !strings.HasSuffix(out, ": FAILED\n") {
 				t.Errorf("%s%v; want a report of %q", out, err, fault.want)
 			}

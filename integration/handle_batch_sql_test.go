@@ -53,7 +53,7 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 		"one lane": "", "many lanes": ", fairness_key => 'k' || i % 2, priority => i % 3, queue => 'q' || i % 2", "position": "",
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			lease := e.batchLease(t)
 			expect := func(tasks int, due time.Duration) {
 				t.Helper()
@@ -81,7 +81,7 @@ func TestY2_BatchWaitsInTheDatabase(t *testing.T) {
 			exec(t, e.pool, "select pgqueue.pause_queue('paused', $1)", e.ns)
 			e.jobs(t, 0, 0, ", queue => 'paused'")
 			expect(0, 40*time.Second)
-			e.starts(t, e.pool, lease, plain)
+			e.wantStarts(t, e.pool, lease, plain)
 			if n := value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1::text and lease_number > 0", e.ns); n != 1 {
 				t.Errorf("%d tasks have been claimed, want only the plain one", n)
 			}
@@ -144,7 +144,7 @@ func TestY1_BatchClaims(t *testing.T) {
 				"guard_many('{%s}', '{}'":                                       "must agree",
 			} {
 				_, err := e.pool.Exec(t.Context(), "select pgqueue."+fmt.Sprintf(call, lease)+", namespace => $1)", e.ns)
-				refused(t, err, words)
+				wantInvalidArgument(t, err, words)
 			}
 		},
 	})

@@ -22,8 +22,8 @@ import (
 
 type jobBatch = pgqueue.Batch[job]
 
-// batchRig is a worker with one slot and a batch handler, which records the tasks of each call.
-type batchRig struct {
+// newBatchHandlerEnv is a worker with one slot and a batch handler, which records the tasks of each call.
+type batchHandlerEnv struct {
 	*pgqueue.Worker
 
 	mu    sync.Mutex
@@ -37,7 +37,7 @@ type batchSetup struct {
 	middleware []pgqueue.Middleware
 }
 
-func (e *env) batchRig(t *testing.T, s batchSetup, handler func(context.Context, *jobBatch) error) *batchRig {
+func (e *env) newBatchHandlerEnv(t *testing.T, s batchSetup, handler func(context.Context, *jobBatch) error) *batchHandlerEnv {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), e.pool, pgqueue.Config{Namespace: e.ns, Logger: testLog(t), Middleware: s.middleware})
 	if err != nil {
@@ -49,7 +49,7 @@ func (e *env) batchRig(t *testing.T, s batchSetup, handler func(context.Context,
 	if s.worker != nil {
 		s.worker(&config)
 	}
-	r := &batchRig{Worker: pgqueue.NewWorker(client, config)}
+	r := &batchHandlerEnv{Worker: pgqueue.NewWorker(client, config)}
 	pgqueue.HandleBatch(r.Worker, plainJob, s.BatchConfig, func(ctx context.Context, b *jobBatch) error {
 		var call []int
 		for _, args := range b.Args() {
@@ -63,9 +63,9 @@ func (e *env) batchRig(t *testing.T, s batchSetup, handler func(context.Context,
 	return r
 }
 
-func (r *batchRig) drain(t *testing.T, wantCalls string) {
+func (r *batchHandlerEnv) drain(t *testing.T, wantCalls string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := errors.Join(r.RunUntilEmpty(ctx), ctx.Err()); err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func (r *batchRig) drain(t *testing.T, wantCalls string) {
 	r.wantCalls(t, wantCalls)
 }
 
-func (r *batchRig) wantCalls(t *testing.T, want string) {
+func (r *batchHandlerEnv) wantCalls(t *testing.T, want string) {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,7 +102,7 @@ func TestY3_BatchOutcomes(t *testing.T) {
 			e.jobs(t, 1, 5, "")
 			e.add(t, gen.EnqueueParams{TaskName: "job", Payload: json.RawMessage(`"undecodable"`), MaxAttempts: ptr(1)})
 			e.jobs(t, 6, 8, ", max_attempts => 1")
-			e.batchRig(t, batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 6, Wait: time.Hour}}, func(_ context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 6, Wait: time.Hour}}, func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 6) {
 					b.Fail(b.Tasks[0], pgqueue.Discard(nil))
 					b.Fail(b.Tasks[1], nil)
@@ -120,20 +120,20 @@ func TestY3_BatchOutcomes(t *testing.T) {
 		"a timer ends the wait of a partial batch": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 2, ", delay => '200 ms'")
 			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Wait: 200 * time.Millisecond}, worker: func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour }}
-			r := e.batchRig(t, s, func(_ context.Context, b *jobBatch) error {
+			r := e.newBatchHandlerEnv(t, s, func(_ context.Context, b *jobBatch) error {
 				if b.Tasks[0].Waited < s.Wait {
 					t.Errorf("the batch was claimed after %s", b.Tasks[0].Waited)
 				}
 				return nil
 			})
-			start(t, r.Worker)
+			startWorker(t, r.Worker)
 			e.awaitCount(t, pgqueue.Successful, 2)
 		},
 		"a shutdown returns a running batch, and leaves a partial one alone": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 5, "")
 			begun := make(chan struct{})
 			s := batchSetup{BatchConfig: pgqueue.BatchConfig{Size: 3, Wait: time.Hour}, worker: func(c *pgqueue.WorkerConfig) { c.Concurrency = 2 }}
-			r := e.batchRig(t, s, func(ctx context.Context, _ *jobBatch) error {
+			r := e.newBatchHandlerEnv(t, s, func(ctx context.Context, _ *jobBatch) error {
 				close(begun)
 				<-ctx.Done()
 				if !errors.Is(context.Cause(ctx), pgqueue.ErrShutdown) {
@@ -141,7 +141,7 @@ func TestY3_BatchOutcomes(t *testing.T) {
 				}
 				return ctx.Err()
 			})
-			stop := start(t, r.Worker)
+			stop := startWorker(t, r.Worker)
 			receive(t, begun, "the call")
 			e.wantTally(t, "READY/0: 2, RUNNING/1: 3")
 			r.Abandon()
@@ -151,14 +151,14 @@ func TestY3_BatchOutcomes(t *testing.T) {
 		},
 		"MaxBytes": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 7, ", metadata => to_jsonb(repeat('x', 10000))")
-			e.batchRig(t, batchSetup{BatchConfig: pgqueue.BatchConfig{MaxBytes: 25_000}}, succeedBatch).drain(t, "[[1 2 3] [4 5 6] [7]]")
+			e.newBatchHandlerEnv(t, batchSetup{BatchConfig: pgqueue.BatchConfig{MaxBytes: 25_000}}, succeedBatch).drain(t, "[[1 2 3] [4 5 6] [7]]")
 			e.wantTally(t, "SUCCESSFUL/1: 7")
 		},
 		"one transaction completes all that have not failed": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 6, ", max_attempts => 1")
 			db := stdlib.OpenDBFromPool(e.pool)
 			defer db.Close()
-			e.batchRig(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(3), func(ctx context.Context, b *jobBatch) error {
 				tx, err := db.BeginTx(ctx, nil)
 				if err != nil {
 					return err
@@ -183,7 +183,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 	failsAlone := func(fault func(), want string) func(*testing.T, *env) {
 		return func(t *testing.T, e *env) {
 			e.jobs(t, 1, 8, ", max_attempts => 1")
-			e.batchRig(t, sized(8), func(_ context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
 					fault()
 				}
@@ -201,7 +201,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		"Goexit": failsAlone(runtime.Goexit, "the handler ended its goroutine"),
 		"crash": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 8, ", max_attempts => 1")
-			e.batchRig(t, sized(8), func(_ context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(8), func(_ context.Context, b *jobBatch) error {
 				if hasJob(b, 3) {
 					e.crash(t)
 					return errors.New("never written")
@@ -212,7 +212,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 		"a panic repeats only what was not committed": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 4, ", max_attempts => 1")
-			e.batchRig(t, sized(4), func(ctx context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(4), func(ctx context.Context, b *jobBatch) error {
 				err := pgx.BeginFunc(ctx, e.pool, func(tx pgx.Tx) error {
 					err := b.CompleteTx(ctx, tx)
 					if len(b.Tasks) == 4 {
@@ -229,7 +229,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 		"a shorter timeout": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 4, ", max_attempts => 1, timeout => case when i in (2, 3) then interval '200 ms' end")
-			e.batchRig(t, sized(4), func(ctx context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(4), func(ctx context.Context, b *jobBatch) error {
 				if _, limited := ctx.Deadline(); limited {
 					<-ctx.Done()
 				}
@@ -242,8 +242,8 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 		"cancellation": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 3, ", max_attempts => 1")
-			s := batchSetup{worker: renewing}
-			e.batchRig(t, s, func(ctx context.Context, b *jobBatch) error {
+			s := batchSetup{worker: withShortLease}
+			e.newBatchHandlerEnv(t, s, func(ctx context.Context, b *jobBatch) error {
 				if hasJob(b, 2) {
 					e.cancel(t, b.Tasks[1].ID)
 					<-ctx.Done()
@@ -257,7 +257,7 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 		"a task is lost before CompleteTx": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 3, ", max_attempts => 1")
-			e.batchRig(t, sized(3), func(ctx context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(3), func(ctx context.Context, b *jobBatch) error {
 				if hasJob(b, 2) {
 					exec(t, e.pool, "select pgqueue.cancel($1, $2, force => true)", b.Tasks[1].ID, e.ns)
 				}
@@ -267,10 +267,10 @@ func TestY4_Y5_BatchIsolation(t *testing.T) {
 		},
 		"a stuck handler is reported once, and ForceAfter frees its slot": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 6, ", max_attempts => 1, timeout => case when i <= 3 then interval '200 ms' end")
-			log, release := &watched{}, make(chan struct{})
+			log, release := &syncBuffer{}, make(chan struct{})
 			s := sized(3)
-			s.worker = func(c *pgqueue.WorkerConfig) { forcing(c); logTo(t, log)(c) }
-			r := e.batchRig(t, s, func(_ context.Context, b *jobBatch) error {
+			s.worker = func(c *pgqueue.WorkerConfig) { withForceAfter(c); logTo(t, log)(c) }
+			r := e.newBatchHandlerEnv(t, s, func(_ context.Context, b *jobBatch) error {
 				if !hasJob(b, 4) {
 					ignoreContext(t, release)
 				}

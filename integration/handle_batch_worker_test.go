@@ -45,7 +45,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				seen = append(seen, fmt.Sprintf("%s %s", task.Metadata, task.StatusAfter(err)))
 				return err
 			})}
-			e.batchRig(t, s, func(ctx context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, s, func(ctx context.Context, b *jobBatch) error {
 				for _, task := range b.Tasks {
 					if b.Context(task).Value(key{}) != task.ID || ctx.Value(key{}) != nil {
 						t.Errorf("task %d does not have its own context", task.Args.N)
@@ -69,7 +69,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 				defer func() { <-admitted }()
 				return next(ctx, task)
 			})}
-			e.batchRig(t, s, succeedBatch).drain(t, "")
+			e.newBatchHandlerEnv(t, s, succeedBatch).drain(t, "")
 			e.wantTally(t, "SUCCESSFUL/1: 6")
 		},
 		"batches and plain tasks take turns at one slot": func(t *testing.T, e *env) {
@@ -79,7 +79,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			}
 			s := sized(2)
 			s.worker = func(c *pgqueue.WorkerConfig) { c.NoPrefetch = true }
-			r := e.batchRig(t, s, succeedBatch)
+			r := e.newBatchHandlerEnv(t, s, succeedBatch)
 			pgqueue.Handle(r.Worker, singleJob, func(context.Context, *pgqueue.Task[json.RawMessage]) error {
 				r.mu.Lock()
 				defer r.mu.Unlock()
@@ -95,7 +95,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			var handled atomic.Int32
 			release, s := make(chan struct{}), sized(2)
 			s.worker = func(c *pgqueue.WorkerConfig) { c.Concurrency, c.NoPrefetch = 4, true }
-			r := e.batchRig(t, s, func(context.Context, *jobBatch) error {
+			r := e.newBatchHandlerEnv(t, s, func(context.Context, *jobBatch) error {
 				ignoreContext(t, release)
 				return nil
 			})
@@ -110,7 +110,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 		},
 		"a batch has one task of each sequence, also after a failure": func(t *testing.T, e *env) {
 			e.jobs(t, 1, 6, ", sequence_key => 'k' || i % 2")
-			e.batchRig(t, sized(6), func(_ context.Context, b *jobBatch) error {
+			e.newBatchHandlerEnv(t, sized(6), func(_ context.Context, b *jobBatch) error {
 				keys := map[int]bool{}
 				for _, task := range b.Tasks {
 					earlier := value[int](t, e.pool, `select count(*) from pgqueue.task where namespace = $1::text and status <> 'SUCCESSFUL'
@@ -130,7 +130,7 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 			for words, config := range map[string]pgqueue.BatchConfig{
 				"Size is 10001": {Size: 10001}, "Size is -1": {Size: -1}, "Wait is -1s": {Wait: -time.Second}, "MaxBytes": {MaxBytes: -1}, "HandleOther": {},
 			} {
-				r := e.batchRig(t, batchSetup{BatchConfig: config}, succeedBatch)
+				r := e.newBatchHandlerEnv(t, batchSetup{BatchConfig: config}, succeedBatch)
 				if words == "HandleOther" {
 					pgqueue.HandleOther(r.Worker, func(context.Context, *pgqueue.Task[json.RawMessage]) error { return errors.ErrUnsupported })
 				}
@@ -145,10 +145,10 @@ func TestY6_Y7_BatchesInAWorker(t *testing.T) {
 // Y6: metrics count tasks, not calls.
 func TestY6_BatchMetrics(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	collect := h.useMetrics(t)
 	h.exec(t, "select pgqueue.enqueue('job', '{}') from generate_series(1, 5)")
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.HandleBatch(w, plainJob, pgqueue.BatchConfig{}, succeedBatch)
 	if err := w.RunUntilEmpty(t.Context()); err != nil {
 		t.Fatal(err)

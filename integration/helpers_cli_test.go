@@ -1,12 +1,21 @@
 package integration_test
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	osexec "os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
 var cliDir string
@@ -32,3 +41,247 @@ func cliBinary(t *testing.T) string {
 }
 
 func removeCLI() error { return os.RemoveAll(cliDir) }
+
+// cliEnv runs the pgqueue binary, with a database named in its environment.
+type cliEnv struct {
+	bin string
+	env []string
+	// group starts commands in process groups of their own, as a terminal does.
+	group bool
+}
+
+// cliWithURL names the database, or no database when the URL is empty.
+func cliWithURL(bin, url string, env ...string) cliEnv {
+	s := cliEnv{bin: bin}
+	for _, entry := range os.Environ() {
+		name, _, _ := strings.Cut(entry, "=")
+		if !strings.HasPrefix(name, "PG") && name != "DATABASE_URL" {
+			s.env = append(s.env, entry)
+		}
+	}
+	if pgbin := os.Getenv("PGBIN"); pgbin != "" {
+		s.env = append(s.env, "PGBIN="+pgbin)
+	}
+	if url != "" {
+		s.env = append(s.env, "DATABASE_URL="+url)
+	}
+	s.env = append(s.env, env...)
+	return s
+}
+
+// cliWithDatabase is a migrated database of the test.
+func cliWithDatabase(t *testing.T, bin string) cliEnv {
+	t.Helper()
+	s, _ := newCLIEnv(t, bin)
+	return s
+}
+
+// newCLIEnv is a migrated database that the test reaches beside the command.
+func newCLIEnv(t *testing.T, bin string) (cliEnv, *env) {
+	t.Helper()
+	e := newEnv(t)
+	e.ns = "default"
+	if mode := os.Getenv(pgtest.ExecModeEnv); mode != "" {
+		return cliWithURL(bin, e.db.URL("default_query_exec_mode", mode)), e
+	}
+	return cliWithURL(bin, e.db.URL()), e
+}
+
+// cliWithDevServer is an embedded development server of the test.
+func cliWithDevServer(t *testing.T, bin string) cliEnv {
+	t.Helper()
+	return cliWithURL(bin, "", devserver.DirEnv+"="+devServerDir(t))
+}
+
+// devServerDir is a folder that also the unprivileged account of the server may enter.
+func devServerDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "pgqueue-cli-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := os.Chmod(dir, 0o711); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// onDatabaseAndDevServer runs a test on a database that is given, and on the embedded server.
+func onDatabaseAndDevServer(t *testing.T, bin string, test func(t *testing.T, s cliEnv)) {
+	t.Run("database", func(t *testing.T) {
+		t.Parallel()
+		test(t, cliWithDatabase(t, bin))
+	})
+	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
+		test(t, cliWithDevServer(t, bin))
+	})
+}
+
+// process is a running command.
+type process struct {
+	cmd            *osexec.Cmd
+	stdout, stderr syncBuffer
+	cancel         context.CancelFunc
+}
+
+// syncBuffer collects output that the test reads while it is still being written.
+type syncBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (w *syncBuffer) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.text.Write(p)
+}
+
+func (w *syncBuffer) String() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.text.String()
+}
+
+// await waits until the output has the text so many times.
+func (w *syncBuffer) await(t *testing.T, text string, times int) {
+	t.Helper()
+	eventually(t, func() bool { return strings.Count(w.String(), text) >= times }, func() string {
+		return "the output has no " + text + ":\n" + w.String()
+	})
+}
+
+// eventually polls until the condition holds, for at most waitTimeout.
+func eventually(t *testing.T, reached func() bool, otherwise func() string) {
+	t.Helper()
+	for deadline := time.Now().Add(waitTimeout); !reached(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal(otherwise())
+		}
+	}
+}
+
+func (s cliEnv) start(t *testing.T, stdin string, args ...string) *process {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*waitTimeout)
+	p := &process{cmd: osexec.CommandContext(ctx, s.bin, args...), cancel: cancel}
+	p.cmd.Env = s.env
+	p.cmd.SysProcAttr = processGroup(s.group)
+	p.cmd.Stdin = strings.NewReader(stdin)
+	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
+	p.cmd.WaitDelay = 10 * time.Second
+	if err := p.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func (p *process) signal(t *testing.T, signal os.Signal) {
+	t.Helper()
+	if err := p.cmd.Process.Signal(signal); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wait returns the exit code, -1 of a process that was killed.
+func (p *process) wait(t *testing.T) int {
+	t.Helper()
+	defer p.cancel()
+	err := p.cmd.Wait()
+	var exit *osexec.ExitError
+	if err != nil && !errors.As(err, &exit) {
+		t.Fatalf("%v: %v", p.cmd.Args, err)
+	}
+	return p.cmd.ProcessState.ExitCode()
+}
+
+// run returns the standard output of a command that must end well.
+func (s cliEnv) run(t *testing.T, stdin string, args ...string) string {
+	t.Helper()
+	p := s.start(t, stdin, args...)
+	if code := p.wait(t); code != 0 {
+		t.Fatalf("pgqueue %s: exit code %d\n%s%s", strings.Join(args, " "), code, &p.stdout, &p.stderr)
+	}
+	return p.stdout.String()
+}
+
+// fails runs a command that must end with the code and a message in plain words, and returns its standard output.
+func (s cliEnv) fails(t *testing.T, code int, stdin, message string, args ...string) string {
+	t.Helper()
+	p := s.start(t, stdin, args...)
+	got, text := p.wait(t), p.stderr.String()
+	if got != code || !strings.Contains(text, message) {
+		t.Errorf("pgqueue %s: exit code %d, want %d and %q in:\n%s", strings.Join(args, " "), got, code, message, text)
+	}
+	for _, dump := range []string{"SQLSTATE", "goroutine", "panic", "&{", "0x"} {
+		if strings.Contains(text, dump) {
+			t.Errorf("pgqueue %s: the error has %q: %s", strings.Join(args, " "), dump, text)
+		}
+	}
+	return p.stdout.String()
+}
+
+// lines splits an output into lines of words.
+func lines(text string) [][]string {
+	var split [][]string
+	for line := range strings.Lines(text) {
+		split = append(split, strings.Fields(line))
+	}
+	return split
+}
+
+// created enqueues a task and returns its id.
+func (s cliEnv) created(t *testing.T, args ...string) string {
+	t.Helper()
+	words := lines(s.run(t, "", append([]string{"enqueue"}, args...)...))
+	if len(words) != 1 || len(words[0]) != 2 || words[0][0] != "CREATED" {
+		t.Fatalf("enqueue prints %q, want CREATED and an id", words)
+	}
+	return words[0][1]
+}
+
+// shownTask is what the tests need of pgqueue task --json.
+type shownTask struct {
+	Name     string
+	Status   string
+	Queue    string
+	RunAfter time.Time `json:"run_after"`
+	Attempt  int
+	Payload  json.RawMessage
+	Metadata json.RawMessage
+	Result   json.RawMessage
+	Attempts []struct {
+		Outcome    string
+		FinishedAt time.Time `json:"finished_at"`
+		Error      *string
+	}
+}
+
+func (s cliEnv) task(t *testing.T, id string) (shown shownTask) {
+	t.Helper()
+	decode(t, s.run(t, "", "task", "--json", id), &shown)
+	return shown
+}
+
+// count returns the number of tasks in a state, over all queues.
+func (s cliEnv) count(t *testing.T, state string) (total float64) {
+	t.Helper()
+	for line := range strings.Lines(s.run(t, "", "stats", "--json")) {
+		var stats map[string]any
+		decode(t, line, &stats)
+		total += stats[state].(float64)
+	}
+	return total
+}
+
+func decode(t *testing.T, text string, into any) {
+	t.Helper()
+	if err := json.Unmarshal([]byte(text), into); err != nil {
+		t.Fatalf("%v: %q", err, text)
+	}
+}

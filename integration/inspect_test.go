@@ -24,8 +24,8 @@ func (e *env) client(t *testing.T) *pgqueue.Client {
 	return c
 }
 
-// refused requires an invalid-argument error that contains the given text.
-func refused(t *testing.T, err error, words string) {
+// wantInvalidArgument requires an invalid-argument error that contains the given text.
+func wantInvalidArgument(t *testing.T, err error, words string) {
 	t.Helper()
 	if failed := wantError(t, err, "22023"); !strings.Contains(failed.Message, words) {
 		t.Errorf("the error is %q, want %q", failed.Message, words)
@@ -70,7 +70,7 @@ func TestInspect_ExpandID(t *testing.T) {
 		}
 	}
 	_, err := c.ExpandID(t.Context(), "")
-	refused(t, err, "more than one task")
+	wantInvalidArgument(t, err, "more than one task")
 	if _, err := c.ExpandID(t.Context(), "_"); !errors.Is(err, pgqueue.ErrUnknownTask) {
 		t.Errorf("no id ends so: %v", err)
 	}
@@ -137,9 +137,9 @@ func TestInspect_FindTasks(t *testing.T) {
 	}
 
 	_, err = gen.FindTasks(t.Context(), e.pool, gen.FindTasksParams{Statuses: []string{"READY", "DONE"}, Namespace: &e.ns})
-	refused(t, err, `statuses has "DONE", valid values are READY, RUNNING, SUCCESSFUL, FAILED, LOST, DISCARDED`)
+	wantInvalidArgument(t, err, `statuses has "DONE", valid values are READY, RUNNING, SUCCESSFUL, FAILED, LOST, DISCARDED`)
 	_, err = gen.FindTasks(t.Context(), e.pool, gen.FindTasksParams{MaxTasks: ptr(0), Namespace: &e.ns})
-	refused(t, err, "max_tasks is 0")
+	wantInvalidArgument(t, err, "max_tasks is 0")
 }
 
 // Each call has a time limit, so a rare task among many is found on a later page, and none is skipped.
@@ -272,7 +272,7 @@ func TestInspect_Activity(t *testing.T) {
 		t.Errorf("the activity of the last hour is %s, %v", show(last), err)
 	}
 	_, err = gen.QueueActivity(t.Context(), e.pool, gen.QueueActivityParams{Step: ptr(time.Millisecond), Namespace: &e.ns})
-	refused(t, err, "step is 00:00:00.001")
+	wantInvalidArgument(t, err, "step is 00:00:00.001")
 }
 
 func orEmpty(text *string) string {
@@ -352,5 +352,5 @@ func TestInspect_LostWorkers(t *testing.T) {
 	clock.forward(t, 25*time.Hour)
 	list(0)
 	_, err = gen.OpenLease(t.Context(), e.pool, gen.OpenLeaseParams{Worker: "w", Details: json.RawMessage(`"` + strings.Repeat("x", 1000) + `"`), Namespace: &e.ns})
-	refused(t, err, "details has 1002 bytes")
+	wantInvalidArgument(t, err, "details has 1002 bytes")
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// stage runs one cell of the matrix, with our session at the cell's level and another at READ COMMITTED.
-type stage struct {
+// isolationEnv runs one cell of the matrix, with our session at the cell's level and another at READ COMMITTED.
+type isolationEnv struct {
 	*env
 	t       *testing.T
 	clock   clock
@@ -26,34 +26,34 @@ type stage struct {
 
 // situation sets up a state.
 type situation struct {
-	before func(s *stage) // committed before our snapshot
-	after  func(s *stage) // after it
-	ends   string         // the statement that ends the other transaction while our call waits for it; "" if our call must not wait
+	before func(s *isolationEnv) // committed before our snapshot
+	after  func(s *isolationEnv) // after it
+	ends   string                // the statement that ends the other transaction while our call waits for it; "" if our call must not wait
 }
 
-func (s *stage) createHolder() { s.holder = s.create(s.t, s.request) }
+func (s *isolationEnv) createHolder() { s.holder = s.create(s.t, s.request) }
 
-func (s *stage) settleHolder() {
+func (s *isolationEnv) settleHolder() {
 	s.leaveStale(s.t, func() { s.settle(s.t, s.holder, gen.TaskStatusFailed) })
 }
 
-func (s *stage) claimHolder(db gen.DB) gen.ClaimedTask {
+func (s *isolationEnv) claimHolder(db gen.DB) gen.ClaimedTask {
 	return s.claim(s.t, db, s.lease(s.t, time.Hour), s.holder)
 }
 
-func (s *stage) otherEnqueues() {
+func (s *isolationEnv) otherEnqueues() {
 	exec(s.t, s.other, "begin")
 	s.holder = wantCreated(s.t, enqueue(s.t, s.other, s.request))
 }
 
-func (s *stage) pruneAll() {
+func (s *isolationEnv) pruneAll() {
 	if pruned := s.prune(s.t, s.pool); pruned.Tasks == 0 {
 		s.t.Fatalf("pruned %s", show(pruned))
 	}
 }
 
-func steps(all ...func(s *stage)) func(s *stage) {
-	return func(s *stage) {
+func steps(all ...func(s *isolationEnv)) func(s *isolationEnv) {
+	return func(s *isolationEnv) {
 		for _, step := range all {
 			step(s)
 		}
@@ -63,49 +63,49 @@ func steps(all ...func(s *stage)) func(s *stage) {
 // situations sets up the states of an active key. Variants of one state are named state/variant.
 var situations = map[string]situation{
 	"none":              {},
-	"uncommitted":       {after: (*stage).otherEnqueues, ends: "commit"},
-	"rolled back":       {after: (*stage).otherEnqueues, ends: "rollback"},
-	"pending unchanged": {before: (*stage).createHolder},
-	"pending being written/claimed": {before: (*stage).createHolder, after: func(s *stage) {
+	"uncommitted":       {after: (*isolationEnv).otherEnqueues, ends: "commit"},
+	"rolled back":       {after: (*isolationEnv).otherEnqueues, ends: "rollback"},
+	"pending unchanged": {before: (*isolationEnv).createHolder},
+	"pending being written/claimed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		exec(s.t, s.other, "begin")
 		s.claimHolder(s.other)
 	}},
 	"pending being written/completed": {
-		before: steps((*stage).createHolder, func(s *stage) { s.claimHolder(s.pool) }),
-		after: func(s *stage) {
+		before: steps((*isolationEnv).createHolder, func(s *isolationEnv) { s.claimHolder(s.pool) }),
+		after: func(s *isolationEnv) {
 			exec(s.t, s.other, "begin")
 			exec(s.t, s.other, "select pgqueue.complete(id, lease_number, namespace => namespace) from pgqueue.task where id = $1::uuid", s.holder.String())
 		},
 	},
-	"pending being written/deleted": {before: (*stage).createHolder, after: func(s *stage) {
+	"pending being written/deleted": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		exec(s.t, s.other, "begin")
 		exec(s.t, s.other, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
-	"pending changed": {before: (*stage).createHolder, after: func(s *stage) { s.claimHolder(s.pool) }},
-	"settled before":  {before: steps((*stage).createHolder, (*stage).settleHolder)},
-	"settled before/successful": {before: steps((*stage).createHolder, func(s *stage) {
+	"pending changed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.pool) }},
+	"settled before":  {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)},
+	"settled before/successful": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
 		s.settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	})},
-	"settled after": {before: (*stage).createHolder, after: (*stage).settleHolder},
-	"settled after/successful": {before: (*stage).createHolder, after: func(s *stage) {
+	"settled after": {before: (*isolationEnv).createHolder, after: (*isolationEnv).settleHolder},
+	"settled after/successful": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		s.settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	}},
-	"retried after": {before: steps((*stage).createHolder, (*stage).settleHolder), after: func(s *stage) { s.retry(s.t, s.pool, s.holder) }},
-	"retried after/by hand": {before: steps((*stage).createHolder, (*stage).settleHolder), after: func(s *stage) {
+	"retried after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) { s.retry(s.t, s.pool, s.holder) }},
+	"retried after/by hand": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
 		exec(s.t, s.pool, `update pgqueue.task set status = 'READY', claimable = true, finished_at = null,
 			max_attempts = attempt + 1 where id = $1::uuid`, s.holder.String())
 	}},
-	"pruned before": {before: steps((*stage).createHolder, (*stage).settleHolder, (*stage).pruneAll)},
-	"pruned before/its key left": {before: steps((*stage).createHolder, func(s *stage) {
+	"pruned before": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
+	"pruned before/its key left": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
 		exec(s.t, s.pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	})},
-	"pruned after": {before: steps((*stage).createHolder, (*stage).settleHolder), after: (*stage).pruneAll},
-	"pruned after/its key left": {before: steps((*stage).createHolder, (*stage).settleHolder), after: func(s *stage) {
+	"pruned after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).pruneAll},
+	"pruned after/its key left": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
 		exec(s.t, s.pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
-	"pruned after/pending in the snapshot": {before: (*stage).createHolder, after: steps((*stage).settleHolder, (*stage).pruneAll)},
-	"key taken after":                      {after: (*stage).createHolder},
-	"moved on":                             {before: steps((*stage).createHolder, (*stage).settleHolder), after: (*stage).createHolder},
+	"pruned after/pending in the snapshot": {before: (*isolationEnv).createHolder, after: steps((*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
+	"key taken after":                      {after: (*isolationEnv).createHolder},
+	"moved on":                             {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).createHolder},
 }
 
 // I1, I2, I3, I5, I6, Case02, Case03: every cell of the matrix, with the function that raises errors and with the one that returns them.
@@ -137,7 +137,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 			found = true
 			t.Run(cell.level+"/"+name, func(t *testing.T) {
 				for _, form := range []string{"enqueue_unique", "try_enqueue_unique"} {
-					s := &stage{env: e.scope(), t: t, clock: clock, ours: ours[cell.level], other: other}
+					s := &isolationEnv{env: e.newNamespace(), t: t, clock: clock, ours: ours[cell.level], other: other}
 					s.request = make(s.env)
 					s.play(cell, situation, form)
 				}
@@ -150,7 +150,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 }
 
 // play runs one cell, and checks its result and the remaining rows.
-func (s *stage) play(cell isolationCell, situation situation, form string) {
+func (s *isolationEnv) play(cell isolationCell, situation situation, form string) {
 	t := s.t
 	t.Helper()
 	if situation.before != nil {
@@ -207,7 +207,7 @@ func (s *stage) play(cell isolationCell, situation situation, form string) {
 	checkInvariants(t, s.pool)
 }
 
-func (s *stage) match() gen.DuplicateMatch {
+func (s *isolationEnv) match() gen.DuplicateMatch {
 	if s.request.WindowKey != nil {
 		return gen.DuplicateMatchWindow
 	}
@@ -215,11 +215,11 @@ func (s *stage) match() gen.DuplicateMatch {
 }
 
 // call enqueues in the given form, and ends the other transaction if the call waits for it.
-func (s *stage) call(situation situation, form string) answer {
+func (s *isolationEnv) call(situation situation, form string) enqueueResult {
 	s.t.Helper()
-	done := make(chan answer, 1)
+	done := make(chan enqueueResult, 1)
 	go func() {
-		var a answer
+		var a enqueueResult
 		if form == "enqueue_unique" {
 			a.receipt, a.err = gen.EnqueueUnique(s.t.Context(), s.ours, s.request)
 		} else {
@@ -241,7 +241,7 @@ var causes = map[string]string{
 	"window_changed": "the window key was written by another transaction after this transaction's snapshot",
 }
 
-func (s *stage) checkRace(cell isolationCell, form string, got answer) {
+func (s *isolationEnv) checkRace(cell isolationCell, form string, got enqueueResult) {
 	s.t.Helper()
 	if form == "enqueue_unique" {
 		failed := wantRace(s.t, got.err, cell.cause)
@@ -253,7 +253,7 @@ func (s *stage) checkRace(cell isolationCell, form string, got answer) {
 	if got.err != nil {
 		s.t.Fatalf("%s: %v", form, got.err)
 	}
-	wantRefusal(s.t, got.receipt, "40001")
+	wantRejection(s.t, got.receipt, "40001")
 	if cause := member(s.t, got.receipt.ErrorDetail, "cause"); cause != cell.cause {
 		s.t.Fatalf("the cause of %s is %s, want %s", show(got.receipt), cause, cell.cause)
 	}

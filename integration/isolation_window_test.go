@@ -23,7 +23,7 @@ func waitBlocked(t *testing.T, db pgtest.Querier, conn *pgx.Conn) {
 	pgtest.WaitBlocked(t, db, conn.PgConn().PID())
 }
 
-func (s *stage) forget(db gen.DB) {
+func (s *isolationEnv) forget(db gen.DB) {
 	s.t.Helper()
 	forgotten, err := gen.ForgetWindow(s.t.Context(), db, gen.ForgetWindowParams{TaskName: "send", WindowKey: "w", Namespace: &s.ns})
 	if err != nil || !forgotten {
@@ -31,28 +31,28 @@ func (s *stage) forget(db gen.DB) {
 	}
 }
 
-func (s *stage) expire() { s.clock.forward(s.t, time.Hour) }
+func (s *isolationEnv) expire() { s.clock.forward(s.t, time.Hour) }
 
 // windowSituations are the situations of a window key.
 var windowSituations = map[string]situation{
 	"none":                         {},
-	"uncommitted":                  {after: (*stage).otherEnqueues, ends: "commit"},
-	"rolled back":                  {after: (*stage).otherEnqueues, ends: "rollback"},
-	"open":                         {before: (*stage).createHolder},
-	"open/its task settled":        {before: steps((*stage).createHolder, (*stage).settleHolder)},
-	"open/its task pruned":         {before: steps((*stage).createHolder, (*stage).settleHolder, (*stage).pruneAll)},
-	"open, its task claimed after": {before: (*stage).createHolder, after: func(s *stage) { s.claimHolder(s.pool) }},
-	"being removed": {before: (*stage).createHolder, after: func(s *stage) {
+	"uncommitted":                  {after: (*isolationEnv).otherEnqueues, ends: "commit"},
+	"rolled back":                  {after: (*isolationEnv).otherEnqueues, ends: "rollback"},
+	"open":                         {before: (*isolationEnv).createHolder},
+	"open/its task settled":        {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)},
+	"open/its task pruned":         {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
+	"open, its task claimed after": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.pool) }},
+	"being removed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		exec(s.t, s.other, "begin")
 		s.forget(s.other)
 	}},
-	"written after":             {after: (*stage).createHolder},
-	"removed after":             {before: (*stage).createHolder, after: func(s *stage) { s.forget(s.pool) }},
-	"expired before":            {before: steps((*stage).createHolder, (*stage).expire)},
-	"expired after":             {before: (*stage).createHolder, after: (*stage).expire},
-	"expired, being taken over": {before: steps((*stage).createHolder, (*stage).expire), after: (*stage).otherEnqueues, ends: "commit"},
-	"expired, taken over after": {before: steps((*stage).createHolder, (*stage).expire), after: (*stage).createHolder},
-	"expired, pruned after":     {before: steps((*stage).createHolder, (*stage).settleHolder, (*stage).expire), after: (*stage).pruneAll},
+	"written after":             {after: (*isolationEnv).createHolder},
+	"removed after":             {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.forget(s.pool) }},
+	"expired before":            {before: steps((*isolationEnv).createHolder, (*isolationEnv).expire)},
+	"expired after":             {before: (*isolationEnv).createHolder, after: (*isolationEnv).expire},
+	"expired, being taken over": {before: steps((*isolationEnv).createHolder, (*isolationEnv).expire), after: (*isolationEnv).otherEnqueues, ends: "commit"},
+	"expired, taken over after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).expire), after: (*isolationEnv).createHolder},
+	"expired, pruned after":     {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).expire), after: (*isolationEnv).pruneAll},
 }
 
 // I8: a window row that is visible in the snapshot and open by the server's clock decides the result. One that another transaction wrote,
@@ -69,7 +69,7 @@ func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels {
-		e := e.scope()
+		e := e.newNamespace()
 		conn := e.session(t, level)
 		exec(t, conn, "begin")
 		value[int](t, conn, "select count(*) from pgqueue.task")
@@ -78,9 +78,9 @@ func TestI8_AnotherRequestAfterTheSnapshot(t *testing.T) {
 		other.Priority = ptr(1)
 		got := tryEnqueue(t, conn, other)
 		if level == readCommitted {
-			wantRefusal(t, got, "PQ001")
+			wantRejection(t, got, "PQ001")
 		} else {
-			wantRefusal(t, got, "40001")
+			wantRejection(t, got, "40001")
 			if cause := member(t, got.ErrorDetail, "cause"); cause != "window_changed" {
 				t.Errorf("%s: the cause is %s", level, cause)
 			}

@@ -52,7 +52,7 @@ type composition struct {
 
 func (c compositionCell) arrange(t *testing.T, e *env, clock clock) *composition {
 	t.Helper()
-	s := &composition{compositionCell: c, e: e.scope()}
+	s := &composition{compositionCell: c, e: e.newNamespace()}
 	s.request = s.e.window("w", compositionWindow)
 	s.request.ActiveKey, s.request.Payload = ptr("k"), json.RawMessage(`1`)
 
@@ -133,7 +133,7 @@ func (s *composition) checkAfter(t *testing.T, id uuid.UUID, tasks int, keys str
 	if n := s.e.tasks(t); n != tasks {
 		t.Errorf("%d tasks, want %d", n, tasks)
 	}
-	s.e.checkScope(t)
+	s.e.checkNamespace(t)
 	if !s.writes() { // C2, C3, C4: nothing is taken or moved
 		if after := s.keys(t); after != keys {
 			t.Errorf("the keys went\nfrom %s\nto   %s", keys, after)
@@ -166,7 +166,7 @@ func TestC5_Alone(t *testing.T) {
 			tasks, keys = s.e.tasks(t), s.keys(t)
 			r = tryEnqueue(t, s.e.pool, s.request)
 			if c.answer == "PQ001" || c.answer == "PQ002" {
-				wantRefusal(t, r, c.answer)
+				wantRejection(t, r, c.answer)
 				if r.ConflictingTaskID == nil || *r.ConflictingTaskID != s.a || (c.answer == "PQ002") != (r.ConflictingHolderID != nil && *r.ConflictingHolderID == s.b) {
 					t.Errorf("the refusal is %s, want A %s and B %s", show(r), s.a, s.b)
 				}
@@ -209,7 +209,7 @@ func (s *composition) race(t *testing.T, first, second *pgx.Conn, level, end str
 		s.checkAfter(t, id, tasks, keys)
 		return
 	}
-	done := s.e.blocked(t, second, s.request)
+	done := s.e.startBlockedEnqueue(t, second, s.request)
 	exec(t, first, end)
 	got := wait(t, done)
 	switch {

@@ -36,7 +36,7 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 	} {
 		for _, end := range []string{"commit", "rollback"} {
 			t.Run(name+"/"+end, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				r := e.window("w", time.Hour)
 				r.ActiveKey, r.Payload = ptr("k"), json.RawMessage(`1`)
 				second := test.second(e, r)
@@ -44,7 +44,7 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 				first := e.session(t, readCommitted)
 				exec(t, first, "begin")
 				id := wantCreated(t, enqueue(t, first, r))
-				done := e.blocked(t, e.session(t, readCommitted), second)
+				done := e.startBlockedEnqueue(t, e.session(t, readCommitted), second)
 				exec(t, first, end)
 				got := wait(t, done)
 				switch {
@@ -63,7 +63,7 @@ func TestC5_RacingOverOneOfTheKeys(t *testing.T) {
 				if n := e.tasks(t); n != 1 {
 					t.Errorf("%d tasks", n)
 				}
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}

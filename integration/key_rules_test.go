@@ -73,7 +73,7 @@ func checkKeyRules(t *testing.T, e *env) {
 	for _, kind := range []string{"active_key", "window_key"} {
 		for _, rule := range keyRules {
 			t.Run("K1_K2_K4/"+kind+"/"+rule.name, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				r := withKey(e, kind, rule.key)
 				if rule.rule == "" {
 					id := e.create(t, r)
@@ -84,7 +84,7 @@ func checkKeyRules(t *testing.T, e *env) {
 				_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
 				failed := wantError(t, err, "PQ006")
 				got := tryEnqueue(t, e.pool, r)
-				wantRefusal(t, got, "PQ006")
+				wantRejection(t, got, "PQ006")
 				for _, detail := range [][]byte{[]byte(failed.Detail), got.ErrorDetail} {
 					if member(t, detail, "rule") != rule.rule || member(t, detail, "key_kind") != kind {
 						t.Errorf("the detail is %s, want rule %s", detail, rule.rule)
@@ -103,7 +103,7 @@ func checkKeyRules(t *testing.T, e *env) {
 			})
 		}
 		t.Run("K3/"+kind, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			holders := map[uuid.UUID]string{}
 			for _, key := range distinctKeys {
 				id := e.create(t, withKey(e, kind, key))

@@ -17,7 +17,7 @@ func TestW10_AWindowCanCompareOnlyItsKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for name, path := range requestPaths(t.Context(), e) {
-		e := e.scope()
+		e := e.newNamespace()
 		client := e.client(t)
 		for _, payload := range []string{"1", "2"} {
 			r := pgqueue.Request{TaskName: "hook", Payload: json.RawMessage(payload), WindowKey: "w", Window: time.Hour, WindowKeyOnly: true}
@@ -40,7 +40,7 @@ func TestW10_AWindowCanCompareOnlyItsKey(t *testing.T) {
 	other.WindowKey = new("w") // differs from the first, and its active key is held by another task
 	wantReused(t, e.enqueue(t, other), first, gen.DuplicateMatchWindow)
 	other.WindowKeyOnly = new(false)
-	wantRefusal(t, tryEnqueue(t, e.pool, other), "PQ001")
+	wantRejection(t, tryEnqueue(t, e.pool, other), "PQ001")
 
 	for _, call := range []string{"enqueue", "declare_task"} {
 		_, err := e.pool.Exec(t.Context(), "select pgqueue."+call+"('a', window_key_only => true, namespace => $1::text)", e.ns)
@@ -73,7 +73,7 @@ func TestW11_AConflictNamesTheFieldsThatDiffer(t *testing.T) {
 			between: `select pgqueue.enqueue('t', '{"a": 2}', metadata => '1', active_key => 'k', on_duplicate => 'LATEST', namespace => $1::text)`,
 		},
 	} {
-		e := base.scope()
+		e := base.newNamespace()
 		client := e.client(t)
 		send := func(r request) error {
 			r.TaskName, r.WindowKey, r.Window = "t", "w", time.Hour

@@ -34,7 +34,7 @@ func TestW5_DeclaredResourceKeys(t *testing.T) {
 		wantReused(t, enqueue(t, conn, r), id, gen.DuplicateMatchWindow)
 	}
 	r.ResourceKeys = []string{"b"}
-	wantRefusal(t, tryEnqueue(t, e.pool, r), "PQ001")
+	wantRejection(t, tryEnqueue(t, e.pool, r), "PQ001")
 }
 
 // W1: schema 13 hashed declared resource keys in the order of a hash table. Its windows still match.
@@ -47,7 +47,7 @@ func TestW1_UnsortedResourceKeys(t *testing.T) {
 			pgqueue._new_request('send', '{"tenant": 1, "user": 2}', p_resource_keys => '{z,b}'))`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			r := e.withDeclaredResources(t)
 			id := e.create(t, r)
 			keys := value[[]string](t, e.pool, "select "+order+"::text[]")

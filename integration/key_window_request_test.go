@@ -26,7 +26,7 @@ func TestW4_Conflict(t *testing.T) {
 		_, err := gen.EnqueueUnique(t.Context(), e.pool, second)
 		failed := wantError(t, err, "PQ001")
 		got := tryEnqueue(t, e.pool, second)
-		wantRefusal(t, got, "PQ001")
+		wantRejection(t, got, "PQ001")
 		if got.ConflictingTaskID == nil || *got.ConflictingTaskID != id || got.ConflictingHolderID != nil ||
 			member(t, []byte(failed.Detail), "task_id") != id.String() {
 			t.Errorf("%s: the refusals are %s and %s, want task %s", when, show(got), failed.Detail, id)
@@ -88,7 +88,7 @@ func TestW5_Fields(t *testing.T) {
 			changes := append([]func(*request){func(*request) {}}, changes...)
 			for i, one := range changes {
 				for j, other := range changes {
-					e := e.scope()
+					e := e.newNamespace()
 					first, second := e.window("w", time.Hour), e.window("w", time.Hour)
 					one(&first)
 					other(&second)
@@ -98,7 +98,7 @@ func TestW5_Fields(t *testing.T) {
 						wantReused(t, got, id, map[bool]gen.DuplicateMatch{true: "WINDOW", false: "BOTH"}[first.ActiveKey == nil])
 						continue
 					}
-					wantRefusal(t, got, "PQ001")
+					wantRejection(t, got, "PQ001")
 					if *got.ConflictingTaskID != id {
 						t.Errorf("%d, %d: the refusal is %s, want task %s", i, j, show(got), id)
 					}
@@ -146,7 +146,7 @@ func TestW5_Same(t *testing.T) {
 		"object keys":       {`payload => '{"a": 1, "bb": {"c": [], "d": "e"}}'`, `payload => '{"bb":{"d":"\u0065","c":[]},"a":0,"a":1}'`},
 		"metadata":          {`metadata => '{"a": 1, "b": 2}'`, `metadata => '{"b": 2, "a": 1}'`},
 	} {
-		e := e.scope()
+		e := e.newNamespace()
 		call := func(arguments string) (id, match string) {
 			err := e.pool.QueryRow(t.Context(), "select (r).task_id::text, coalesce((r).duplicate_match::text, '') from (select pgqueue.enqueue_unique('send', "+
 				arguments+", window_key => 'w', window_length => '1 hour', namespace => '"+e.ns+"') as r) x").Scan(&id, &match)
@@ -175,7 +175,7 @@ func TestW6_PolicyDrift(t *testing.T) {
 	} {
 		t.Run(field, func(t *testing.T) {
 			for _, changed := range []string{"second", "first", "both", "first and pruned"} {
-				e := e.scope()
+				e := e.newNamespace()
 				first, second := e.window("w", time.Hour), e.window("w", time.Hour)
 				if changed != "second" {
 					change(&first)
@@ -242,7 +242,7 @@ func TestW7_Scope(t *testing.T) {
 	otherTask.TaskName = "other"
 	active := e.active("w")
 	seen := map[uuid.UUID]bool{}
-	for _, r := range []request{e.window("w", time.Hour), otherTask, e.scope().window("w", time.Hour), active} {
+	for _, r := range []request{e.window("w", time.Hour), otherTask, e.newNamespace().window("w", time.Hour), active} {
 		seen[e.create(t, r)] = true
 	}
 	if len(seen) != 4 {

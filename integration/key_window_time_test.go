@@ -16,7 +16,7 @@ func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 	e := newEnv(t)
 	for _, status := range settled {
 		t.Run(string(status), func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			r := e.window("w", time.Hour)
 			created := e.enqueue(t, r)
 			id := wantCreated(t, created)
@@ -116,7 +116,7 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 	} {
 		for _, answer := range []string{"CREATED", "REUSED"} {
 			t.Run(name+"/"+answer, func(t *testing.T) {
-				e := e.scope()
+				e := e.newNamespace()
 				clock.stop(t, noon.Add(-time.Hour))
 				before(e)
 				clock.stop(t, noon)
@@ -125,7 +125,7 @@ func TestW2_CountsFromTheAcceptance(t *testing.T) {
 				wantCreated(t, enqueue(t, first, e.active("k")))
 				r := e.window("w", time.Minute)
 				r.ActiveKey = ptr("k")
-				done := e.blocked(t, second, r)
+				done := e.startBlockedEnqueue(t, second, r)
 				accepted := noon.Add(10 * time.Minute)
 				clock.stop(t, accepted)
 				exec(t, first, map[string]string{"CREATED": "rollback", "REUSED": "commit"}[answer])
@@ -177,7 +177,7 @@ func TestW3_Lengths(t *testing.T) {
 		{"3650 days", true}, {"87600:00:00", true}, {"3649 days 24:00:00", true}, {"521 weeks", true},
 	} {
 		t.Run(test.length, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			call := func(function string) string {
 				return "select (r).error_code, (r).error_message, (r).disposition::text from (select pgqueue." + function +
 					"('send', window_key => 'w', window_length => nullif($1::text, 'NULL')::interval, namespace => $2::text) as r) x"
@@ -208,7 +208,7 @@ func TestW3_Lengths(t *testing.T) {
 	r.WindowLength = ptr(time.Hour)
 	_, err := gen.EnqueueUnique(t.Context(), e.pool, r)
 	wantError(t, err, "PQ007")
-	wantRefusal(t, tryEnqueue(t, e.pool, r), "PQ007")
+	wantRejection(t, tryEnqueue(t, e.pool, r), "PQ007")
 }
 
 // W9, Case43: a client that lost the reply to COMMIT repeats the request and gets its task. One that lost its session before COMMIT creates

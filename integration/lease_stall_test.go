@@ -49,7 +49,7 @@ func (e *env) wantAllLeasesClosed(t testing.TB) {
 	if n := value[int](t, e.pool, "select count(*) from pgqueue.lease where namespace = $1::text and closed_at is null", e.ns); n != 0 {
 		t.Errorf("%d leases are not closed", n)
 	}
-	e.checkScope(t)
+	e.checkNamespace(t)
 }
 
 // L26: a claim that commits after the snapshot of close_lease or reap_lost stays reclaimable, also if no call ever uses READ COMMITTED.
@@ -59,7 +59,7 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 	for _, level := range []string{repeatableRead, serializable} {
 		for _, call := range []string{"close_lease", "reap_lost"} {
 			t.Run(level+"/"+call, func(t *testing.T) {
-				e := database.scope()
+				e := database.newNamespace()
 				lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
 				claimer := e.openTransaction(t, readCommitted)
 				e.claim(t, claimer, lease, id)
@@ -76,7 +76,7 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 				e.reap(t, strict)
 				e.reap(t, strict)
 				exec(t, strict, "commit")
-				e.checkScope(t)
+				e.checkNamespace(t)
 				e.wantRenewal(t, lease, false)
 				e.reap(t, strict)
 				e.wantAttempt(t, id, gen.TaskStatusReady, attempts)
@@ -84,7 +84,7 @@ func TestL26_ClaimAfterSnapshot(t *testing.T) {
 			})
 		}
 		t.Run(level+"/kept", func(t *testing.T) {
-			e := database.scope()
+			e := database.newNamespace()
 			lease, id := e.lease(t, time.Hour), e.add(t, gen.EnqueueParams{})
 			strict := e.openTransaction(t, level)
 			e.claim(t, e.pool, lease, id)
@@ -112,7 +112,7 @@ func TestL26_OrphanedTasks(t *testing.T) {
 	for i, status := range []gen.TaskStatus{"READY", "RUNNING", "READY", "RUNNING", "READY"} {
 		e.wantAttempt(t, ids[i], status, 1)
 	}
-	e.checkScope(t)
+	e.checkNamespace(t)
 }
 
 // L27: a locked task delays only its own release.
@@ -121,7 +121,7 @@ func TestL27_LockedTask(t *testing.T) {
 	database := newEnv(t)
 	for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
 		t.Run(call, func(t *testing.T) {
-			e := database.scope()
+			e := database.newNamespace()
 			lease := e.lease(t, time.Hour)
 			locked := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
 			free := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
@@ -135,7 +135,7 @@ func TestL27_LockedTask(t *testing.T) {
 			e.reap(t, e.pool)
 			e.wantAttempt(t, free.ID, gen.TaskStatusReady, attempts)
 			e.wantAttempt(t, locked.ID, gen.TaskStatusRunning, 1)
-			e.checkScope(t)
+			e.checkNamespace(t)
 			exec(t, handler, "rollback")
 			e.reap(t, e.pool)
 			e.wantAttempt(t, locked.ID, gen.TaskStatusReady, attempts)
@@ -151,7 +151,7 @@ func TestL27_LockedLease(t *testing.T) {
 	for _, stalledIn := range []string{"claim", "heartbeat"} {
 		for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
 			t.Run(stalledIn+"/"+call, func(t *testing.T) {
-				e := database.scope()
+				e := database.newNamespace()
 				lease := e.lease(t, time.Hour)
 				earlier := e.claim(t, e.pool, lease, e.add(t, gen.EnqueueParams{}))
 				later := e.add(t, gen.EnqueueParams{})
@@ -169,7 +169,7 @@ func TestL27_LockedLease(t *testing.T) {
 				e.reap(t, e.pool)
 				e.wantAttempt(t, earlier.ID, gen.TaskStatusReady, attempts)
 				exec(t, stalled, "commit")
-				e.checkScope(t)
+				e.checkNamespace(t)
 				e.wantRenewal(t, lease, stalledIn == "heartbeat")
 				if stalledIn == "heartbeat" {
 					e.closeLeaseKeeping(t, e.pool, lease)
@@ -217,7 +217,7 @@ func TestA21_RowsOfAnOpenClaim(t *testing.T) {
 		weighted    bool
 	}{"plain": {}, "fair": {fairnessKey: ptr("a")}, "weighted": {ptr("a"), true}} {
 		t.Run(name, func(t *testing.T) {
-			e := database.scope()
+			e := database.newNamespace()
 			if c.weighted {
 				exec(t, e.pool, "select pgqueue.set_fairness_weight('a', 2, $1::text)", e.ns)
 			}

@@ -40,7 +40,7 @@ func (s *linearSession) call(ctx context.Context) {
 	case n < 94:
 		s.maintain(ctx)
 	default:
-		s.look(ctx, s.anyKey())
+		s.read(ctx, s.anyKey())
 	}
 }
 
@@ -81,7 +81,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 	ids := k.unclaimed
 	switch {
 	case got.ErrorCode != nil:
-		a := modelAnswer{code: *got.ErrorCode}
+		a := modelReceipt{code: *got.ErrorCode}
 		if got.ConflictingTaskID != nil {
 			a.conflict = *got.ConflictingTaskID
 		}
@@ -97,7 +97,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 		if got.Attempt != nil {
 			t.attempt = *got.Attempt
 		}
-		n.answer = reusedAnswer(modelAnswer{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
+		n.answer = reusedAnswer(modelReceipt{match: got.DuplicateMatch, task: *got.TaskID, drift: *got.PolicyDrift}, t)
 		n.tasks = []uuid.UUID{*got.TaskID}
 	}
 	n.outcomes = enqueued(r, ids)
@@ -107,7 +107,7 @@ func enqueueNote(k *linearKey, way string, r modelRequest, got gen.Receipt) line
 func (s *linearSession) enqueue(ctx context.Context) {
 	k, r, i := s.request()
 	s.note(ctx, func() ([]linearNote, error) {
-		got, err := (&twin{}).single(ctx, s.pool, i)
+		got, err := (&differentialEnv{}).single(ctx, s.pool, i)
 		return []linearNote{enqueueNote(k, "", r, got)}, err
 	})
 }
@@ -217,7 +217,7 @@ func (s *linearSession) claim(ctx context.Context) {
 				}
 			}
 			if len(ids) > 0 {
-				notes = append(notes, linearNote{key: k, what: what, answer: lookAnswer(lines), tasks: ids, outcomes: claimed(ids, lease)})
+				notes = append(notes, linearNote{key: k, what: what, answer: readResult(lines), tasks: ids, outcomes: claimed(ids, lease)})
 			}
 		}
 		return notes, err
@@ -328,8 +328,8 @@ func (s *linearSession) maintain(ctx context.Context) {
 	})
 }
 
-// look reads all tasks of a key in one snapshot.
-func (s *linearSession) look(ctx context.Context, k *linearKey) {
+// read reads all tasks of a key in one snapshot.
+func (s *linearSession) read(ctx context.Context, k *linearKey) {
 	s.note(ctx, func() ([]linearNote, error) {
 		rows, err := s.pool.Query(ctx, `select t.id, t.status::text, t.attempt, t.lease_number
 			from pgqueue.task_view t where t.namespace = $1::text and t.queue = $2::text`, s.ns, k.name)
@@ -347,6 +347,6 @@ func (s *linearSession) look(ctx context.Context, k *linearKey) {
 			found[id] = linearTask(id, gen.TaskStatus(status), attempt, number)
 			return found[id], err
 		})
-		return []linearNote{{key: k, what: "look", answer: lookAnswer(lines), tasks: ids, outcomes: looked(found)}}, err
+		return []linearNote{{key: k, what: "look", answer: readResult(lines), tasks: ids, outcomes: modelRead(found)}}, err
 	})
 }

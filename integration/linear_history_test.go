@@ -80,7 +80,7 @@ func newLinearHistory(t testing.TB, ns string, pool, admin *pgxpool.Pool) *linea
 
 // run starts all sessions, and reads every key once more when they are done. One of them periodically calls disturb.
 func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, int) error) {
-	many(linearSessions, func(number int) {
+	runCallers(linearSessions, func(number int) {
 		s := &linearSession{linearHistory: h, number: number}
 		for i := range linearCalls {
 			if number == 0 {
@@ -91,7 +91,7 @@ func (h *linearHistory) run(ctx context.Context, disturb func(context.Context, i
 	})
 	last := &linearSession{linearHistory: h, number: linearSessions}
 	for _, k := range h.keys {
-		last.look(ctx, k)
+		last.read(ctx, k)
 	}
 }
 
@@ -176,7 +176,7 @@ func linearError(err error) (code string, sent bool) {
 func (s *linearSession) wait(ctx context.Context) {
 	for begin := time.Now(); ; time.Sleep(5 * time.Millisecond) {
 		err := s.pool.Ping(ctx)
-		if err == nil || time.Since(begin) > patience {
+		if err == nil || time.Since(begin) > waitTimeout {
 			s.fault(err)
 			return
 		}
@@ -240,10 +240,10 @@ func (h *linearHistory) finish(t testing.TB) {
 		t.Errorf("a call failed: %v", err)
 	}
 	for _, k := range h.keys {
-		switch result := porcupine.CheckOperationsTimeout(linearizable, k.operations, patience); result {
+		switch result := porcupine.CheckOperationsTimeout(linearizable, k.operations, waitTimeout); result {
 		case porcupine.Ok:
 		case porcupine.Unknown:
-			t.Errorf("%s: no verdict on %d calls within %s", k.name, len(k.operations), patience)
+			t.Errorf("%s: no verdict on %d calls within %s", k.name, len(k.operations), waitTimeout)
 		default:
 			t.Errorf("%s: %s", k.name, explainHistory(t, k.operations))
 		}

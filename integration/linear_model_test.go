@@ -86,7 +86,7 @@ func (s *linearState) sealed() *linearState {
 	var key []byte
 	for _, t := range s.tasks {
 		key = append(append(key, t.id[:]...), t.status[0], t.status[1], byte(t.attempt), byte(t.max), byte(t.leaseNumber))
-		key = append(strconv.AppendBool(strconv.AppendBool(append(key, t.key...), t.silent()), t.cancelled), s.place(t), 0)
+		key = append(strconv.AppendBool(strconv.AppendBool(append(key, t.key...), t.leaseMayBeExpired()), t.cancelled), s.place(t), 0)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.windows)) {
 		w := s.windows[name]
@@ -113,7 +113,7 @@ func (s *linearState) String() string {
 		if t.key != "" {
 			line += ", key " + t.key
 		}
-		if t.silent() {
+		if t.leaseMayBeExpired() {
 			line += ", worker silent"
 		}
 		if t.cancelled {
@@ -137,7 +137,7 @@ func (s *linearState) possible(ids ...uuid.UUID) []*linearState {
 	all := []*linearState{s.clone()}
 	for _, id := range ids {
 		for _, c := range all {
-			if t := c.task(id); t != nil && t.silent() {
+			if t := c.task(id); t != nil && t.leaseMayBeExpired() {
 				taken := c.clone()
 				taken.task(id).reap()
 				all = append(all, taken)
@@ -158,8 +158,8 @@ func (s *linearState) forget(id uuid.UUID) {
 	s.tasks = slices.DeleteFunc(s.tasks, func(t *modelTask) bool { return t.id == id })
 }
 
-// silent reports whether the task's lease may have expired.
-func (t *modelTask) silent() bool {
+// leaseMayBeExpired reports whether the task's lease may have expired.
+func (t *modelTask) leaseMayBeExpired() bool {
 	return t.status == gen.TaskStatusRunning && t.lease.expires.IsZero()
 }
 
@@ -220,7 +220,7 @@ func claimed(ids []uuid.UUID, lease *modelLease) func(*linearState) []linearOutc
 					lines = append(lines, t.line())
 				}
 			}
-			all = append(all, linearOutcome{lookAnswer(lines), c})
+			all = append(all, linearOutcome{readResult(lines), c})
 		}
 		return all
 	}
@@ -272,7 +272,7 @@ func enqueued(r modelRequest, ids func() []uuid.UUID) func(*linearState) []linea
 	}
 }
 
-func reusedAnswer(a modelAnswer, t *modelTask) string {
+func reusedAnswer(a modelReceipt, t *modelTask) string {
 	switch {
 	case a.code == "PQ002":
 		return fmt.Sprintf("PQ002 task %s, held by task %s", a.conflict, a.holder)
@@ -284,13 +284,13 @@ func reusedAnswer(a modelAnswer, t *modelTask) string {
 	return fmt.Sprintf("REUSED %s task %s, %s, attempt %d, drift %t", a.match, a.task, t.status, t.attempt, a.drift)
 }
 
-// looked models a read of all the key's tasks, which must match the state.
-func looked(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
+// modelRead models a read of all the key's tasks, which must match the state.
+func modelRead(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 	return func(s *linearState) []linearOutcome {
 		c := s.clone()
 		var lines []string
 		for _, t := range slices.Clone(c.tasks) {
-			if t.silent() && found[t.id] != t.line() {
+			if t.leaseMayBeExpired() && found[t.id] != t.line() {
 				t.reap()
 			}
 			if !t.pending() && found[t.id] == "" {
@@ -299,13 +299,13 @@ func looked(found map[uuid.UUID]string) func(*linearState) []linearOutcome {
 			}
 			lines = append(lines, t.line())
 		}
-		return []linearOutcome{{lookAnswer(lines), c}}
+		return []linearOutcome{{readResult(lines), c}}
 	}
 }
 
 func (t *modelTask) line() string { return linearTask(t.id, t.status, t.attempt, t.leaseNumber) }
 
-func lookAnswer(lines []string) string {
+func readResult(lines []string) string {
 	if len(lines) == 0 {
 		return "no task"
 	}

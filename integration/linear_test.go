@@ -31,9 +31,9 @@ func TestLinearizable(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	pool := e.db.Pool(t, atLevel(readCommitted), bounded(), pgtest.MaxConns(linearSessions))
+	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(linearSessions))
 	for range 2 * *long {
-		h := newLinearHistory(t, e.scope().ns, pool, e.pool)
+		h := newLinearHistory(t, e.newNamespace().ns, pool, e.pool)
 		h.run(t.Context(), func(ctx context.Context, i int) error {
 			if i%20 != 10 {
 				return nil
@@ -51,7 +51,7 @@ func TestLinearizable(t *testing.T) {
 func TestLinearizable_Restarts(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	server, conn := ownServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
+	server, conn := startOwnServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
 	if err := mutation.FromEnv(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	// A prefix of a linearizable history is also linearizable, so binary search works.
 	n, _ := slices.BinarySearchFunc(history, porcupine.Illegal, func(last porcupine.Operation, _ porcupine.CheckResult) int {
-		if porcupine.CheckOperationsTimeout(linearizable, until(history, last.Return), patience) == porcupine.Illegal {
+		if porcupine.CheckOperationsTimeout(linearizable, historyUntil(history, last.Return), waitTimeout) == porcupine.Illegal {
 			return 1
 		}
 		return -1
@@ -95,7 +95,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 		return "only calls without an answer are left to blame"
 	}
 	last := history[n]
-	_, info := porcupine.CheckOperationsVerbose(linearizable, until(history, last.Return), patience)
+	_, info := porcupine.CheckOperationsVerbose(linearizable, historyUntil(history, last.Return), waitTimeout)
 	file, err := os.CreateTemp("", "pgqueue-history-*.html") //nolint:usetesting // it is for after the test
 	if err == nil {
 		err = errors.Join(porcupine.Visualize(linearizable, info, file), file.Close())
@@ -104,7 +104,7 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 		t.Errorf("write the history: %v", err)
 		return ""
 	}
-	_, info = porcupine.CheckOperationsVerbose(linearizable, until(slices.Concat(history[:n], history[n+1:]), last.Return), patience)
+	_, info = porcupine.CheckOperationsVerbose(linearizable, historyUntil(slices.Concat(history[:n], history[n+1:]), last.Return), waitTimeout)
 	const shown = 12
 	state := linearizable.Init()
 	var lines []string
@@ -115,15 +115,15 @@ func explainHistory(t testing.TB, history []porcupine.Operation) string {
 	text := fmt.Sprintf("no order of the calls explains this answer:\n  session %d: %s\nThe last of %d calls before it, in an order that explains theirs:\n%s\nThen there may be:\n  %s\n",
 		last.ClientId, last.Input, len(lines), strings.Join(lines[max(0, len(lines)-shown):], "\n"),
 		strings.ReplaceAll(state.([]any)[0].(*linearState).String(), "\n", "\n  "))
-	return (&twin{labels: map[string]string{}}).label(strings.ReplaceAll(text, "task ", "")) + "The whole history, for a browser: " + file.Name()
+	return (&differentialEnv{labels: map[string]string{}}).label(strings.ReplaceAll(text, "task ", "")) + "The whole history, for a browser: " + file.Name()
 }
 
 func longest(all [][]porcupine.Operation) []porcupine.Operation {
 	return slices.MaxFunc(all, func(a, b []porcupine.Operation) int { return cmp.Compare(len(a), len(b)) })
 }
 
-// until returns a history as of some time. Calls that had not finished by then have no reply.
-func until(history []porcupine.Operation, end int64) (cut []porcupine.Operation) {
+// historyUntil returns a history as of some time. Calls that had not finished by then have no reply.
+func historyUntil(history []porcupine.Operation, end int64) (cut []porcupine.Operation) {
 	for _, o := range history {
 		if o.Call > end {
 			continue

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	pgtest.Failed = printPromises
-	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: func() error { return errors.Join(noGoroutineLeft(), removeCLI()) }})
+	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: func() error { return errors.Join(checkGoroutineLeaks(), removeCLI()) }})
 }
 
 func migrate(ctx context.Context, conn *pgx.Conn) error {
@@ -40,16 +40,16 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 	return mutation.FromEnv(ctx, conn)
 }
 
-// noGoroutineLeft checks, after all tests, that no goroutine has outlived Worker.Run or a client whose pool is closed. The exceptions exit
+// checkGoroutineLeaks checks, after all tests, that no goroutine has outlived Worker.Run or a client whose pool is closed. The exceptions exit
 // by themselves within seconds, so it waits for them.
-func noGoroutineLeft() error {
-	for deadline := time.Now().Add(pgtest.Patience); ; {
+func checkGoroutineLeaks() error {
+	for deadline := time.Now().Add(pgtest.WaitTimeout); ; {
 		err := goleak.Find() // retries for about half a second
-		if err == nil || !windingDown.MatchString(err.Error()) || time.Now().After(deadline) {
+		if err == nil || !exitingGoroutine.MatchString(err.Error()) || time.Now().After(deadline) {
 			return err
 		}
 	}
 }
 
-// windingDown matches a failover probe in progress, and a stopped worker's pool that is closing unresponsive connections.
-var windingDown = regexp.MustCompile(`conn\.\(\*failoverRoute\)\.probe|conn\.\(\*workerPools\)\.close`)
+// exitingGoroutine matches a failover probe in progress, and a stopped worker's pool that is closing unresponsive connections.
+var exitingGoroutine = regexp.MustCompile(`conn\.\(\*failoverRoute\)\.probe|conn\.\(\*workerPools\)\.close`)

@@ -84,7 +84,7 @@ func TestM6_BadBatches(t *testing.T) {
 		},
 	} {
 		t.Run(job, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			bad := cmp.Or(c.bad, 5)
 			for _, rows := range []string{fmt.Sprintf("'bad' || generate_series(1, %d)", bad), "'good' || generate_series(1, 3)"} {
 				exec(t, e.pool, `do $$ #variable_conflict use_variable
@@ -137,11 +137,11 @@ func TestDiagnoseKnowsSubstitutes(t *testing.T) {
 	stalled := e.session(t, readCommitted)
 	exec(t, stalled, "begin")
 	exec(t, stalled, "select pgqueue.wake_step($1)", e.ns)
-	e.keepBack(t, 1, "k")
+	e.blockOnResourceKey(t, 1, "k")
 	clock.forward(t, 6*time.Minute)
 	exec(t, e.pool, "select pgqueue.wake_step($1)", e.ns)
 	exec(t, e.pool, "delete from pgqueue.task where status = 'RUNNING'") // frees the key after the substitute's step
-	if said := e.stuck(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
+	if said := e.stuckFindings(t); !strings.Contains(said, "a stalled maintenance session has not released it") {
 		t.Errorf("diagnose says %q", said)
 	}
 	const keys = "select count(*) from pgqueue.diagnose(namespace => $1) where check_name = 'resource_keys' and severity <> 'OK'"

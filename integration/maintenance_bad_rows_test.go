@@ -41,7 +41,7 @@ func TestM6_BadRow(t *testing.T) {
 			perform pgqueue.send_signal('s', task_id => id, namespace => ns)`, "task_live", "generation is null"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			exec(t, e.pool, `do $$ declare ns text := '`+e.ns+`'; lease uuid := pgqueue.open_lease('w', namespace => ns); id uuid; member uuid;
 				begin for n in 1 .. 5 loop `+c.setup+`; end loop; end $$`)
 			exec(t, e.pool, `create trigger reject before update or delete on pgqueue.`+c.table+`
@@ -65,7 +65,7 @@ func TestM6_BadRow(t *testing.T) {
 			}
 			exec(t, e.pool, "drop trigger reject on pgqueue."+c.table)
 			wantPending("")
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }

@@ -82,7 +82,7 @@ func TestPruneRetention(t *testing.T) {
 		}
 	}
 	_, err := gen.Prune(t.Context(), e.pool, gen.PruneParams{Retention: ptr(-time.Hour)})
-	refused(t, err, "retention is -01:00:00, it must be from 0 to 200 years")
+	wantInvalidArgument(t, err, "retention is -01:00:00, it must be from 0 to 200 years")
 	checkInvariants(t, e.pool)
 }
 
@@ -173,7 +173,7 @@ func TestFreshReadOverDblink(t *testing.T) {
 	e.loopback(t)
 	exec(t, e.pool, "select public.dblink_connect('probe', 'pgqueue_loopback'), public.dblink_disconnect('probe')")
 	for _, level := range []string{repeatableRead, serializable} {
-		e := e.scope()
+		e := e.newNamespace()
 		id := e.create(t, e.active("k"))
 		conn := e.session(t, level)
 		exec(t, conn, "begin")
@@ -192,7 +192,7 @@ func TestFreshReadOverDblink(t *testing.T) {
 			t.Errorf("%s is not the fresh row", show(receipt))
 		}
 		e.discard(t, e.pool, id)
-		wantRefusal(t, tryEnqueue(t, conn, e.active("k")), "40001")
+		wantRejection(t, tryEnqueue(t, conn, e.active("k")), "40001")
 		exec(t, conn, "commit")
 		if open := value[bool](t, conn, "select public.dblink_get_connections() is null"); !open {
 			t.Error("a dblink connection is left open")

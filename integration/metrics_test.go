@@ -28,13 +28,13 @@ func TestInspect_Metrics(t *testing.T) {
 	exec(t, e.pool, "update pgqueue.task set finished_at = pgqueue._add_delay(finished_at, '-1 hour') where status = 'LOST'")
 	exec(t, e.pool, "delete from pgqueue.lease")
 	// A task that waits for its resource key does not count as backlog, because more workers would not help it.
-	e.keepBack(t, 1, "tenant:42")
+	e.blockOnResourceKey(t, 1, "tenant:42")
 	exec(t, e.pool, "update pgqueue.task set run_after = now() - interval '1 hour' where waits_for = 'key tenant:42'")
 	waiting := e.create(t, e.active("waiting"))
 	exec(t, e.pool, "update pgqueue.task set run_after = now() - interval '90 seconds' where id = $1::uuid", waiting.String())
 	e.create(t, request{TaskName: "t", Delay: ptr(time.Hour), Namespace: &e.ns})
 
-	other := e.scope()
+	other := e.newNamespace()
 	if err := gen.PauseQueue(t.Context(), e.pool, gen.PauseQueueParams{Queue: "empty", Namespace: &other.ns}); err != nil {
 		t.Fatal(err)
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// direct opens a connection as a migrating application would: with the server's default search path and no test settings.
-func direct(t testing.TB, url string) *pgx.Conn {
+// connectPlain opens a connection as a migrating application would: with the server's default search path and no test settings.
+func connectPlain(t testing.TB, url string) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -30,7 +30,7 @@ func direct(t testing.TB, url string) *pgx.Conn {
 
 func migrated(t testing.TB, db *pgtest.DB) *pgx.Conn {
 	t.Helper()
-	conn := direct(t, db.URL())
+	conn := connectPlain(t, db.URL())
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestCase59_ManyMigrators(t *testing.T) {
 	db := pgtest.Empty(t)
 	conns := make([]*pgx.Conn, migrators)
 	for i := range conns {
-		conns[i] = direct(t, db.URL())
+		conns[i] = connectPlain(t, db.URL())
 	}
 	own, err := sql.Version()
 	if err != nil {
@@ -150,7 +150,7 @@ func TestMigrateNeedsUTF8(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	admin := direct(t, db.URL())
+	admin := connectPlain(t, db.URL())
 	for _, encoding := range []string{"SQL_ASCII", "LATIN1"} {
 		name := db.Name + "_" + strings.ToLower(encoding)
 		exec(t, admin, fmt.Sprintf("create database %s template template0 encoding '%s' lc_collate 'C' lc_ctype 'C'", name, encoding))
@@ -159,7 +159,7 @@ func TestMigrateNeedsUTF8(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		conn := direct(t, otherDatabase(t, db.URL(), name))
+		conn := connectPlain(t, otherDatabase(t, db.URL(), name))
 		want := "the database's encoding is " + encoding
 		if err := sql.Migrate(t.Context(), conn); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
@@ -197,7 +197,7 @@ func runScript(t testing.TB, conn *pgx.Conn) error {
 func TestMigrateScript(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	conn := direct(t, pgtest.Empty(t).URL())
+	conn := connectPlain(t, pgtest.Empty(t).URL())
 	if err := runScript(t, conn); err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +222,7 @@ func TestMigrateScript(t *testing.T) {
 func TestMigrateFails(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	conn := direct(t, pgtest.Empty(t).URL())
+	conn := connectPlain(t, pgtest.Empty(t).URL())
 	exec(t, conn, "create schema pgqueue")
 	exec(t, conn, "create view pgqueue.schema_compatibility as select 1 as one")
 	err := sql.Migrate(t.Context(), conn)
@@ -248,7 +248,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	admin := direct(t, db.URL())
+	admin := connectPlain(t, db.URL())
 	role := db.Name + "_owner"
 	exec(t, admin, fmt.Sprintf("create role %s", role))
 	t.Cleanup(func() {
@@ -259,7 +259,7 @@ func TestMigrateAsOwnerOfTheSchema(t *testing.T) {
 		}
 	})
 	exec(t, admin, fmt.Sprintf("create schema pgqueue authorization %s", role))
-	conn := direct(t, db.URL("role", role))
+	conn := connectPlain(t, db.URL("role", role))
 	for range 2 {
 		if err := sql.Migrate(t.Context(), conn); err != nil {
 			t.Fatal(err)
@@ -275,7 +275,7 @@ func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	db := pgtest.Empty(t)
-	conn := direct(t, db.URL("search_path", "public,pg_catalog"))
+	conn := connectPlain(t, db.URL("search_path", "public,pg_catalog"))
 	exec(t, conn, "create domain public.text as pg_catalog.text check (value <> 'send')")
 	exec(t, conn, "create domain public.uuid as pg_catalog.uuid")
 	exec(t, conn, "create function public.sha256(pg_catalog.bytea) returns pg_catalog.bytea language sql as $$ select '\\x00'::pg_catalog.bytea $$")
@@ -283,7 +283,7 @@ func TestR2_MigrateUnderAHostilePath(t *testing.T) {
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := catalog(t, direct(t, db.URL())), catalog(t, migrated(t, pgtest.Empty(t))); got != want {
+	if got, want := catalog(t, connectPlain(t, db.URL())), catalog(t, migrated(t, pgtest.Empty(t))); got != want {
 		t.Errorf("the schema depends on the path of who migrates:\n%s", difference(got, want))
 	}
 }

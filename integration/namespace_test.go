@@ -19,7 +19,7 @@ func TestDeleteNamespace(t *testing.T) {
 	e := newEnv(t)
 	role := e.role(t, "tenant")
 	for _, ns := range []string{"a", "b"} {
-		e.party(t, ns, "party of "+ns, role)
+		e.newBystander(t, ns, "party of "+ns, role)
 		e.grant(t, gen.RoleKindProducer, role, ns)
 		exec(t, e.pool, `select pgqueue.enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]', namespace => $1)`, ns)
 		exec(t, e.pool, "select pgqueue.set_fairness_weight('k', 2, $1), pgqueue.enqueue('t', queue => 'fair', fairness_key => 'k', namespace => $1)", ns)
@@ -83,10 +83,10 @@ func TestDeleteNamespace(t *testing.T) {
 // A worker that waits when its namespace is deleted is notified of the next task all the same.
 func TestDeleteNamespaceOfWorker(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	var queue string
 	h.awaitRow(t, "select name::text from pgqueue.queue where waiting_until > now()", &queue)
 	conn := h.db.Conn(t, pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout))

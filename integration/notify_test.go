@@ -158,11 +158,11 @@ func TestWorkerTurnsFutileNotificationsOff(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newHouse(t)
+			h := newClientEnv(t)
 			h.exec(t, "select pgqueue.close_scope('k', delay => '1 hour')")
-			w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+			w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-			start(t, w)
+			startWorker(t, w)
 			h.awaitRow(t, "select from pgqueue.queue where waiting_until is not null")
 			conn := h.conn(t)
 			for deadline := time.Now().Add(time.Minute); value[bool](t, conn, "select waiting_until is not null from pgqueue.queue"); {

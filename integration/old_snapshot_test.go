@@ -135,7 +135,7 @@ func TestM7_BusyKeyKeepsItsLimit(t *testing.T) {
 	for i := range 20 {
 		exec(t, late, "begin")
 		exec(t, late, "select count(*) from pgqueue.task where namespace = $1::text", e.ns)
-		running = e.starts(t, e.pool, lease, e.keyed(t, "k"))[0]
+		running = e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0]
 		if *running.Fence <= fence {
 			t.Fatalf("start %d has the fence %d after %d", i, *running.Fence, fence)
 		}
@@ -234,8 +234,8 @@ func TestM7_CleanupWaits(t *testing.T) {
 	}
 	exec(t, conn, "update pgqueue.lease set task_names = null where namespace = $1::text", e.ns)
 	for _, id := range limited {
-		e.complete(t, conn, e.starts(t, conn, lease, id)[0])
-		e.starts(t, conn, lease)
+		e.complete(t, conn, e.wantStarts(t, conn, lease, id)[0])
+		e.wantStarts(t, conn, lease)
 		clock.forward(t, 2*time.Millisecond)
 		e.sweep(t)
 		exec(t, conn, "update pgqueue.chore set due_at = 'infinity' where namespace = $1::text and name = 'search'", e.ns)

@@ -44,7 +44,7 @@ func TestOnDuplicateOverridesDeclaredType(t *testing.T) {
 		{"LATEST", ptr("BY_PAYLOAD"), gen.DispositionReplaced},
 		{"LATEST", ptr("nonsense"), ""},
 	} {
-		e := e.scope()
+		e := e.newNamespace()
 		e.declare(t, gen.DeclareTaskParams{TaskName: "send", OnDuplicate: &c.declared})
 		r := e.typed("send", "1")
 		e.create(t, r)
@@ -55,14 +55,14 @@ func TestOnDuplicateOverridesDeclaredType(t *testing.T) {
 	}
 	r := e.active("k")
 	r.OnDuplicate = ptr("BY_PAYLOAD")
-	wantRefusal(t, tryEnqueue(t, e.pool, r), "22023")
+	wantRejection(t, tryEnqueue(t, e.pool, r), "22023")
 }
 
 func TestUniquePayloadWithWindowKey(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for latest, duplicate := range map[bool]pgqueue.Disposition{false: pgqueue.Reused, true: pgqueue.Replaced} {
-		e := e.scope()
+		e := e.newNamespace()
 		client, send := e.client(t), pgqueue.Define("send", pgqueue.TaskOptions[int]{UniquePayload: true, Latest: latest})
 		old := e.window("old", time.Hour) // as an earlier release of the client sent it
 		old.Payload = json.RawMessage("1")
@@ -88,7 +88,7 @@ func TestD4_RegisterKeepsDeclaredLimits(t *testing.T) {
 		t.Errorf("after Register: %s", show(task))
 	}
 	large := e.typed("part", `{"n": 123456789}`)
-	wantRefusal(t, tryEnqueue(t, e.pool, large), "22023")
+	wantRejection(t, tryEnqueue(t, e.pool, large), "22023")
 	e.declare(t, gen.DeclareTaskParams{TaskName: "part"})
 	if task := e.task(t, e.create(t, large)); task.ResourceKeys != nil {
 		t.Errorf("declare_task alone must replace everything: %s", show(task))

@@ -14,7 +14,7 @@ import (
 )
 
 // useMetrics adds OpenTelemetry to the client. collect returns the metrics by name.
-func (h *house) useMetrics(t *testing.T) (collect func() map[string]metricdata.Aggregation) {
+func (h *clientEnv) useMetrics(t *testing.T) (collect func() map[string]metricdata.Aggregation) {
 	t.Helper()
 	reader := metric.NewManualReader()
 	provider := metric.NewMeterProvider(metric.WithReader(reader))
@@ -51,9 +51,9 @@ func total(data metricdata.Aggregation) (n int64) {
 
 func TestOpenTelemetryConventions(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	collect := h.useMetrics(t)
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return pgqueue.Snooze(time.Hour) })
 	h.enqueue(t, 1)
 	if err := w.RunUntilEmpty(t.Context()); err != nil {

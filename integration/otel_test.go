@@ -20,7 +20,7 @@ import (
 // An execution's span is linked to its enqueue's, and a repeated request with a window key is no conflict although its trace differs.
 func TestOpenTelemetry(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	spans, metrics := tracetest.NewSpanRecorder(), metric.NewManualReader()
 	provider := metric.NewMeterProvider(metric.WithReader(metrics))
 	telemetry, err := pgqueueotel.New(pgqueueotel.Config{
@@ -105,12 +105,12 @@ func TestOpenTelemetry(t *testing.T) {
 // CompleteTx ends the task together with what the handler writes, and a handler that does not commit has failed.
 func TestCompleteTx(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "create table public.ledger (n int)")
 	pool := h.db.Pool(t)
 	// Each open transaction keeps a connection, and a pooler may have two: the worker needs one besides.
-	log := new(watched)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, logTo(t, log))
+	log := new(syncBuffer)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }, logTo(t, log))
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		tx, err := pool.Begin(ctx)
 		if err != nil {
@@ -138,7 +138,7 @@ func TestCompleteTx(t *testing.T) {
 		return errors.New("failed after the commit")
 	})
 	good, bad, late := h.enqueue(t, 1), h.enqueue(t, 2, pgqueue.WithMaxAttempts(1)), h.enqueue(t, 4)
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	if task := h.awaitStatus(t, good, pgqueue.Successful); string(task.Result) != `"written"` || string(task.Progress) != "0.5" {
 		t.Errorf("task %+v", task)
 	}

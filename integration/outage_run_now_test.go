@@ -42,7 +42,7 @@ func TestRunNow_Spread(t *testing.T) {
 		"array(select gen_random_uuid() from generate_series(0, 10000))": "the limit is 10000",
 	} {
 		_, err := e.pool.Exec(t.Context(), "select pgqueue.run_now("+arguments+")")
-		refused(t, err, words)
+		wantInvalidArgument(t, err, words)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestRunNow_Combined(t *testing.T) {
 	t.Parallel()
 	scenarios(t, map[string]func(t *testing.T, e *env){
 		"group": func(t *testing.T, e *env) {
-			ids := e.flow(t, `[{"task_name": "a", "delay": "1 hour"}, {"task_name": "b", "delay": "1 hour", "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "a", "delay": "1 hour"}, {"task_name": "b", "delay": "1 hour", "after": [1]}]`)
 			if e.runNow(t, 0, 2, ids...)[ids[1]].WaitsFor == nil {
 				t.Error("the result does not say that the task is blocked")
 			}
@@ -60,10 +60,10 @@ func TestRunNow_Combined(t *testing.T) {
 		},
 		"latest": func(t *testing.T, e *env) {
 			const item = `[{"task_name": "a", "active_key": "k", "on_duplicate": "LATEST", "delay": "1 hour"}]`
-			first := e.flow(t, item)
+			first := e.enqueueItems(t, item)
 			e.runNow(t, 0, 1, first...)
 			running := e.wantDue(t, first...)
-			follower := e.flow(t, item)
+			follower := e.enqueueItems(t, item)
 			e.runNow(t, 0, 1, first[0], follower[0])
 			e.wantDue(t)
 			e.complete(t, e.pool, running[0])
@@ -87,7 +87,7 @@ func TestRunNow_Combined(t *testing.T) {
 			e.wantDue(t)
 		},
 		"pause": func(t *testing.T, e *env) {
-			ids := e.flow(t, `[{"task_name": "a", "delay": "1 hour"}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "a", "delay": "1 hour"}]`)
 			exec(t, e.pool, "select pgqueue.pause_queue('default', $1)", e.ns)
 			if !e.runNow(t, 0, 1, ids...)[ids[0]].Paused {
 				t.Error("the result does not say that the queue is paused")

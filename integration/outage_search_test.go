@@ -51,7 +51,7 @@ func TestSearch_Filters(t *testing.T) {
 	failed := e.failWith(t, 1, "dial tcp 127.0.0.1:25: connect: connection refused", "HTTP 503", "100% full")
 	e.toHistory(t)
 	retrying := e.failWith(t, 3, "HTTP 429", strings.Repeat("x", 2000)+"\x1b[1mConnection\x1b[0m\n  Refused")
-	ids := e.flow(t, `[{"task_name": "a", "payload": {"tenant": "t35", "n": 1.0}, "resource_keys": ["tenant:35"]},
+	ids := e.enqueueItems(t, `[{"task_name": "a", "payload": {"tenant": "t35", "n": 1.0}, "resource_keys": ["tenant:35"]},
 		{"task_name": "b", "payload": {"tenant": "t350"}, "metadata": {"tags": ["x", "y"]}, "resource_keys": ["tenant:350"], "delay": "1 hour"},
 		{"task_name": "c", "resource_keys": ["tenants:1"], "after": [1]}]`)
 	type filter = pgqueue.TaskFilter

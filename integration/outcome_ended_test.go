@@ -60,7 +60,7 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 	e := newEnv(t)
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			end(t, e, e.create(t, e.active("k")))
 			if holder := e.keyHolder(t); holder != uuid.Nil {
 				t.Errorf("the key still points to %s", holder)
@@ -71,7 +71,7 @@ func TestA3_EveryEndFreesTheKey(t *testing.T) {
 				t.Errorf("the key that somebody had locked points to %s, want %s", holder, id)
 			}
 			e.create(t, e.active("k"))
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -84,7 +84,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 	e := newEnv(t)
 	for name, end := range endings {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			var old []uuid.UUID
 			for range 3 {
 				id := e.create(t, e.active("k"))
@@ -97,7 +97,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 					t.Fatalf("retried %s, want it beside %s", show(r), newest)
 				}
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 			e.discard(t, e.pool, old[0])
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id <> $2::uuid", e.ns, newest.String())
 			end(t, e, newest)
@@ -109,7 +109,7 @@ func TestL7_KeyReturnsToTheRetriedTask(t *testing.T) {
 				e.discard(t, e.pool, id)
 			}
 			e.create(t, e.active("k"))
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -127,7 +127,7 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 			"enqueue_many":   func(e *env) gen.Receipt { return e.enqueueMany(t, conn, e.actives("k"))[0] },
 		} {
 			for _, deleted := range []bool{true, false} {
-				e := e.scope()
+				e := e.newNamespace()
 				old := e.create(t, e.active("k"))
 				e.discard(t, e.pool, old)
 				newer := e.create(t, e.active("k"))
@@ -139,11 +139,11 @@ func TestL7_NextEnqueueHandsTheKeyOn(t *testing.T) {
 				if released, err := gen.ReleaseStale(t.Context(), e.pool, gen.ReleaseStaleParams{Namespace: &e.ns}); err != nil || released != 0 {
 					t.Errorf("released %d, %v", released, err)
 				}
-				e.checkScope(t)
+				e.checkNamespace(t)
 				if r := ask(e); r.TaskID == nil || *r.TaskID != old {
 					t.Errorf("%s at %s: the receipt is %s, want REUSED %s", name, level, show(r), old)
 				}
-				e.checkScope(t)
+				e.checkNamespace(t)
 			}
 		}
 	}

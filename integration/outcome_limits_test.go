@@ -22,7 +22,7 @@ func TestL4_LongestDelay(t *testing.T) {
 		"snooze":      "select pgqueue.snooze($1::uuid, $2::integer, $3::text::interval, $4::text)::text",
 		"snooze_many": "select count(*) from pgqueue.snooze_many(array[$1::uuid], array[$2::integer], array[$3::text::interval], $4::text)",
 	} {
-		e := e.scope()
+		e := e.newNamespace()
 		id := e.add(t, gen.EnqueueParams{})
 		task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
 		_, err := e.pool.Exec(t.Context(), call, id.String(), task.LeaseNumber, "-1 second", e.ns)

@@ -22,7 +22,7 @@ func TestL8_OutcomeBesideACancel(t *testing.T) {
 		"snooze_many(array[$1::uuid], array[$2::integer], '{0}', namespace => $3)": gen.TaskStatusDiscarded,
 	} {
 		t.Run(call, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			id := e.create(t, e.active("k"))
 			task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
 			operator, worker := e.session(t, "read committed"), e.session(t, "read committed")
@@ -43,7 +43,7 @@ func TestL8_OutcomeBesideACancel(t *testing.T) {
 			if got := e.task(t, id).Status; got != want {
 				t.Errorf("the task is %s, want %s", got, want)
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }

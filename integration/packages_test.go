@@ -183,7 +183,7 @@ func documentedOrder(t *testing.T, interpreter, language, app, extension string)
 	if len(blocks) != 2 || strings.Count(blocks[0][1], "\n") > 20 {
 		t.Fatalf("want a worker of at most 20 lines and a producer: %q", blocks)
 	}
-	s := newShop(t, "")
+	s := newExampleEnv(t, "")
 	worker := s.example(t, interpreter, writeText(t, app, "worker"+extension, blocks[0][1]))
 	s.succeeds(t, interpreter, writeText(t, app, "producer"+extension, blocks[1][1]))
 	s.await(t, worker, "ship the order", "pgqueue.task, public.shop_reservation where status = 'SUCCESSFUL' and state = 'shipped'")
@@ -201,7 +201,7 @@ func documentedOrder(t *testing.T, interpreter, language, app, extension string)
 
 // copiedFiles runs the programs of schema 13 beside a copy of today's worker folders. The behavior check runs that release's folders.
 func copiedFiles(t *testing.T) {
-	s := newShop(t, "")
+	s := newExampleEnv(t, "")
 	released := func(language, name string) string {
 		app := t.TempDir()
 		if err := os.CopyFS(filepath.Join(app, "worker"), os.DirFS("../examples/"+language+"/worker")); err != nil {
@@ -231,7 +231,7 @@ func copiedFiles(t *testing.T) {
 // libraryTests runs the tests that are written in a package's own language.
 func libraryTests(t *testing.T, language, name string, args ...string) {
 	cmd := osexec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Env = "../examples/"+language, newShop(t, "").env
+	cmd.Dir, cmd.Env = "../examples/"+language, newExampleEnv(t, "").env
 	out, err := cmd.CombinedOutput()
 	if err != nil || !regexp.MustCompile(`(?m)^(Ran|\S+ pass) [1-9]`).Match(out) {
 		t.Errorf("%s: %v\n%s", cmd, err, out)

@@ -21,8 +21,8 @@ const (
 	modelWindow1     = 2 * time.Minute
 )
 
-// life applies one random sequence of calls to both the queue and the model.
-type life struct {
+// propertyEnv applies one random sequence of calls to both the queue and the model.
+type propertyEnv struct {
 	model
 
 	e   *env
@@ -30,12 +30,12 @@ type life struct {
 	ids []uuid.UUID // of all tasks ever created
 }
 
-func (l *life) forward(rt *rapid.T, by time.Duration) {
+func (l *propertyEnv) forward(rt *rapid.T, by time.Duration) {
 	l.now = l.now.Add(by)
 	l.must(rt)(l.e.pool.Exec(l.ctx, "select setval('pgqueue_test.stopped_at', $1::bigint)", l.now.UnixMicro()))
 }
 
-func (l *life) must(rt *rapid.T) func(_ any, err error) {
+func (l *propertyEnv) must(rt *rapid.T) func(_ any, err error) {
 	return func(_ any, err error) {
 		if err != nil {
 			rt.Fatal(err)
@@ -55,14 +55,14 @@ func codeOf(err error) string {
 	return err.Error()
 }
 
-func (l *life) anyTask(rt *rapid.T) uuid.UUID {
+func (l *propertyEnv) anyTask(rt *rapid.T) uuid.UUID {
 	if len(l.ids) == 0 {
 		rt.Skip("no task")
 	}
 	return rapid.SampledFrom(l.ids).Draw(rt, "task")
 }
 
-func (l *life) anyLease(rt *rapid.T) *modelLease {
+func (l *propertyEnv) anyLease(rt *rapid.T) *modelLease {
 	if len(l.leases) == 0 {
 		rt.Skip("no lease")
 	}
@@ -70,7 +70,7 @@ func (l *life) anyLease(rt *rapid.T) *modelLease {
 }
 
 // execution picks a task, usually one that is still owed an outcome, with its latest lease number or an earlier one.
-func (l *life) execution(rt *rapid.T) (id uuid.UUID, number int) {
+func (l *propertyEnv) execution(rt *rapid.T) (id uuid.UUID, number int) {
 	var under []uuid.UUID
 	for _, t := range l.tasks {
 		if t.status == gen.TaskStatusRunning || t.status == gen.TaskStatusLost {
@@ -91,7 +91,7 @@ func (l *life) execution(rt *rapid.T) (id uuid.UUID, number int) {
 	return id, number
 }
 
-func (l *life) enqueue(rt *rapid.T) {
+func (l *propertyEnv) enqueue(rt *rapid.T) {
 	l.forward(rt, time.Second) // so that ids sort like the model's tasks
 	r := modelRequest{
 		active:  rapid.SampledFrom([]string{"", "a", "a", "b"}).Draw(rt, "active"),
@@ -114,7 +114,7 @@ func (l *life) enqueue(rt *rapid.T) {
 	var err error
 	switch rapid.IntRange(0, 2).Draw(rt, "way") {
 	case 0: // alone
-		got, err = (&twin{env: l.e}).single(l.ctx, l.e.pool, batchItem{p, unique})
+		got, err = (&differentialEnv{env: l.e}).single(l.ctx, l.e.pool, batchItem{p, unique})
 	default: // in a batch, with a window beside it or not: both of its paths
 		all := []batchItem{{p, unique}}
 		var receipts []gen.Receipt
@@ -150,13 +150,13 @@ func (l *life) enqueue(rt *rapid.T) {
 	}
 }
 
-func (l *life) openLease(rt *rapid.T) {
+func (l *propertyEnv) openLease(rt *rapid.T) {
 	id, err := gen.OpenLease(l.ctx, l.e.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(modelLeaseLength), Namespace: &l.e.ns})
 	l.must(rt)(id, err)
 	l.leases = append(l.leases, &modelLease{id, l.now.Add(modelLeaseLength)})
 }
 
-func (l *life) renewLease(rt *rapid.T) {
+func (l *propertyEnv) renewLease(rt *rapid.T) {
 	lease := l.anyLease(rt)
 	renewal, err := gen.RenewLease(l.ctx, l.e.pool, gen.RenewLeaseParams{LeaseID: lease.id, Namespace: &l.e.ns})
 	lease.expires = l.now.Add(modelLeaseLength)
@@ -174,7 +174,7 @@ func (l *life) renewLease(rt *rapid.T) {
 	}
 }
 
-func (l *life) closeOne(rt *rapid.T) {
+func (l *propertyEnv) closeOne(rt *rapid.T) {
 	lease := l.anyLease(rt)
 	got, err := gen.CloseLease(l.ctx, l.e.pool, gen.CloseLeaseParams{LeaseID: lease.id, Namespace: &l.e.ns})
 	if want := l.closeLease(lease); err != nil || got != want {
@@ -182,7 +182,7 @@ func (l *life) closeOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) claimOne(rt *rapid.T) {
+func (l *propertyEnv) claimOne(rt *rapid.T) {
 	if len(l.leases) == 0 || len(l.leases) == 1 && rapid.Bool().Draw(rt, "another lease") {
 		l.openLease(rt)
 	}
@@ -217,7 +217,7 @@ func (l *life) claimOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) completeOne(rt *rapid.T) {
+func (l *propertyEnv) completeOne(rt *rapid.T) {
 	id, number := l.execution(rt)
 	got, err := gen.Complete(l.ctx, l.e.pool, gen.CompleteParams{TaskID: id, LeaseNumber: number, Namespace: &l.e.ns})
 	want := gen.WriteResultLeaseLost
@@ -229,7 +229,7 @@ func (l *life) completeOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) failOne(rt *rapid.T) {
+func (l *propertyEnv) failOne(rt *rapid.T) {
 	id, number := l.execution(rt)
 	discard := rapid.IntRange(0, 3).Draw(rt, "discard") == 0
 	p := gen.FailParams{TaskID: id, LeaseNumber: number, Error: "boom", Discard: &discard, Namespace: &l.e.ns}
@@ -258,14 +258,14 @@ func (l *life) failOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) snoozeOne(rt *rapid.T) {
+func (l *propertyEnv) snoozeOne(rt *rapid.T) {
 	id, number := l.execution(rt)
 	delay := rapid.SampledFrom([]time.Duration{0, 10 * time.Second}).Draw(rt, "delay")
 	got, err := gen.Snooze(l.ctx, l.e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: number, Delay: delay, Namespace: &l.e.ns})
 	want := gen.WriteResultLeaseLost
 	if t := l.task(id); t.mayWrite(number, false) {
 		want, t.runAfter = gen.WriteResultOK, l.now.Add(delay)
-		t.giveBack()
+		t.release()
 		delete(l.crashLimits, id)
 	}
 	if err != nil || got != want {
@@ -273,7 +273,7 @@ func (l *life) snoozeOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) retryOne(rt *rapid.T) {
+func (l *propertyEnv) retryOne(rt *rapid.T) {
 	id := l.anyTask(rt)
 	got, err := gen.Retry(l.ctx, l.e.pool, gen.RetryParams{TaskID: id, Namespace: &l.e.ns})
 	code, holds, holder := l.retry(l.task(id))
@@ -282,7 +282,7 @@ func (l *life) retryOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) discardOne(rt *rapid.T) {
+func (l *propertyEnv) discardOne(rt *rapid.T) {
 	id := l.anyTask(rt)
 	err := gen.Discard(l.ctx, l.e.pool, gen.DiscardParams{TaskID: id, Namespace: &l.e.ns})
 	if want := l.discard(l.task(id)); codeOf(err) != want {
@@ -290,7 +290,7 @@ func (l *life) discardOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) cancelOne(rt *rapid.T) {
+func (l *propertyEnv) cancelOne(rt *rapid.T) {
 	id := l.anyTask(rt)
 	got, err := gen.Cancel(l.ctx, l.e.pool, gen.CancelParams{TaskID: id, Namespace: &l.e.ns})
 	if code, status := l.cancel(l.task(id)); codeOf(err) != code || code == "" && got != status {
@@ -298,14 +298,14 @@ func (l *life) cancelOne(rt *rapid.T) {
 	}
 }
 
-func (l *life) reapAll(rt *rapid.T) {
+func (l *propertyEnv) reapAll(rt *rapid.T) {
 	got, err := gen.ReapLost(l.ctx, l.e.pool, gen.ReapLostParams{Namespace: &l.e.ns})
 	if want := l.reap(); err != nil || got != want {
 		rt.Fatalf("reap_lost: %s, %v, want %s", show(got), err, show(want))
 	}
 }
 
-func (l *life) pruneAll(rt *rapid.T) {
+func (l *propertyEnv) pruneAll(rt *rapid.T) {
 	none := time.Duration(0)
 	got, err := gen.Prune(l.ctx, l.e.pool, gen.PruneParams{Retention: &none, FailedRetention: &none, Namespace: &l.e.ns})
 	if want := l.prune(); err != nil || got.Tasks != want.Tasks || got.Windows != want.Windows {
@@ -313,7 +313,7 @@ func (l *life) pruneAll(rt *rapid.T) {
 	}
 }
 
-func (l *life) forget(rt *rapid.T) {
+func (l *propertyEnv) forget(rt *rapid.T) {
 	key := rapid.SampledFrom([]string{"v", "w"}).Draw(rt, "window")
 	got, err := gen.ForgetWindow(l.ctx, l.e.pool, gen.ForgetWindowParams{TaskName: "send", WindowKey: key, Namespace: &l.e.ns})
 	_, want := l.windows[key]
@@ -323,12 +323,12 @@ func (l *life) forget(rt *rapid.T) {
 	}
 }
 
-func (l *life) release(rt *rapid.T) {
+func (l *propertyEnv) release(rt *rapid.T) {
 	l.must(rt)(gen.ReleaseStale(l.ctx, l.e.pool, gen.ReleaseStaleParams{Namespace: &l.e.ns}))
 }
 
 // agree compares what is stored with the model.
-func (l *life) agree(rt *rapid.T) {
+func (l *propertyEnv) agree(rt *rapid.T) {
 	violations, err := gen.CheckInvariants(l.ctx, l.e.pool, gen.CheckInvariantsParams{Namespace: &l.e.ns})
 	if err != nil || len(violations) > 0 {
 		rt.Fatalf("invariants: %s, %v", show(violations), err)
@@ -360,7 +360,7 @@ func TestA1_W1_C1_RandomLives(t *testing.T) {
 	first, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	rapid.Check(t, func(rt *rapid.T) {
-		l := &life{e: first.scope(), ctx: t.Context(), model: model{now: noon, windows: map[string]*modelWindow{}}}
+		l := &propertyEnv{e: first.newNamespace(), ctx: t.Context(), model: model{now: noon, windows: map[string]*modelWindow{}}}
 		l.forward(rt, 0)
 		rt.Repeat(map[string]func(*rapid.T){
 			// An action that is listed several times is drawn more often.

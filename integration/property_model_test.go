@@ -58,8 +58,8 @@ func (r modelRequest) key() string { return r.active + r.derived }
 // request returns the fields that identify a request under a window key.
 func (r modelRequest) request() string { return fmt.Sprintf("%s %q", r.payload, r.active) }
 
-// modelAnswer is the expected receipt.
-type modelAnswer struct {
+// modelReceipt is the expected receipt.
+type modelReceipt struct {
 	created          bool
 	match            gen.DuplicateMatch
 	task             uuid.UUID
@@ -96,13 +96,13 @@ func (m *model) nextTurn() int {
 }
 
 // enqueue predicts a request's result. created adds the new task once its ID is known.
-func (m *model) enqueue(r modelRequest, window time.Duration) modelAnswer {
+func (m *model) enqueue(r modelRequest, window time.Duration) modelReceipt {
 	holder := m.holder(r.key())
 	if r.window == "" {
 		if holder != nil {
-			return modelAnswer{match: gen.DuplicateMatchActive, task: holder.id}
+			return modelReceipt{match: gen.DuplicateMatchActive, task: holder.id}
 		}
-		return modelAnswer{created: true}
+		return modelReceipt{created: true}
 	}
 	open := m.windows[r.window]
 	if open != nil && !m.now.Before(open.expires) {
@@ -110,19 +110,19 @@ func (m *model) enqueue(r modelRequest, window time.Duration) modelAnswer {
 	}
 	switch {
 	case open != nil && open.request != r.request():
-		return modelAnswer{code: "PQ001", conflict: open.task}
+		return modelReceipt{code: "PQ001", conflict: open.task}
 	case open != nil && holder != nil && holder.id != open.task:
-		return modelAnswer{code: "PQ002", conflict: open.task, holder: holder.id}
+		return modelReceipt{code: "PQ002", conflict: open.task, holder: holder.id}
 	case open != nil && holder != nil:
-		return modelAnswer{match: gen.DuplicateMatchBoth, task: open.task, drift: open.max != r.max}
+		return modelReceipt{match: gen.DuplicateMatchBoth, task: open.task, drift: open.max != r.max}
 	case open != nil:
-		return modelAnswer{match: gen.DuplicateMatchWindow, task: open.task, drift: open.max != r.max}
+		return modelReceipt{match: gen.DuplicateMatchWindow, task: open.task, drift: open.max != r.max}
 	case holder != nil:
 		m.windows[r.window] = &modelWindow{task: holder.id, request: r.request(), max: holder.max, expires: m.now.Add(window)}
-		return modelAnswer{match: gen.DuplicateMatchActive, task: holder.id, drift: holder.max != r.max}
+		return modelReceipt{match: gen.DuplicateMatchActive, task: holder.id, drift: holder.max != r.max}
 	}
 	m.windows[r.window] = &modelWindow{request: r.request(), max: r.max, expires: m.now.Add(window)}
-	return modelAnswer{created: true}
+	return modelReceipt{created: true}
 }
 
 func (m *model) created(r modelRequest, id uuid.UUID, runAfter time.Time) {
@@ -202,8 +202,8 @@ func (t *modelTask) fail(discard bool) gen.TaskStatus {
 	return t.status
 }
 
-// giveBack ends an execution without using an attempt.
-func (t *modelTask) giveBack() {
+// release ends an execution without using an attempt.
+func (t *modelTask) release() {
 	t.status = gen.TaskStatusReady
 	if t.cancelled {
 		t.status = gen.TaskStatusDiscarded
@@ -214,7 +214,7 @@ func (t *modelTask) giveBack() {
 func (m *model) closeLease(lease *modelLease) (n int64) {
 	for _, t := range m.tasks {
 		if t.status == gen.TaskStatusRunning && t.lease == lease {
-			t.giveBack()
+			t.release()
 			t.leaseNumber++
 			n++
 		}

@@ -18,8 +18,8 @@ var toMail = pgqueue.TaskChange{Queue: "mail"}
 func TestQ12_Q13_ChangeTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	repairCases(t, map[string]func(*testing.T, repairing){
-		"each state has its result": func(t *testing.T, q repairing) {
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"each state has its result": func(t *testing.T, q repairEnv) {
 			successful := q.one(t, `"payload": 1`)
 			q.settle(t, successful, gen.TaskStatusSuccessful)
 			running := q.wantDue(t, q.one(t, `"payload": 2`))[0].ID
@@ -30,16 +30,16 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.claim(t, q.pool, q.worker, ready, "mail")
 			q.wantAudit(t, "change_tasks 1")
 		},
-		"priority and start time": func(t *testing.T, q repairing) {
+		"priority and start time": func(t *testing.T, q repairEnv) {
 			first, second := q.one(t, `"fairness_key": "a"`), q.one(t, `"fairness_key": "a", "delay": "1 day"`)
 			q.wantChange(t, pgqueue.TaskChange{Delay: new(time.Minute)}, "CHANGED, CHANGED", first, second)
 			q.wantChange(t, pgqueue.TaskChange{Priority: new(5)}, "CHANGED", second)
-			q.checkScope(t)
+			q.checkNamespace(t)
 			q.wantDue(t)
 			q.clock.forward(t, time.Minute)
-			q.starts(t, q.pool, q.worker, second, first)
+			q.wantStarts(t, q.pool, q.worker, second, first)
 		},
-		"a start time moves no deadline and passes no expiry": func(t *testing.T, q repairing) {
+		"a start time moves no deadline and passes no expiry": func(t *testing.T, q repairEnv) {
 			suspended, expiring := q.awaiting(t, "paid"), q.create(t, q.code())
 			q.wantChange(t, pgqueue.TaskChange{RunAfter: noon.Add(time.Minute)}, "suspended, expiry", suspended, expiring)
 			q.wantChange(t, toMail, "CHANGED, CHANGED", suspended, expiring)
@@ -48,14 +48,14 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.signal(t, suspended, "paid", true, pgqueue.SignalSent)
 			q.claim(t, q.pool, q.worker, suspended, "mail")
 		},
-		"attempts": func(t *testing.T, q repairing) {
+		"attempts": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"max_attempts": 5`)
 			q.call(t, "fail", q.wantDue(t, id)[0], "'boom', retry_after => '0'")
 			q.wantChange(t, pgqueue.TaskChange{MaxAttempts: 1}, "attempts", id)
 			q.wantChange(t, pgqueue.TaskChange{MaxAttempts: 2}, "CHANGED", id)
 			q.fail(t, q.pool, q.wantDue(t, id)[0], gen.TaskStatusFailed)
 		},
-		"an unsuccessful task is counted where it ended": func(t *testing.T, q repairing) {
+		"an unsuccessful task is counted where it ended": func(t *testing.T, q repairEnv) {
 			archived := q.one(t, `"payload": 1`)
 			q.settle(t, archived, gen.TaskStatusFailed)
 			q.archiveAll(t)
@@ -63,7 +63,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.settle(t, live, gen.TaskStatusFailed)
 			q.wantChange(t, pgqueue.TaskChange{Delay: new(time.Minute)}, "finished, finished", archived, live)
 			q.wantChange(t, pgqueue.TaskChange{Queue: "mail", MaxAttempts: 3}, "CHANGED, CHANGED", archived, live)
-			q.checkScope(t)
+			q.checkNamespace(t)
 			q.archiveAll(t)
 			got := value[string](t, q.pool, `select format('%s kept, %s failed',
 				(select string_agg(queue || ' ' || failed, ',') from pgqueue.queue_stats($1::text) where failed > 0),
@@ -74,7 +74,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.retry(t, q.pool, archived)
 			q.fail(t, q.pool, q.claim(t, q.pool, q.worker, archived, "mail"), gen.TaskStatusReady)
 		},
-		"keys stay those of the request": func(t *testing.T, q repairing) {
+		"keys stay those of the request": func(t *testing.T, q repairEnv) {
 			window, derived := q.window("w", time.Hour), request{TaskName: "send", Namespace: &q.ns}
 			ids := []uuid.UUID{q.create(t, window), q.create(t, derived), q.create(t, q.active("k"))}
 			q.wantChange(t, pgqueue.TaskChange{Queue: "mail", Priority: new(1)}, "CHANGED, CHANGED, CHANGED", ids...)
@@ -82,10 +82,10 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			wantReused(t, q.enqueue(t, derived), ids[1], gen.DuplicateMatchActive)
 			wantReused(t, q.enqueue(t, q.active("k")), ids[2], gen.DuplicateMatchActive)
 		},
-		"dependencies, sequences and limits still apply": func(t *testing.T, q repairing) {
+		"dependencies, sequences and limits still apply": func(t *testing.T, q repairEnv) {
 			first := q.one(t, `"sequence_key": "s", "resource_keys": ["r"]`)
 			running := q.wantDue(t, first)[0]
-			graph := q.flow(t, `[{"task_name": "send", "sequence_key": "s"}, {"task_name": "send", "after": [1]}]`)
+			graph := q.enqueueItems(t, `[{"task_name": "send", "sequence_key": "s"}, {"task_name": "send", "after": [1]}]`)
 			limited := q.keyed(t, "r")
 			q.wantDue(t)
 			q.wantChange(t, toMail, "CHANGED, CHANGED, CHANGED", graph[0], graph[1], limited)
@@ -101,7 +101,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.complete(t, q.pool, started[1])
 			q.claim(t, q.pool, q.worker, graph[1], "mail")
 		},
-		"a claim with a position finds a moved task": func(t *testing.T, q repairing) {
+		"a claim with a position finds a moved task": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"queue": "mails"`)
 			q.load(t, "-", 700, `"expires_after": "1 s"`)
 			q.clock.forward(t, time.Minute)
@@ -110,7 +110,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.wantChange(t, pgqueue.TaskChange{Queue: "default"}, "CHANGED", id)
 			q.wantDue(t, id)
 		},
-		"the remedy of an unserved queue moves its tasks": func(t *testing.T, q repairing) {
+		"the remedy of an unserved queue moves its tasks": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"queue": "it's"`)
 			q.run(t, q.pool, "select pgqueue.close_lease($2::uuid, namespace => $1::text)", q.worker)
 			remedy := value[string](t, q.pool,
@@ -118,7 +118,7 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			exec(t, q.pool, strings.Replace(strings.Split(remedy, "`")[1], "RIGHT_QUEUE", "default", 1))
 			q.wantDue(t, id)
 		},
-		"bad input changes nothing": func(t *testing.T, q repairing) {
+		"bad input changes nothing": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"payload": 1`)
 			for _, change := range []pgqueue.TaskChange{
 				{}, {Queue: "*"}, {Queue: "a\x00"}, {Queue: "mail", Priority: new(101)}, {MaxAttempts: -1}, {Delay: new(-time.Second)},

@@ -14,7 +14,7 @@ import (
 )
 
 // wantRequest compares a task's export with a JSON object.
-func (q repairing) wantRequest(t *testing.T, id uuid.UUID, want string) json.RawMessage {
+func (q repairEnv) wantRequest(t *testing.T, id uuid.UUID, want string) json.RawMessage {
 	t.Helper()
 	tasks, err := q.c.ExportTasks(t.Context(), []uuid.UUID{uuid.New(), id})
 	if err != nil || len(tasks) != 1 || !value[bool](t, q.pool, "select $1::text::jsonb = $2::text::jsonb", string(tasks[0].Request), want) {
@@ -23,7 +23,7 @@ func (q repairing) wantRequest(t *testing.T, id uuid.UUID, want string) json.Raw
 	return tasks[0].Request
 }
 
-func (q repairing) wantNoCopy(t *testing.T, id uuid.UUID, o pgqueue.CopyOptions, want error) {
+func (q repairEnv) wantNoCopy(t *testing.T, id uuid.UUID, o pgqueue.CopyOptions, want error) {
 	t.Helper()
 	before, status := q.rows(t), q.task(t, id).Status
 	if _, err := q.c.CopyTask(t.Context(), id, o); !errors.Is(err, want) {
@@ -38,8 +38,8 @@ func TestQ14_CopyTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	fixed := json.RawMessage(`{"n": 7}`)
-	repairCases(t, map[string]func(*testing.T, repairing){
-		"an export enqueues the same task": func(t *testing.T, q repairing) {
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"an export enqueues the same task": func(t *testing.T, q repairEnv) {
 			for _, members := range []string{
 				`"payload": {"a": null}, "queue": "q", "priority": -3, "max_attempts": 2, "active_key": "k", "metadata": {"b": null},
 					"resource_keys": ["r"], "fairness_key": "f", "sequence_key": "s", "continue_sequence": true, "backoff": "00:00:00.25",
@@ -50,7 +50,7 @@ func TestQ14_CopyTask(t *testing.T) {
 				id := q.one(t, members)
 				request := q.wantRequest(t, id, want)
 				q.discard(t, q.pool, id)
-				q.wantRequest(t, q.flow(t, "["+string(request)+"]")[0], want)
+				q.wantRequest(t, q.enqueueItems(t, "["+string(request)+"]")[0], want)
 			}
 			timed := q.one(t, `"delay": "1 hour", "expires_at": "2100-01-01T00:00:00Z"`)
 			again := value[uuid.UUID](t, q.pool, `select r.task_id from pgqueue.export_tasks(array[$1::uuid], $2::text) e,
@@ -59,7 +59,7 @@ func TestQ14_CopyTask(t *testing.T) {
 				t.Errorf("the task is due at %s and expires at %v", due, q.expiry(t, again).ExpiresAt)
 			}
 		},
-		"the copy replaces a task that keeps failing, once": func(t *testing.T, q repairing) {
+		"the copy replaces a task that keeps failing, once": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"payload": {"n": "7", "to": "a"}, "active_key": "k"`)
 			q.fail(t, q.pool, q.wantDue(t, id)[0], gen.TaskStatusReady)
 			if got, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: fixed}); err != nil || got.Created() || got.TaskID != id {
@@ -83,7 +83,7 @@ func TestQ14_CopyTask(t *testing.T) {
 			}
 			q.wantAudit(t, "copy_task 1")
 		},
-		"a type takes its keys from the new payload": func(t *testing.T, q repairing) {
+		"a type takes its keys from the new payload": func(t *testing.T, q repairEnv) {
 			q.run(t, q.pool, `select pgqueue.declare_task('send', active_key_selector => '$.n', resource_keys => '{"r:{$.n}"}',
 				fairness_key => 'f:{$.n}', sequence_key => 's:{$.n}', namespace => $1::text)`)
 			id := q.one(t, `"payload": {"n": 1}, "resource_keys": ["own"]`)
@@ -93,7 +93,7 @@ func TestQ14_CopyTask(t *testing.T) {
 			q.wantNoCopy(t, other, pgqueue.CopyOptions{Patch: json.RawMessage(`{"n": 2}`), DiscardOriginal: true}, pgqueue.ErrInvalidState)
 			q.wantNoCopy(t, other, pgqueue.CopyOptions{Payload: json.RawMessage(`{}`), DiscardOriginal: true}, pgqueue.ErrKeySelector)
 		},
-		"windows": func(t *testing.T, q repairing) {
+		"windows": func(t *testing.T, q repairEnv) {
 			r := q.window("w", time.Hour)
 			r.Payload = json.RawMessage(`{"n": "7"}`)
 			id := q.create(t, r)
@@ -103,7 +103,7 @@ func TestQ14_CopyTask(t *testing.T) {
 			declared := q.one(t, `"payload": {"id": 1, "n": "7"}`)
 			q.wantNoCopy(t, declared, pgqueue.CopyOptions{Patch: fixed, DiscardOriginal: true}, pgqueue.ErrConflict)
 		},
-		"the copy takes the place in the sequence": func(t *testing.T, q repairing) {
+		"the copy takes the place in the sequence": func(t *testing.T, q repairEnv) {
 			var ids []uuid.UUID
 			for range 3 {
 				ids = append(ids, q.one(t, `"payload": {}, "sequence_key": "s", "max_attempts": 1`))
@@ -111,14 +111,14 @@ func TestQ14_CopyTask(t *testing.T) {
 			q.fail(t, q.pool, q.wantDue(t, ids[0])[0], gen.TaskStatusFailed)
 			q.archiveAll(t)
 			second := q.replace(t, ids[1], string(fixed))
-			q.checkScope(t)
+			q.checkNamespace(t)
 			q.wantDue(t)
 			first := q.replace(t, ids[0], string(fixed))
 			q.wantHalted(t)
 			q.discardByHandler(t, q.wantDue(t, first)[0])
 			q.runInOrder(t, q.replace(t, first, `{"n": 8}`), second, ids[2])
 		},
-		"options correct a type's name and an expiry": func(t *testing.T, q repairing) {
+		"options correct a type's name and an expiry": func(t *testing.T, q repairEnv) {
 			id := q.one(t, `"expires_at": "2000-01-01T00:00:00Z"`)
 			q.wantNoCopy(t, id, pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)
 			got, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Options: json.RawMessage(`{"task_name": "mail", "expires_at": null}`)})
@@ -126,7 +126,7 @@ func TestQ14_CopyTask(t *testing.T) {
 				t.Errorf("the copy is %s, %v", show(got), err)
 			}
 		},
-		"links go with their originals": func(t *testing.T, q repairing) {
+		"links go with their originals": func(t *testing.T, q repairEnv) {
 			q.run(t, q.pool, "select pgqueue.set_retention('0', namespace => $1::text)")
 			kept, discarded := q.one(t, `"payload": {}`), q.one(t, `"payload": {}`)
 			got, err := q.c.CopyTask(t.Context(), kept, pgqueue.CopyOptions{Payload: fixed})
@@ -140,8 +140,8 @@ func TestQ14_CopyTask(t *testing.T) {
 				t.Errorf("%d links are left", n)
 			}
 		},
-		"what cannot be copied": func(t *testing.T, q repairing) {
-			graph := q.flow(t, `[{"task_name": "send"}, {"task_name": "send", "after": [1]}]`)
+		"what cannot be copied": func(t *testing.T, q repairEnv) {
+			graph := q.enqueueItems(t, `[{"task_name": "send"}, {"task_name": "send", "after": [1]}]`)
 			q.wantDue(t, graph[0])
 			q.wantNoCopy(t, graph[0], pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)
 			q.wantNoCopy(t, graph[1], pgqueue.CopyOptions{}, pgqueue.ErrInvalidState)

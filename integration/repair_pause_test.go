@@ -19,11 +19,11 @@ var (
 func TestQ15_Q16_Pauses(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	repairCases(t, map[string]func(*testing.T, repairing){
-		"a key, with earlier and later tasks": func(t *testing.T, q repairing) {
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"a key, with earlier and later tasks": func(t *testing.T, q repairEnv) {
 			q.load(t, "ab", 2)
 			q.pause(t, tenantA)
-			wantAnswer(t, false)(q.c.PauseTasks(t.Context(), tenantA))
+			wantChanged(t, false)(q.c.PauseTasks(t.Context(), tenantA))
 			q.load(t, "ac", 2)
 			q.wantTurns(t, q.pool, "bcbc", 1, 1, 10)
 			q.run(t, q.pool, "select pgqueue.pause_queue('other', $1::text)")
@@ -32,7 +32,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 				t.Errorf("the pauses are %s, %v", show(pauses), err)
 			}
 			q.resume(t, tenantA)
-			wantAnswer(t, false)(q.c.ResumeTasks(t.Context(), tenantA))
+			wantChanged(t, false)(q.c.ResumeTasks(t.Context(), tenantA))
 			for _, task := range q.claimMany(t, q.pool, q.worker, 3) {
 				if task.Attempt != 1 {
 					t.Errorf("a held task has used an attempt: %s", show(task))
@@ -41,11 +41,11 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			q.wantTurns(t, q.pool, "a", 10)
 			q.wantAudit(t, "pause_queue 0", "pause_tasks 0", "resume_tasks 0")
 		},
-		"a type, however its tasks become due": func(t *testing.T, q repairing) {
+		"a type, however its tasks become due": func(t *testing.T, q repairEnv) {
 			failed := q.one(t, `"payload": 1`)
 			q.settle(t, failed, gen.TaskStatusFailed)
 			signalled := q.awaiting(t, "paid")
-			graph := q.flow(t, `[{"task_name": "other"}, {"task_name": "send", "after": [1]}, {"task_name": "send"}]`)
+			graph := q.enqueueItems(t, `[{"task_name": "other"}, {"task_name": "send", "after": [1]}, {"task_name": "send"}]`)
 			running := q.wantDue(t, graph[0], graph[2])
 			q.pause(t, typeSend)
 			q.retry(t, q.pool, failed)
@@ -61,7 +61,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			exec(t, q.pool, strings.Trim(remedy, "`"))
 			q.wantDue(t, failed, signalled, graph[1], graph[2])
 		},
-		"a type is not a key, and a task needs both resumed": func(t *testing.T, q repairing) {
+		"a type is not a key, and a task needs both resumed": func(t *testing.T, q repairEnv) {
 			q.pause(t, pgqueue.PauseTarget{FairnessKey: "send"})
 			q.wantDue(t, q.one(t, `"payload": 1`))
 			id := q.one(t, `"fairness_key": "a"`)
@@ -72,7 +72,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			q.resume(t, tenantA)
 			q.wantDue(t, id)
 		},
-		"a batch": func(t *testing.T, q repairing) {
+		"a batch": func(t *testing.T, q repairEnv) {
 			q.pause(t, tenantA)
 			q.one(t, `"fairness_key": "a"`)
 			want := q.one(t, `"fairness_key": "b"`)
@@ -83,7 +83,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 				t.Errorf("the batch has %s", got)
 			}
 		},
-		"held tasks take no slot of a shared resource key": func(t *testing.T, q repairing) {
+		"held tasks take no slot of a shared resource key": func(t *testing.T, q repairEnv) {
 			running := q.wantDue(t, q.keyed(t, "api"))[0]
 			q.load(t, "a", 3, `"resource_keys": ["api"]`)
 			other := q.keyed(t, "api")
@@ -92,7 +92,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			q.complete(t, q.pool, running)
 			q.wantDue(t, other)
 		},
-		"a held task that was woken passes the slot on": func(t *testing.T, q repairing) {
+		"a held task that was woken passes the slot on": func(t *testing.T, q repairEnv) {
 			running := q.wantDue(t, q.keyed(t, "api"))[0]
 			operator := q.open(t)
 			q.run(t, operator, "select pgqueue.pause_tasks('a', namespace => $1::text)")
@@ -103,7 +103,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			q.complete(t, q.pool, running)
 			q.wantDue(t, other)
 		},
-		"held tasks expire, are replaced and are discarded": func(t *testing.T, q repairing) {
+		"held tasks expire, are replaced and are discarded": func(t *testing.T, q repairEnv) {
 			expiring := q.one(t, `"fairness_key": "a", "expires_after": "1 minute"`)
 			discarded := q.one(t, `"fairness_key": "a"`)
 			latest := q.active("k")
@@ -121,7 +121,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 			q.enqueue(t, latest)
 			q.wantDue(t, replaced)
 		},
-		"maintenance holds and releases a backlog": func(t *testing.T, q repairing) {
+		"maintenance holds and releases a backlog": func(t *testing.T, q repairEnv) {
 			const backlog = 2100
 			q.load(t, "a", backlog)
 			q.pause(t, tenantA)
@@ -137,7 +137,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 				t.Fatalf("%d tasks are still held", got)
 			}
 		},
-		"maintenance finds a task that committed behind its pass": func(t *testing.T, q repairing) {
+		"maintenance finds a task that committed behind its pass": func(t *testing.T, q repairEnv) {
 			q.pause(t, typeSend)
 			producer := q.open(t)
 			enqueue(t, producer, q.active("k"))
@@ -152,7 +152,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 				t.Error("the task is not held")
 			}
 		},
-		"a limit on a fairness key gets a warning": func(t *testing.T, q repairing) {
+		"a limit on a fairness key gets a warning": func(t *testing.T, q repairEnv) {
 			q.one(t, `"fairness_key": "tenant:13", "resource_keys": ["api:x"]`)
 			for key, want := range map[string]string{
 				"tenant:13": "pause that key.", "tenant:*": "pause that key.", "send": "pause that type.", "api:y": "hold none back.",
@@ -163,7 +163,7 @@ func TestQ15_Q16_Pauses(t *testing.T) {
 				}
 			}
 		},
-		"bad input": func(t *testing.T, q repairing) {
+		"bad input": func(t *testing.T, q repairEnv) {
 			for _, target := range []pgqueue.PauseTarget{
 				{}, {TaskName: "a", FairnessKey: "b"}, {FairnessKey: "tenant:*"}, {TaskName: "a\n"}, {TaskName: "\xff"},
 				{FairnessKey: strings.Repeat("k", 513)},

@@ -16,7 +16,7 @@ import (
 )
 
 // waiting starts a statement, in which $1 is the namespace and $2 the task, and returns once it waits for a lock.
-func (q repairing) waiting(t *testing.T, statement string, id uuid.UUID) <-chan error {
+func (q repairEnv) waiting(t *testing.T, statement string, id uuid.UUID) <-chan error {
 	t.Helper()
 	conn, done := q.session(t, readCommitted), make(chan error, 1)
 	go func() { done <- errorOf(conn.Exec(t.Context(), statement, q.ns, id)) }()
@@ -29,8 +29,8 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const copyTask = `select pgqueue.copy_task($2::uuid, '7', discard_original => true, namespace => $1::text)`
-	repairCases(t, map[string]func(*testing.T, repairing){
-		"a change skips a task that is being claimed": func(t *testing.T, q repairing) {
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"a change skips a task that is being claimed": func(t *testing.T, q repairEnv) {
 			id, worker := q.one(t, `"payload": 1`), q.open(t)
 			task := q.claim(t, worker, q.worker, id)
 			q.wantChange(t, toMail, "locked", id)
@@ -38,7 +38,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			q.wantChange(t, toMail, "running", id)
 			q.complete(t, q.pool, task)
 		},
-		"claims skip a task that is being moved, and its new workers are notified": func(t *testing.T, q repairing) {
+		"claims skip a task that is being moved, and its new workers are notified": func(t *testing.T, q repairEnv) {
 			id, operator, listener := q.one(t, `"payload": 1`), q.open(t), q.session(t, readCommitted)
 			exec(t, listener, "listen "+`"pgqueue:`+q.ns+`"`)
 			q.run(t, q.pool, "select pgqueue.claim($2::uuid, '{mail}', 1, '1 hour', $1::text)", q.worker)
@@ -51,7 +51,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			}
 			q.claim(t, q.pool, q.worker, id, "mail")
 		},
-		"two operators make one copy": func(t *testing.T, q repairing) {
+		"two operators make one copy": func(t *testing.T, q repairEnv) {
 			id, first := q.one(t, `"payload": 1`), q.open(t)
 			q.run(t, first, copyTask, id)
 			second := q.waiting(t, copyTask, id)
@@ -61,7 +61,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 				t.Errorf("there are %d tasks", n)
 			}
 		},
-		"a task that starts is neither copied nor loses a step": func(t *testing.T, q repairing) {
+		"a task that starts is neither copied nor loses a step": func(t *testing.T, q repairEnv) {
 			id, worker := q.awaiting(t, "paid"), q.open(t)
 			q.signal(t, id, "paid", 1, pgqueue.SignalSent)
 			q.claim(t, worker, q.worker, id)
@@ -70,7 +70,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			wantError(t, wait(t, copied), "PQ009")
 			wantError(t, wait(t, deleted), "PQ009")
 		},
-		"a copy does not wait for a producer while it holds the original": func(t *testing.T, q repairing) {
+		"a copy does not wait for a producer while it holds the original": func(t *testing.T, q repairEnv) {
 			id := q.create(t, q.active("k"))
 			q.settle(t, id, gen.TaskStatusFailed)
 			producer := q.open(t)
@@ -81,7 +81,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			noError(t, err)
 			q.wantDue(t, got.TaskID)
 		},
-		"a copy gets the turn that came while it was uncommitted": func(t *testing.T, q repairing) {
+		"a copy gets the turn that came while it was uncommitted": func(t *testing.T, q repairEnv) {
 			ids, operator := q.sequence(t, 3), q.open(t)
 			running := q.wantDue(t, ids[0])[0]
 			copied := value[uuid.UUID](t, operator, "select (c).task_id from ("+copyTask+") x (c)", q.ns, ids[1])
@@ -93,17 +93,17 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			q.sweep(t)
 			q.runInOrder(t, copied, ids[2])
 		},
-		"a pause covers an enqueue that began before it": func(t *testing.T, q repairing) {
+		"a pause covers an enqueue that began before it": func(t *testing.T, q repairEnv) {
 			producer := q.open(t)
 			enqueue(t, producer, q.active("k"))
 			q.pause(t, typeSend)
 			exec(t, producer, "commit")
 			q.wantDue(t)
 		},
-		"a task that a claim holds after the resume is released": func(t *testing.T, q repairing) {
+		"a task that a claim holds after the resume is released": func(t *testing.T, q repairEnv) {
 			q.pause(t, typeSend)
 			id, worker := q.one(t, `"payload": 1`), q.open(t)
-			q.starts(t, worker, q.worker)
+			q.wantStarts(t, worker, q.worker)
 			q.resume(t, typeSend)
 			q.sweep(t)
 			exec(t, worker, "commit")
@@ -111,7 +111,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			q.sweep(t)
 			q.wantDue(t, id)
 		},
-		"a signal that is being sent wins over a forced timeout": func(t *testing.T, q repairing) {
+		"a signal that is being sent wins over a forced timeout": func(t *testing.T, q repairEnv) {
 			id, sender := q.awaiting(t, "paid"), q.open(t)
 			q.run(t, sender, "select pgqueue.send_signal('paid', '1', $2::uuid, namespace => $1::text)", id)
 			q.wantTimeOut(t, "paid", "locked", id)
@@ -119,7 +119,7 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			q.wantTimeOut(t, "paid", "not waiting", id)
 			q.wantWait(t, q.wantDue(t, id)[0], "paid", "DONE 1")
 		},
-		"a replacement wins over a signal that is being sent": func(t *testing.T, q repairing) {
+		"a replacement wins over a signal that is being sent": func(t *testing.T, q repairEnv) {
 			id, sender := q.one(t, `"payload": 1`), q.open(t)
 			q.run(t, sender, "select pgqueue.send_signal('paid', '1', $2::uuid, namespace => $1::text)", id)
 			replaced := q.waiting(t, "select pgqueue.replace_signal($2::uuid, 'paid', '2', $1::text)", id)
@@ -127,12 +127,12 @@ func TestRepairsBesideOpenTransactions(t *testing.T) {
 			noError(t, wait(t, replaced))
 			q.wantSteps(t, id, "paid UNREAD 2")
 		},
-		"a snapshot that still has a deleted step cannot claim the task": func(t *testing.T, q repairing) {
+		"a snapshot that still has a deleted step cannot claim the task": func(t *testing.T, q repairEnv) {
 			id, worker := q.awaiting(t, "paid"), q.session(t, repeatableRead)
 			q.signal(t, id, "paid", 1, pgqueue.SignalSent)
 			exec(t, worker, "begin")
 			q.run(t, worker, "select from pgqueue.task where namespace = $1::text")
-			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
+			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
 			wantError(t, errorOf(gen.Claim(t.Context(), worker, gen.ClaimParams{LeaseID: q.worker, Namespace: &q.ns})), "40001")
 		},
 	})
@@ -149,7 +149,7 @@ func TestQ12_MovesBesideWorkers(t *testing.T) {
 		select jsonb_agg(jsonb_build_object('task_name', 't', 'fairness_key', nullif(i % 3, 0)::text)) from generate_series(1, $1::integer) i),
 		namespace => $2::text)`, tasks, e.ns)
 	var completed atomic.Int64
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	repeat := func(step func() error) func() error {
 		return func() error {
 			for completed.Load() < tasks {

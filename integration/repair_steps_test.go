@@ -19,8 +19,8 @@ import (
 func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	repairCases(t, map[string]func(*testing.T, repairing){
-		"a forced timeout": func(t *testing.T, q repairing) {
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"a forced timeout": func(t *testing.T, q repairEnv) {
 			paid, packed := q.awaiting(t, "paid"), q.awaiting(t, "packed")
 			sleeping := q.wantDue(t, q.one(t, `"payload": 1`))[0]
 			q.call(t, "sleep", sleeping, "'paid', '1 hour'")
@@ -32,7 +32,7 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 			q.wantWait(t, q.wantDue(t, paid, packed)[0], "paid", "TIMED_OUT")
 			q.wantAudit(t, "time_out_signals 1", "time_out_signals 1")
 		},
-		"filters": func(t *testing.T, q repairing) {
+		"filters": func(t *testing.T, q repairEnv) {
 			paid, packed := q.awaiting(t, "paid"), q.awaiting(t, "packed")
 			either := q.wantDue(t, q.one(t, `"sequence_key": "customer:1"`))[0]
 			q.call(t, "await_any_signal", either, "'round', '{cancelled,paid}', '1 day'")
@@ -48,49 +48,49 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 			q.clock.forward(t, time.Hour)
 			q.wantFound(t, pgqueue.TaskFilter{AwaitedSignal: "*"})
 		},
-		"a wrong value is replaced without repeating a step": func(t *testing.T, q repairing) {
+		"a wrong value is replaced without repeating a step": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
 			q.signal(t, id, "paid", "yes", pgqueue.SignalSent)
 			task := q.wantDue(t, id)[0]
 			q.wantWait(t, task, "paid", `DONE "yes"`)
 			q.fail(t, q.pool, task, gen.TaskStatusFailed)
 			q.archiveAll(t)
-			wantAnswer(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
-			wantAnswer(t, false)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
-			q.checkScope(t)
+			wantChanged(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
+			wantChanged(t, false)(q.c.ReplaceSignal(t.Context(), id, "paid", true))
+			q.checkNamespace(t)
 			q.retry(t, q.pool, id)
 			q.wantWait(t, q.wantDue(t, id)[0], "paid", "DONE true")
 			q.wantSteps(t, id, `charge DONE "ch_1", paid DONE true`)
 			q.wantAudit(t, "replace_signal 1", "retry 1")
 		},
-		"a replacement wakes the task": func(t *testing.T, q repairing) {
+		"a replacement wakes the task": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
-			wantAnswer(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", 1))
+			wantChanged(t, true)(q.c.ReplaceSignal(t.Context(), id, "paid", 1))
 			q.wantWait(t, q.wantDue(t, id)[0], "paid", "DONE 1")
 		},
-		"a deleted signal or timeout can be sent again": func(t *testing.T, q repairing) {
+		"a deleted signal or timeout can be sent again": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
 			q.signal(t, id, "paid", 1, pgqueue.SignalSent)
-			wantAnswer(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
-			wantAnswer(t, false)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			wantChanged(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			wantChanged(t, false)(q.c.DeleteSignal(t.Context(), id, "paid"))
 			q.clock.forward(t, time.Hour)
 			task := q.wantDue(t, id)[0]
 			q.wantWait(t, task, "paid", "TIMED_OUT") // the wait kept its deadline
 			q.fail(t, q.pool, task, gen.TaskStatusFailed)
-			wantAnswer(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
+			wantChanged(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
 			q.retry(t, q.pool, id)
 			q.wantWait(t, q.wantDue(t, id)[0], "paid", "WAITING")
 			q.signal(t, id, "paid", 2, pgqueue.SignalSent)
 		},
-		"steps": func(t *testing.T, q repairing) {
+		"steps": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
 			q.signal(t, id, "payed", 1, pgqueue.SignalSent)
-			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "payed"))
-			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
-			wantAnswer(t, false)(q.c.DeleteStep(t.Context(), id, "charge"))
+			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "payed"))
+			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
+			wantChanged(t, false)(q.c.DeleteStep(t.Context(), id, "charge"))
 			q.wantSteps(t, id, "paid WAITING")
 			q.wantDue(t)
-			wantAnswer(t, true)(q.c.DeleteStep(t.Context(), id, "paid"))
+			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "paid"))
 			task := q.wantDue(t, id)[0] // no signal could wake it now
 			q.call(t, "spawn_children", task, `'fan', '[{"task_name": "child"}]'`)
 			if _, err := q.c.DeleteStep(t.Context(), id, "charge"); !errors.Is(err, pgqueue.ErrInvalidState) {
@@ -104,7 +104,7 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 				t.Errorf("of an unknown task: %v", err)
 			}
 		},
-		"a sender learns why its signal had no effect": func(t *testing.T, q repairing) {
+		"a sender learns why its signal had no effect": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
 			var notices []string
 			config := q.pool.Config().ConnConfig

@@ -89,7 +89,7 @@ func TestB3_NoRequestFieldIsIgnored(t *testing.T) {
 	paths := requestPaths(t.Context(), e)
 	// effect sends a request twice, a minute apart, and returns what is stored.
 	effect := func(path string, r pgqueue.Request) (string, error) {
-		e := e.scope()
+		e := e.newNamespace()
 		client := e.client(t)
 		if r.TaskName == "" {
 			r.TaskName = "t"

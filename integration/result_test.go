@@ -31,8 +31,8 @@ func TestV1_Result(t *testing.T) {
 				t.Fatalf("a %s gets %d rows, %v", kind, len(found), err)
 			}
 			r := found[0]
-			if r.TaskID != id || r.Status != status || r.Attempt != attempt || said(r.Worker) != worker || string(r.Result) != result ||
-				said(r.LastErrorType)+" "+said(r.LastError) != failure || (r.FinishedAt != nil) != (status == gen.TaskStatusSuccessful) {
+			if r.TaskID != id || r.Status != status || r.Attempt != attempt || textOrEmpty(r.Worker) != worker || string(r.Result) != result ||
+				textOrEmpty(r.LastErrorType)+" "+textOrEmpty(r.LastError) != failure || (r.FinishedAt != nil) != (status == gen.TaskStatusSuccessful) {
 				t.Errorf("a %s gets %s, want %s", kind, show(r), status)
 			}
 			if strings.Contains(show(r), "secret") {
@@ -63,7 +63,7 @@ func TestV1_Result(t *testing.T) {
 	}
 }
 
-func said(text *string) string {
+func textOrEmpty(text *string) string {
 	if text == nil {
 		return ""
 	}

@@ -30,8 +30,8 @@ func (e *env) keepNothing(t testing.TB, taskName string) {
 	}
 }
 
-// old adds n tasks that finished the given time ago.
-func (e *env) old(t testing.TB, n int, status gen.TaskStatus, ago time.Duration) {
+// addFinishedTasks adds n tasks that finished the given time ago.
+func (e *env) addFinishedTasks(t testing.TB, n int, status gen.TaskStatus, ago time.Duration) {
 	t.Helper()
 	exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, finished_at, payload)
 		select $1::text, pgqueue._new_id(at), 'old', 'default', $2::pgqueue.task_status, false, 0, 1, at, at, at, '1'
@@ -52,13 +52,13 @@ func (e *env) pruneStep(t testing.TB, db gen.DB) int64 {
 func TestM1_WorkerPrunes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	e := &env{db: h.db, pool: h.db.Pool(t, atLevel(readCommitted)), ns: "default"}
-	e.old(t, 12000, gen.TaskStatusSuccessful, 8*24*time.Hour)
-	e.old(t, 3, gen.TaskStatusFailed, 8*24*time.Hour)
-	w := h.quick()
+	e.addFinishedTasks(t, 12000, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	e.addFinishedTasks(t, 3, gen.TaskStatusFailed, 8*24*time.Hour)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	var left int
 	h.awaitRow(t, "select count(*) from pgqueue.task having count(*) < 12000", &left)
 	h.awaitRow(t, "select count(*) from pgqueue.task having count(*) <= 3", &left)
@@ -74,7 +74,7 @@ func TestM1_OneAtATime(t *testing.T) {
 	clock.stop(t, noon)
 	e.pruneStep(t, e.pool)
 	clock.forward(t, 5*time.Second)
-	e.old(t, 10, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	e.addFinishedTasks(t, 10, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	first, second := e.session(t, readCommitted), e.session(t, readCommitted)
 	exec(t, first, "begin")
 	if n := e.pruneStep(t, first); n != 10 {
@@ -84,8 +84,8 @@ func TestM1_OneAtATime(t *testing.T) {
 	if n := e.pruneStep(t, second); n != 0 {
 		t.Errorf("the second session pruned %d tasks beside the first", n)
 	}
-	other := e.scope()
-	other.old(t, 1, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	other := e.newNamespace()
+	other.addFinishedTasks(t, 1, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	if n := other.pruneStep(t, second); n != 1 {
 		t.Errorf("in another namespace the second session pruned %d tasks", n)
 	}
@@ -93,7 +93,7 @@ func TestM1_OneAtATime(t *testing.T) {
 	if n := e.pruneStep(t, second); n != 10 {
 		t.Errorf("after the first one's death the second session pruned %d tasks", n)
 	}
-	e.old(t, 1, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	e.addFinishedTasks(t, 1, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	if n := e.pruneStep(t, second); n != 0 {
 		t.Errorf("a moment later the second session pruned %d tasks", n)
 	}
@@ -107,9 +107,9 @@ func TestM1_OneAtATime(t *testing.T) {
 func TestM1_ManyKeptTasks(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	e.old(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)
-	e.old(t, 3000, gen.TaskStatusSuccessful, 6*24*time.Hour)
-	e.old(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)
+	e.addFinishedTasks(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)
+	e.addFinishedTasks(t, 3000, gen.TaskStatusSuccessful, 6*24*time.Hour)
+	e.addFinishedTasks(t, 7, gen.TaskStatusSuccessful, 8*24*time.Hour)
 	e.archiveAll(t)
 	conn := e.session(t, readCommitted)
 	exec(t, conn, "begin")
@@ -197,7 +197,7 @@ func TestM2_Settings(t *testing.T) {
 		`task_name ("a") and queue ("b") are mutually exclusive`:        {TaskName: ptr("a"), Queue: ptr("b")},
 		"queue is empty": {Queue: ptr("")},
 	} {
-		refused(t, gen.SetRetention(t.Context(), e.pool, p), words)
+		wantInvalidArgument(t, gen.SetRetention(t.Context(), e.pool, p), words)
 	}
 }
 
@@ -275,7 +275,7 @@ func TestM3_ResultSize(t *testing.T) {
 	task := e.claim(t, e.pool, e.lease(t, time.Hour), id)
 	large := json.RawMessage(`"` + strings.Repeat("x", 1<<20) + `"`)
 	_, err := gen.Complete(t.Context(), e.pool, gen.CompleteParams{TaskID: id, LeaseNumber: task.LeaseNumber, Result: large, Namespace: &e.ns})
-	refused(t, err, "result has 1048578 bytes")
+	wantInvalidArgument(t, err, "result has 1048578 bytes")
 	lost, err := gen.CompleteMany(t.Context(), e.pool, gen.CompleteManyParams{
 		TaskIDs: []uuid.UUID{id}, LeaseNumbers: []int{task.LeaseNumber}, Results: []json.RawMessage{large}, Namespace: &e.ns})
 	if err != nil || len(lost) > 0 || e.task(t, id).Status != gen.TaskStatusReady {
@@ -288,13 +288,13 @@ func TestM3_ResultSize(t *testing.T) {
 func TestM3_Worker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	wired := h.wired(t, &wires{fatal: "pgqueue.complete_many", heard: true})
+	h := newClientEnv(t)
+	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.complete_many", heard: true})
 	if err := h.SetRetention(t.Context(), pgqueue.RetentionOptions{Retention: ptr(time.Duration(0))}); err != nil {
 		t.Fatal(err)
 	}
-	log := &watched{}
-	worker := wired.quick(renewing, func(c *pgqueue.WorkerConfig) {
+	log := &syncBuffer{}
+	worker := wired.newWorker(withShortLease, func(c *pgqueue.WorkerConfig) {
 		c.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil))
 	})
 	var runs atomic.Int32
@@ -305,7 +305,7 @@ func TestM3_Worker(t *testing.T) {
 		}
 		return pgx.BeginFunc(ctx, h.db.Pool(t), func(tx pgx.Tx) error { return task.CompleteTx(ctx, tx) })
 	})
-	stop := start(t, worker)
+	stop := startWorker(t, worker)
 	h.enqueue(t, 1)
 	h.enqueue(t, 2)
 	var left int

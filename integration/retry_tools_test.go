@@ -55,7 +55,7 @@ func wantInOutput(t *testing.T, output string, texts ...string) {
 }
 
 func cliRetryGraph(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	chain := e.failedChain(t, "bulk")
 	wantInOutput(t, s.run(t, "", "retry", "--status", "FAILED,DISCARDED", "--yes"),
 		"2 RETRIED: waits for all members of its group to succeed\n1 RETRIED: awaited by 1 task\n")
@@ -78,7 +78,7 @@ func cliRetryGraph(t *testing.T, bin string) {
 }
 
 func cliRetrySuperseded(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	running, follower := e.followedByApproval(t)
 	old := running.ID.String()
 	wantInOutput(t, s.run(t, "", "task", follower), "the end of older task "+old, "its group to be sealed")
@@ -96,20 +96,20 @@ func TestUI_RetryGraph(t *testing.T) {
 	for ignore, unblocked := range map[string]int{"false": 1, "true": 3} {
 		chain := e.failedChain(t, "chosen "+ignore)
 		form := url.Values{"do": {"retry"}, "ignore_members": {ignore}, "id": uuid.UUIDs(chain).Strings()}
-		wantInOutput(t, site.ask(t, http.MethodPost, "/operate", form, nil).body, "3 done</h1>")
+		wantInOutput(t, site.send(t, http.MethodPost, "/operate", form, nil).body, "3 done</h1>")
 		e.wantUnblocked(t, chain, unblocked)
 
 		chain = e.failedChain(t, "all "+ignore)
-		path := site.ask(t, http.MethodGet, "/sweeps?do=retry", nil, nil).leadsTo(t)
+		path := site.send(t, http.MethodGet, "/sweeps?do=retry", nil, nil).redirectPath(t)
 		page := func() string { return site.get(t, path, http.StatusOK) }
 		eventually(t, func() bool { return strings.Contains(page(), "2 tasks will wait for a group") }, page)
-		site.ask(t, http.MethodPost, path, url.Values{"ignore_members": {ignore}}, nil)
+		site.send(t, http.MethodPost, path, url.Values{"ignore_members": {ignore}}, nil)
 		eventually(t, func() bool { return strings.Contains(page(), "Done: 3 changed") }, page)
 		e.wantUnblocked(t, chain, unblocked)
 	}
 	chain := e.failedChain(t, "last")
 	site.get(t, "/operate?do=retry&id="+chain[2].String(), http.StatusOK, `name="ignore_members"`)
-	site.get(t, site.order(t, "retry", chain[2], nil).leadsTo(t), http.StatusOK, `It waits for <a href="tasks/`+chain[1].String()+`">a retry of member`)
+	site.get(t, site.postAction(t, "retry", chain[2], nil).redirectPath(t), http.StatusOK, `It waits for <a href="tasks/`+chain[1].String()+`">a retry of member`)
 }
 
 func TestUI_Superseded(t *testing.T) {

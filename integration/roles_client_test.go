@@ -39,7 +39,7 @@ func TestR1_ClientAndWorker(t *testing.T) {
 		done <- task.ID
 		return nil
 	})
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	if id := receive(t, done, "the task"); id != receipts[0].TaskID {
 		t.Errorf("worked on %s, want %s", id, receipts[0].TaskID)
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// escapee gives the role "bound" all privileges in namespace "own", and functions that try to read a task in namespace "other" and to
+// escapeAttemptsSQL gives the role "bound" all privileges in namespace "own", and functions that try to read a task in namespace "other" and to
 // enqueue there. They record their results. Role "second" is controlled by the same user and has no grants.
-const escapee = `
+const escapeAttemptsSQL = `
 grant "second" to "bound";
 select pgqueue.enqueue('secret', '"payload"', namespace => 'other');
 select pgqueue.grant_admin('bound', 'own');
@@ -47,7 +47,7 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	bound, second := e.role(t, "bound"), e.role(t, "second")
-	exec(t, e.pool, strings.NewReplacer(`"bound"`, quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, quoted(second)).Replace(escapee))
+	exec(t, e.pool, strings.NewReplacer(`"bound"`, quoted(bound), `'bound'`, "'"+bound+"'", `"second"`, quoted(second)).Replace(escapeAttemptsSQL))
 	superuser := e.session(t, readCommitted)
 	other := e.as(t, bound)
 	exec(t, other, "set role "+quoted(second))
@@ -75,9 +75,9 @@ func TestR3_FunctionsOfTheBound(t *testing.T) {
 func TestR3_FunctionsOfTheBoundInAutovacuum(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	_, conn := ownServer(t, map[string]string{"autovacuum_naptime": "1s"})
+	_, conn := startOwnServer(t, map[string]string{"autovacuum_naptime": "1s"})
 	exec(t, conn, `create role "bound"; create role "second"`)
-	exec(t, conn, escapee)
+	exec(t, conn, escapeAttemptsSQL)
 	exec(t, conn, "insert into escapee.indexed select 2")
 	exec(t, conn, "truncate escapee.note")
 	var got string

@@ -16,7 +16,7 @@ func TestR1_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	for _, k := range roleKinds {
 		if k.kind == "" {
 			continue
@@ -49,7 +49,7 @@ func TestR1_OneNamespace(t *testing.T) {
 func TestR1_NoWordOfAnotherNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	id := other.create(t, other.active("k"))
 	name := e.role(t, "producer")
 	e.grant(t, gen.RoleKindProducer, name, e.ns)
@@ -80,7 +80,7 @@ func TestR1_Caller(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	may := func(conn *pgx.Conn, in *env, want bool, what string) {
 		t.Helper()
 		_, err := gen.Enqueue(t.Context(), conn, gen.EnqueueParams{TaskName: "send", Namespace: &in.ns})
@@ -111,7 +111,7 @@ func TestR1_Caller(t *testing.T) {
 	may(e.as(t, twice), e, true, "the first of two namespaces")
 	may(e.as(t, twice), other, true, "the second of two namespaces")
 	e.grant(t, gen.RoleKindReader, twice)
-	third := e.scope()
+	third := e.newNamespace()
 	may(e.as(t, twice), third, false, "a grant of another kind does not count")
 
 	may(e.session(t, readCommitted), other, true, "the owner")
@@ -141,7 +141,7 @@ func TestR1_Caller(t *testing.T) {
 func TestR1_Revoke(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	marked := func() bool {
 		return value[bool](t, e.pool, "select pg_catalog.has_type_privilege('public', 'pgqueue._namespaced_grants', 'usage')")
 	}

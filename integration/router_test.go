@@ -42,7 +42,7 @@ func TestN3_Router(t *testing.T) {
 	}})
 	reaches := func(want *env) {
 		t.Helper()
-		for deadline := time.Now().Add(patience); ; {
+		for deadline := time.Now().Add(waitTimeout); ; {
 			receipt, err := plainJob.Enqueue(t.Context(), client, job{1})
 			if err != nil || time.Now().After(deadline) {
 				t.Fatalf("no task reached %s: %v", want.db.Name, err)

@@ -122,7 +122,7 @@ func FuzzCron(f *testing.F) {
 // T8: SQL clients get a WARNING and Go clients a log record, and the schedule is stored.
 func TestT8_CronWarnings(t *testing.T) {
 	t.Parallel()
-	var notices, log watched
+	var notices, log syncBuffer
 	pool := pgtest.New(t).Pool(t, pgtest.Configure(func(c *pgxpool.Config) {
 		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { fmt.Fprintln(&notices, n.Message) }
 	}))

@@ -18,7 +18,7 @@ func TestS1_Capacity(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for _, c := range []struct{ declared, want int }{{-1, 1}, {0, 0}, {1, 1}, {3, 3}, {1000, 5}} {
-		e := e.scope()
+		e := e.newNamespace()
 		if c.declared >= 0 {
 			e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: &c.declared})
 		}
@@ -28,13 +28,13 @@ func TestS1_Capacity(t *testing.T) {
 		}
 		others := []uuid.UUID{e.keyed(t), e.keyed(t, "other")}
 		lease := e.lease(t, time.Hour)
-		e.starts(t, e.pool, lease, append(named[:c.want:c.want], others...)...)
+		e.wantStarts(t, e.pool, lease, append(named[:c.want:c.want], others...)...)
 		e.sweep(t)
-		e.starts(t, e.pool, lease)
+		e.wantStarts(t, e.pool, lease)
 		if state := e.explainScope(t, "k"); *state.Running != c.want || state.Waiting != int64(5-c.want) {
 			t.Errorf("capacity %d: %s", c.declared, show(state))
 		}
-		e.checkScope(t)
+		e.checkNamespace(t)
 	}
 }
 
@@ -59,18 +59,18 @@ func TestS1_ClaimBesideClaim(t *testing.T) {
 		for _, known := range []bool{true, false} { // whether the key was ever used
 			t.Run(fmt.Sprintf("%s, known key %t", name, known), func(t *testing.T) {
 				t.Parallel()
-				e := e.scope()
+				e := e.newNamespace()
 				e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(2)})
 				lease := e.lease(t, time.Hour)
 				if known {
-					e.complete(t, e.pool, e.starts(t, e.pool, lease, e.keyed(t, "k"))[0])
+					e.complete(t, e.pool, e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0])
 				}
 				first, second := e.session(t, readCommitted), e.session(t, readCommitted)
 				exec(t, first, "begin")
-				e.starts(t, first, lease, e.keyed(t, "k"))
+				e.wantStarts(t, first, lease, e.keyed(t, "k"))
 				e.keyed(t, "k")
 				e.keyed(t, "k")
-				e.starts(t, second, lease)
+				e.wantStarts(t, second, lease)
 				end.end(t, first)
 				e.sweep(t)
 				if got := len(e.claimMany(t, second, lease, 10)); got != end.left {
@@ -79,7 +79,7 @@ func TestS1_ClaimBesideClaim(t *testing.T) {
 				if state := e.explainScope(t, "k"); *state.Running != 2 || state.Waiting != 1 {
 					t.Errorf("%s", show(state))
 				}
-				e.checkScope(t)
+				e.checkNamespace(t)
 			})
 		}
 	}
@@ -91,16 +91,16 @@ func TestS1_OldSnapshot(t *testing.T) {
 	e := newEnv(t)
 	for _, level := range []string{repeatableRead, serializable} {
 		for _, known := range []bool{true, false} {
-			e := e.scope()
+			e := e.newNamespace()
 			lease := e.lease(t, time.Hour)
 			if known {
-				e.complete(t, e.pool, e.starts(t, e.pool, lease, e.keyed(t, "k"))[0])
+				e.complete(t, e.pool, e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0])
 			}
 			first, second := e.keyed(t, "k"), e.add(t, gen.EnqueueParams{Queue: ptr("other"), ResourceKeys: []string{"k"}})
 			late := e.session(t, level)
 			exec(t, late, "begin")
 			exec(t, late, "select count(*) from pgqueue.task")
-			e.starts(t, e.pool, lease, first)
+			e.wantStarts(t, e.pool, lease, first)
 			_, err := gen.Claim(t.Context(), late, gen.ClaimParams{LeaseID: lease, Queues: []string{"other"}, Namespace: &e.ns})
 			wantError(t, err, "40001")
 			exec(t, late, "rollback")
@@ -133,11 +133,11 @@ func TestS1_ManyWorkers(t *testing.T) {
 			for round := 0; !t.Failed(); round++ {
 				claimed, err := gen.Claim(t.Context(), conn, gen.ClaimParams{LeaseID: lease, MaxTasks: ptr(1 + worker%3), Namespace: &e.ns})
 				if err == nil {
-					err = e.overfull(t, conn, capacities)
+					err = e.checkCapacities(t, conn, capacities)
 				}
 				for _, task := range claimed {
 					if err == nil {
-						err = e.endSomehow(t, conn, task, round+worker)
+						err = e.endAttempt(t, conn, task, round+worker)
 					}
 				}
 				if err != nil {
@@ -158,8 +158,8 @@ func TestS1_ManyWorkers(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// overfull reports keys that exceed their capacity, in one statement's snapshot.
-func (e *env) overfull(t *testing.T, conn gen.DB, capacities map[string]int) error {
+// checkCapacities reports keys that exceed their capacity, in one statement's snapshot.
+func (e *env) checkCapacities(t *testing.T, conn gen.DB, capacities map[string]int) error {
 	rows, err := conn.Query(t.Context(), `select k, count(*) from pgqueue.task t cross join lateral unnest(t.resource_keys) k
 		where t.namespace = $1::text and t.status = 'RUNNING' group by k`, e.ns)
 	if err != nil {
@@ -176,7 +176,7 @@ func (e *env) overfull(t *testing.T, conn gen.DB, capacities map[string]int) err
 	return err
 }
 
-func (e *env) endSomehow(t *testing.T, conn gen.DB, task gen.ClaimedTask, how int) error {
+func (e *env) endAttempt(t *testing.T, conn gen.DB, task gen.ClaimedTask, how int) error {
 	var err error
 	switch how % 5 {
 	case 0:

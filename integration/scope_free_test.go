@@ -49,9 +49,9 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 	maps.Copy(all, pauses)
 	for name, end := range all {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			first, id, next := e.keyed(t, "k"), e.keyed(t, "k"), e.keyed(t, "k")
-			running := e.starts(t, e.pool, e.lease(t, time.Hour), first)[0]
+			running := e.wantStarts(t, e.pool, e.lease(t, time.Hour), first)[0]
 			e.complete(t, e.pool, running)
 			end(t, e, id)
 			if waits := e.waitsFor(t, next); waits != "" {
@@ -59,8 +59,8 @@ func TestS3_S5_EveryEndFreesThePlace(t *testing.T) {
 			}
 			// Where the task is READY, it may be due again, and would come first.
 			exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, id.String())
-			e.starts(t, e.pool, e.lease(t, time.Hour), next)
-			e.checkScope(t)
+			e.wantStarts(t, e.pool, e.lease(t, time.Hour), next)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -70,14 +70,14 @@ func TestS3_S5_DeletedByHand(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	first, next, lease := e.keyed(t, "k"), e.keyed(t, "k"), e.lease(t, time.Hour)
-	e.starts(t, e.pool, lease, first)
+	e.wantStarts(t, e.pool, lease, first)
 	e.sweep(t)
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.ns, first.String())
 	if due := e.sweep(t); due > time.Second {
 		t.Errorf("the next sweep is due in %s", due)
 	}
-	e.starts(t, e.pool, lease, next)
+	e.wantStarts(t, e.pool, lease, next)
 	checkInvariants(t, e.pool)
 }
 
@@ -89,7 +89,7 @@ func TestS5_EndsWaitForNobody(t *testing.T) {
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(2)})
 	ids := []uuid.UUID{e.keyed(t, "k"), e.keyed(t, "k"), e.keyed(t, "k")}
 	lease := e.lease(t, time.Hour)
-	running := e.starts(t, e.pool, lease, ids[:2]...)
+	running := e.wantStarts(t, e.pool, lease, ids[:2]...)
 	other := e.session(t, readCommitted)
 	exec(t, other, "begin")
 	exec(t, other, "select from pgqueue.task where namespace = $1::text and id = $2::uuid for update", e.ns, ids[2].String())
@@ -103,7 +103,7 @@ func TestS5_EndsWaitForNobody(t *testing.T) {
 		t.Errorf("the task waits for %q", waits)
 	}
 	e.sweep(t)
-	e.starts(t, e.pool, lease, ids[2])
+	e.wantStarts(t, e.pool, lease, ids[2])
 	checkInvariants(t, e.pool)
 }
 
@@ -142,7 +142,7 @@ func TestS3_WritesOfBusyKeys(t *testing.T) {
 	e := newEnv(t)
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Capacity: ptr(100)})
 	lease := e.lease(t, time.Hour)
-	e.complete(t, e.pool, e.starts(t, e.pool, lease, e.keyed(t, "k"))[0])
+	e.complete(t, e.pool, e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0])
 	for range 20 {
 		e.keyed(t, "k")
 	}
@@ -173,7 +173,7 @@ func TestS5_WorkersAreTold(t *testing.T) {
 	lease, listener := e.lease(t, time.Hour), e.session(t, readCommitted)
 	exec(t, listener, `listen "pgqueue:`+e.ns+`"`)
 	first := e.keyed(t, "k")
-	running := e.starts(t, e.pool, lease, first)[0]
+	running := e.wantStarts(t, e.pool, lease, first)[0]
 	next := e.add(t, gen.EnqueueParams{Queue: ptr("q"), ResourceKeys: []string{"k"}})
 	waiting := func() {
 		t.Helper()
@@ -208,7 +208,7 @@ func TestS4_KilledWorker(t *testing.T) {
 	clock.stop(t, noon)
 	first, next := e.add(t, gen.EnqueueParams{Priority: ptr(1), MaxAttempts: ptr(1), ResourceKeys: []string{"k"}}), e.keyed(t, "k")
 	worker, other := e.lease(t, time.Minute), e.lease(t, 24*time.Hour)
-	e.starts(t, e.pool, worker, first)
+	e.wantStarts(t, e.pool, worker, first)
 	for range 100 {
 		clock.forward(t, 50*time.Second)
 		if renewal, err := gen.RenewLease(t.Context(), e.pool, gen.RenewLeaseParams{LeaseID: worker, Namespace: &e.ns}); err != nil || !renewal.Renewed {
@@ -220,12 +220,12 @@ func TestS4_KilledWorker(t *testing.T) {
 		}
 	}
 	e.sweep(t)
-	e.starts(t, e.pool, other)
+	e.wantStarts(t, e.pool, other)
 	clock.forward(t, time.Minute)
 	if reaped := e.reap(t, e.pool); reaped.Lost != 1 {
 		t.Fatalf("reaped %s", show(reaped))
 	}
-	e.starts(t, e.pool, other, next)
+	e.wantStarts(t, e.pool, other, next)
 	checkInvariants(t, e.pool)
 }
 
@@ -245,6 +245,6 @@ func TestS10_OpenEnqueues(t *testing.T) {
 	impatient, lease := e.session(t, readCommitted), e.lease(t, time.Hour)
 	exec(t, impatient, "set lock_timeout = '1ms'")
 	for _, id := range []uuid.UUID{e.keyed(t, "other", "k"), e.keyed(t, "k")} {
-		e.complete(t, impatient, e.starts(t, impatient, lease, id)[0])
+		e.complete(t, impatient, e.wantStarts(t, impatient, lease, id)[0])
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// counting runs handlers that read a counter, wait, and write it back incremented, while the reaper occasionally reclaims their tasks.
-type counting struct {
+// counterWorkload runs handlers that read a counter, wait, and write it back incremented, while the reaper occasionally reclaims their tasks.
+type counterWorkload struct {
 	*env
 	written, lost atomic.Int64
 }
@@ -27,7 +27,7 @@ type counting struct {
 func TestS13_NoLostUpdate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	c := counting{env: newEnv(t)}
+	c := counterWorkload{env: newEnv(t)}
 	runs := 250 * *long
 	exec(t, c.pool, "create table public.counter (value bigint)")
 	exec(t, c.pool, "insert into public.counter values (0)")
@@ -49,7 +49,7 @@ func TestS13_NoLostUpdate(t *testing.T) {
 	checkInvariants(t, c.pool)
 }
 
-func (c *counting) work(ctx context.Context, runs int64) error {
+func (c *counterWorkload) work(ctx context.Context, runs int64) error {
 	for c.written.Load() < runs {
 		lease, err := gen.OpenLease(ctx, c.pool, gen.OpenLeaseParams{Worker: "w", Length: ptr(time.Hour), Namespace: &c.ns})
 		for err == nil && c.written.Load() < runs {
@@ -64,7 +64,7 @@ func (c *counting) work(ctx context.Context, runs int64) error {
 }
 
 // step runs the next task, if there is one to claim.
-func (c *counting) step(ctx context.Context, lease uuid.UUID) error {
+func (c *counterWorkload) step(ctx context.Context, lease uuid.UUID) error {
 	tasks, err := gen.Claim(ctx, c.pool, gen.ClaimParams{LeaseID: lease, Namespace: &c.ns})
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c *counting) step(ctx context.Context, lease uuid.UUID) error {
 		_, err := gen.WakeStep(ctx, c.pool, gen.WakeStepParams{Namespace: &c.ns})
 		return err
 	}
-	if err := c.takeAway(ctx, lease, 20); err != nil {
+	if err := c.expireLeaseRandomly(ctx, lease, 20); err != nil {
 		return err
 	}
 	err = pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
@@ -86,7 +86,7 @@ func (c *counting) step(ctx context.Context, lease uuid.UUID) error {
 		if err := tx.QueryRow(ctx, "select value from public.counter").Scan(&value); err != nil {
 			return err
 		}
-		if err := c.takeAway(ctx, lease, 5); err != nil {
+		if err := c.expireLeaseRandomly(ctx, lease, 5); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, "update public.counter set value = $1", value+1); err != nil {
@@ -101,8 +101,8 @@ func (c *counting) step(ctx context.Context, lease uuid.UUID) error {
 	return err
 }
 
-// takeAway expires the lease with a probability of 1/times, and then runs the reaper.
-func (c *counting) takeAway(ctx context.Context, lease uuid.UUID, times int) error {
+// expireLeaseRandomly expires the lease with a probability of 1/times, and then runs the reaper.
+func (c *counterWorkload) expireLeaseRandomly(ctx context.Context, lease uuid.UUID, times int) error {
 	if rand.IntN(times) > 0 {
 		return nil
 	}

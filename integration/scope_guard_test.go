@@ -21,7 +21,7 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 	e := newEnv(t)
 	first, next := e.keyed(t, "k"), e.keyed(t, "k")
 	lost, lease := e.lease(t, time.Hour), e.lease(t, time.Hour)
-	task := e.starts(t, e.pool, lost, first)[0]
+	task := e.wantStarts(t, e.pool, lost, first)[0]
 	handler := e.session(t, readCommitted)
 	exec(t, handler, "begin")
 	if err := e.guard(t, handler, task); err != nil {
@@ -32,13 +32,13 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 		t.Errorf("reaped %s", show(reaped))
 	}
 	e.sweep(t)
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	exec(t, handler, "commit")
 	if reaped := e.reap(t, e.pool); reaped.Requeued != 1 {
 		t.Errorf("reaped %s after the transaction", show(reaped))
 	}
 	exec(t, e.pool, "update pgqueue.task set run_after = '9999-01-01' where namespace = $1::text and id = $2::uuid", e.ns, first.String())
-	e.starts(t, e.pool, lease, next)
+	e.wantStarts(t, e.pool, lease, next)
 	wantError(t, e.guard(t, e.pool, task), "PQ011")
 	checkInvariants(t, e.pool)
 }
@@ -49,9 +49,9 @@ func TestS13_GuardBesideTheReaper(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for level, code := range map[string]string{readCommitted: "PQ011", repeatableRead: "40001", serializable: "40001"} {
-		e := e.scope()
+		e := e.newNamespace()
 		lost := e.lease(t, time.Hour)
-		task := e.starts(t, e.pool, lost, e.keyed(t, "k"))[0]
+		task := e.wantStarts(t, e.pool, lost, e.keyed(t, "k"))[0]
 		e.expire(t, lost)
 		reaper, handler := e.session(t, readCommitted), e.session(t, level)
 		exec(t, reaper, "begin")
@@ -72,8 +72,8 @@ func TestS13_GuardBesideTheReaper(t *testing.T) {
 func TestS13_GuardIsExact(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
-	task := e.starts(t, e.pool, e.lease(t, time.Hour), e.keyed(t))[0]
+	other := e.newNamespace()
+	task := e.wantStarts(t, e.pool, e.lease(t, time.Hour), e.keyed(t))[0]
 	waiting := gen.ClaimedTask{ID: e.add(t, gen.EnqueueParams{})}
 	for _, wrong := range []gen.ClaimedTask{{ID: task.ID, LeaseNumber: task.LeaseNumber - 1}, {ID: task.ID, LeaseNumber: task.LeaseNumber + 1}, {ID: uuid.New(), LeaseNumber: 1}, waiting} {
 		wantError(t, e.guard(t, e.pool, wrong), "PQ011")

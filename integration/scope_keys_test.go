@@ -24,10 +24,10 @@ func TestS12_Rules(t *testing.T) {
 	} {
 		r := request{TaskName: "work", ResourceKeys: []string{"fine", key}, Namespace: &e.ns}
 		if code != "" {
-			e.refusedEverywhere(t, r, code)
+			e.wantRejectedOnAllPaths(t, r, code)
 			continue
 		}
-		for i, way := range ways() {
+		for i, way := range enqueueMethods() {
 			r.Payload = fmt.Appendf(nil, "[%d, %q]", i, key)
 			receipt, err := way.call(t.Context(), e.pool, r)
 			if err != nil || receipt.TaskID == nil {
@@ -44,15 +44,15 @@ func TestS12_Rules(t *testing.T) {
 func TestS12_SharedInTheNamespace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	lease := e.lease(t, time.Hour)
-	e.starts(t, e.pool, lease, e.add(t, gen.EnqueueParams{TaskName: "charge", ResourceKeys: []string{"account:1"}}))
+	e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{TaskName: "charge", ResourceKeys: []string{"account:1"}}))
 	e.add(t, gen.EnqueueParams{TaskName: "refund", Queue: ptr("urgent"), ResourceKeys: []string{"account:1"}})
 	if claimed := e.claimMany(t, e.pool, lease, 10, "urgent"); len(claimed) != 0 {
 		t.Errorf("claimed %s", show(claimed))
 	}
-	e.starts(t, e.pool, lease, e.keyed(t, "Account:1"), e.keyed(t, "account:1 "))
-	other.starts(t, e.pool, other.lease(t, time.Hour), other.keyed(t, "account:1"))
+	e.wantStarts(t, e.pool, lease, e.keyed(t, "Account:1"), e.keyed(t, "account:1 "))
+	other.wantStarts(t, e.pool, other.lease(t, time.Hour), other.keyed(t, "account:1"))
 }
 
 // S12: on every enqueue path, a declared type derives its keys from the payload, in addition to the caller's. A batch needs no slower path
@@ -66,7 +66,7 @@ func TestS12_Declared(t *testing.T) {
 	keys := func(id uuid.UUID) []string { return slices.Sorted(slices.Values(e.task(t, id).ResourceKeys)) }
 	r := e.typed("sync", payload)
 	r.ResourceKeys = []string{"mine", "api:acme"}
-	for _, way := range ways() {
+	for _, way := range enqueueMethods() {
 		receipt, err := way.call(t.Context(), e.pool, r)
 		if err != nil || receipt.TaskID == nil {
 			t.Fatalf("%s: %s, %v", way.name, show(receipt), err)
@@ -84,7 +84,7 @@ func TestS12_Declared(t *testing.T) {
 		}
 	}
 	for _, payload := range []string{`{}`, `{"tenant": null}`, `{"tenant": {}}`, `{"tenant": [1]}`} {
-		e.refusedEverywhere(t, request{TaskName: "sync", Payload: json.RawMessage(payload), Namespace: &e.ns}, "PQ005")
+		e.wantRejectedOnAllPaths(t, request{TaskName: "sync", Payload: json.RawMessage(payload), Namespace: &e.ns}, "PQ005")
 	}
-	e.refusedEverywhere(t, e.typed("sync", `{"tenant": "a\nb", "shops": [{"id": 1}]}`), "PQ006")
+	e.wantRejectedOnAllPaths(t, e.typed("sync", `{"tenant": "a\nb", "shops": [{"id": 1}]}`), "PQ006")
 }

@@ -20,7 +20,7 @@ func TestS14_Rate(t *testing.T) {
 	e, clock := newClockEnv(t)
 	const rate, windows, per = 20, 8, time.Second
 	for _, eager := range []bool{true, false} {
-		e := e.scope()
+		e := e.newNamespace()
 		clock.stop(t, noon.Add(7*time.Millisecond)) // no round time
 		e.limit(t, gen.DeclareScopeParams{Key: "api:*", Rate: ptr(rate), Per: ptr(per)})
 		exec(t, e.pool, "select pgqueue.enqueue('work', resource_keys => '{api:acme}', namespace => $1::text) from generate_series(1, $2::integer)", e.ns, rate*(windows+2))
@@ -68,19 +68,19 @@ func TestS14_RetriesCount(t *testing.T) {
 	e.limit(t, gen.DeclareScopeParams{Key: "k", Rate: ptr(2), Per: ptr(time.Minute)})
 	lease := e.lease(t, time.Hour)
 	id := e.keyed(t, "k", "other")
-	task := e.starts(t, e.pool, lease, id)[0]
+	task := e.wantStarts(t, e.pool, lease, id)[0]
 	if _, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: id, LeaseNumber: task.LeaseNumber, Error: "boom", RetryAfter: ptr(time.Duration(0)), Namespace: &e.ns}); err != nil {
 		t.Fatal(err)
 	}
-	task = e.starts(t, e.pool, lease, id)[0]
+	task = e.wantStarts(t, e.pool, lease, id)[0]
 	if result, err := gen.Snooze(t.Context(), e.pool, gen.SnoozeParams{TaskID: id, LeaseNumber: task.LeaseNumber, Namespace: &e.ns}); err != nil || result != gen.WriteResultOK {
 		t.Fatalf("%s, %v", result, err)
 	}
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	if waits := e.waitsFor(t, id); waits != "key k" {
 		t.Errorf("the task waits for %q", waits)
 	}
-	e.starts(t, e.pool, lease, e.keyed(t, "other"))
+	e.wantStarts(t, e.pool, lease, e.keyed(t, "other"))
 	state := e.explainScope(t, "k")
 	if *state.Running != 0 || state.Waiting != 1 || state.OpensAt == nil || state.OpensAt.Before(noon.Add(time.Minute)) || state.OpensAt.After(noon.Add(61*time.Second)) {
 		t.Errorf("%s", show(state))
@@ -92,11 +92,11 @@ func TestS15_Closed(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for _, closed := range []string{"api:acme", "api:*"} {
-		e := e.scope()
+		e := e.newNamespace()
 		clock.stop(t, noon)
 		until := noon.Add(10 * time.Minute)
 		lease := e.lease(t, time.Hour)
-		running := e.starts(t, e.pool, lease, e.keyed(t, "api:acme"))[0]
+		running := e.wantStarts(t, e.pool, lease, e.keyed(t, "api:acme"))[0]
 		for _, p := range []gen.CloseScopeParams{{Until: &until}, {Delay: ptr(time.Second)}} {
 			p.Key, p.Namespace = closed, &e.ns
 			if err := gen.CloseScope(t.Context(), e.pool, p); err != nil {
@@ -105,7 +105,7 @@ func TestS15_Closed(t *testing.T) {
 		}
 		e.complete(t, e.pool, running)
 		waiting, free := e.keyed(t, "api:acme"), e.keyed(t, "other")
-		e.starts(t, e.pool, lease, free)
+		e.wantStarts(t, e.pool, lease, free)
 		if state := e.explainScope(t, "api:acme"); state.OpensAt == nil || !state.OpensAt.Equal(until) || state.Waiting != 1 {
 			t.Errorf("%s", show(state))
 		}
@@ -113,10 +113,10 @@ func TestS15_Closed(t *testing.T) {
 		if next := e.sweep(t); next > time.Microsecond {
 			t.Errorf("the next sweep is due in %s", next)
 		}
-		e.starts(t, e.pool, lease)
+		e.wantStarts(t, e.pool, lease)
 		clock.forward(t, time.Microsecond)
 		e.sweep(t)
-		if task := e.starts(t, e.pool, lease, waiting)[0]; task.Attempt != 1 {
+		if task := e.wantStarts(t, e.pool, lease, waiting)[0]; task.Attempt != 1 {
 			t.Errorf("started as %s", show(task))
 		}
 		// A time in the past reopens it.
@@ -143,7 +143,7 @@ func TestS16_Explain(t *testing.T) {
 	var running []uuid.UUID
 	for range 2 {
 		running = append(running, e.keyed(t, "tenant:1"))
-		e.starts(t, e.pool, lease, running[len(running)-1])
+		e.wantStarts(t, e.pool, lease, running[len(running)-1])
 		clock.forward(t, time.Second)
 	}
 	e.limit(t, gen.DeclareScopeParams{Key: "tenant:*", Capacity: ptr(0), Rate: ptr(100), Per: ptr(time.Minute)})
@@ -195,12 +195,12 @@ func TestS14_DayIsTheSameInEveryZone(t *testing.T) {
 	berlin := e.session(t, readCommitted, pgtest.RuntimeParam("TimeZone", "CET-1CEST,87,297"))
 	exec(t, berlin, "select pgqueue.declare_scope('k', rate => 1, per => '1 day', namespace => $1::text)", e.ns)
 	lease := e.lease(t, 48*time.Hour)
-	e.starts(t, berlin, lease, e.keyed(t, "k"))
+	e.wantStarts(t, berlin, lease, e.keyed(t, "k"))
 	opens := value[time.Time](t, berlin, "select opens_at from pgqueue.explain_scope('k', $1::text)", e.ns)
 	if want := start.Add(24 * time.Hour); !opens.Equal(want) {
 		t.Errorf("the key opens at %s, want %s", opens.UTC(), want)
 	}
 	clock.forward(t, 23*time.Hour+30*time.Minute)
 	e.keyed(t, "k")
-	e.starts(t, berlin, lease)
+	e.wantStarts(t, berlin, lease)
 }

@@ -16,18 +16,18 @@ func TestS9_AllOrNothing(t *testing.T) {
 	e := newEnv(t)
 	e.limit(t, gen.DeclareScopeParams{Key: "b", Capacity: ptr(2)})
 	lease := e.lease(t, time.Hour)
-	holder := e.starts(t, e.pool, lease, e.keyed(t, "a"))[0]
+	holder := e.wantStarts(t, e.pool, lease, e.keyed(t, "a"))[0]
 	both, single := e.keyed(t, "b", "a"), e.keyed(t, "b")
-	b := e.starts(t, e.pool, lease, single)[0]
+	b := e.wantStarts(t, e.pool, lease, single)[0]
 	if state := e.explainScope(t, "b"); *state.Running != 1 {
 		t.Errorf("the waiting task has a place: %s", show(state))
 	}
 	e.complete(t, e.pool, holder)
-	e.starts(t, e.pool, lease, both)
+	e.wantStarts(t, e.pool, lease, both)
 	last := []uuid.UUID{e.keyed(t, "a"), e.keyed(t, "b")}
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	e.complete(t, e.pool, b)
-	e.starts(t, e.pool, lease, last[1])
+	e.wantStarts(t, e.pool, lease, last[1])
 	checkInvariants(t, e.pool)
 }
 
@@ -36,18 +36,18 @@ func TestS9_LeavesItsPlace(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
-	running := e.starts(t, e.pool, lease, e.keyed(t, "a"), e.keyed(t, "b"))
+	running := e.wantStarts(t, e.pool, lease, e.keyed(t, "a"), e.keyed(t, "b"))
 	both, next := e.keyed(t, "b", "a"), e.keyed(t, "a")
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	// It waits for one of the two. Free that one.
 	free := 0
 	if e.waitsFor(t, both) == "key b" {
 		free = 1
 		next = e.keyed(t, "b")
-		e.starts(t, e.pool, lease)
+		e.wantStarts(t, e.pool, lease)
 	}
 	e.complete(t, e.pool, running[free])
-	e.starts(t, e.pool, lease, next)
+	e.wantStarts(t, e.pool, lease, next)
 	e.complete(t, e.pool, running[1-free])
 	checkInvariants(t, e.pool)
 }
@@ -61,7 +61,7 @@ func TestS9_Sixteen(t *testing.T) {
 		keys = append(keys, fmt.Sprint("k", i))
 	}
 	id := e.keyed(t, keys...)
-	e.starts(t, e.pool, e.lease(t, time.Hour), id)
+	e.wantStarts(t, e.pool, e.lease(t, time.Hour), id)
 	_, err := gen.Enqueue(t.Context(), e.pool, gen.EnqueueParams{TaskName: "work", ResourceKeys: append(keys, "one more"), Namespace: &e.ns})
 	wantError(t, err, "22023")
 }
@@ -113,11 +113,11 @@ func TestS9_PrecedenceAfterAMinute(t *testing.T) {
 	}
 	running := map[string]gen.ClaimedTask{}
 	for _, key := range []string{"a", "b"} {
-		running[key] = e.starts(t, e.pool, lease, single(key))[0]
+		running[key] = e.wantStarts(t, e.pool, lease, single(key))[0]
 	}
 	clock.forward(t, time.Millisecond)
 	both := e.keyed(t, "a", "b")
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	// The keys are never free at once: when one task ends, the other key's still runs.
 	turn := func(key string) bool {
 		next := single(key)
@@ -161,17 +161,17 @@ func TestS9_HigherPrioritiesGoOn(t *testing.T) {
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	lease := e.lease(t, 24*time.Hour)
-	running := e.starts(t, e.pool, lease, e.keyed(t, "a"))[0]
+	running := e.wantStarts(t, e.pool, lease, e.keyed(t, "a"))[0]
 	both := e.keyed(t, "a", "b")
 	clock.forward(t, 2*time.Minute)
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	first, second := e.add(t, gen.EnqueueParams{Priority: ptr(1), ResourceKeys: []string{"a"}}), e.add(t, gen.EnqueueParams{Priority: ptr(1), ResourceKeys: []string{"b"}})
-	other := e.starts(t, e.pool, lease, second)[0]
+	other := e.wantStarts(t, e.pool, lease, second)[0]
 	e.complete(t, e.pool, running)
-	running = e.starts(t, e.pool, lease, first)[0]
+	running = e.wantStarts(t, e.pool, lease, first)[0]
 	e.complete(t, e.pool, running)
 	e.complete(t, e.pool, other)
-	e.starts(t, e.pool, lease, both)
+	e.wantStarts(t, e.pool, lease, both)
 }
 
 // S2, S9: a task that no worker claims, here because its queue is paused, loses its precedence after a minute.
@@ -180,7 +180,7 @@ func TestS9_NoPrecedenceForThePaused(t *testing.T) {
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	lease := e.lease(t, 24*time.Hour)
-	running := e.starts(t, e.pool, lease, e.keyed(t, "a"))[0]
+	running := e.wantStarts(t, e.pool, lease, e.keyed(t, "a"))[0]
 	e.add(t, gen.EnqueueParams{Queue: ptr("q"), ResourceKeys: []string{"a", "b"}})
 	clock.forward(t, 2*time.Minute)
 	if claimed := e.claimMany(t, e.pool, lease, 1, "q"); len(claimed) != 0 {

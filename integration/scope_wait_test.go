@@ -17,15 +17,15 @@ func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 	lease := e.lease(t, time.Hour)
 	exec(t, e.pool, "select pgqueue.pause_queue('paused', $1::text)", e.ns)
 	blocker := e.keyed(t, "busy")
-	e.starts(t, e.pool, lease, blocker)
+	e.wantStarts(t, e.pool, lease, blocker)
 	failed := e.keyed(t, "k")
-	e.fail(t, e.pool, e.starts(t, e.pool, lease, failed)[0], gen.TaskStatusReady)
+	e.fail(t, e.pool, e.wantStarts(t, e.pool, lease, failed)[0], gen.TaskStatusReady)
 	e.add(t, gen.EnqueueParams{Delay: ptr(24 * time.Hour), Priority: ptr(9), ResourceKeys: []string{"k"}})
 	e.add(t, gen.EnqueueParams{Queue: ptr("paused"), Priority: ptr(9), ResourceKeys: []string{"k"}})
 	e.add(t, gen.EnqueueParams{Priority: ptr(9), ResourceKeys: []string{"k", "busy"}})
 	due := e.keyed(t, "k")
 	exec(t, e.pool, "update pgqueue.task set run_after = now() + interval '1 day' where namespace = $1::text and id = $2::uuid", e.ns, failed.String())
-	e.starts(t, e.pool, lease, due)
+	e.wantStarts(t, e.pool, lease, due)
 	checkInvariants(t, e.pool)
 }
 
@@ -37,11 +37,11 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
 	waiting := e.keyed(t, "k")
-	first := e.starts(t, e.pool, lease, waiting)[0]
+	first := e.wantStarts(t, e.pool, lease, waiting)[0]
 	if _, err := gen.Fail(t.Context(), e.pool, gen.FailParams{TaskID: waiting, LeaseNumber: first.LeaseNumber, Error: "boom", RetryAfter: ptr(time.Duration(0)), Namespace: &e.ns}); err != nil {
 		t.Fatal(err)
 	}
-	running := e.starts(t, e.pool, lease, e.add(t, gen.EnqueueParams{Priority: ptr(1), ResourceKeys: []string{"k"}}))[0]
+	running := e.wantStarts(t, e.pool, lease, e.add(t, gen.EnqueueParams{Priority: ptr(1), ResourceKeys: []string{"k"}}))[0]
 	if waits := e.waitsFor(t, waiting); waits != "key k" {
 		t.Fatalf("the task waits for %q", waits)
 	}
@@ -51,7 +51,7 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 		t.Errorf("the task is %s after its attempt %s", show(before), show(first))
 	}
 	for range 20 {
-		e.starts(t, e.pool, lease)
+		e.wantStarts(t, e.pool, lease)
 		e.sweep(t)
 	}
 	if now := value[string](t, e.pool, written, e.ns, waiting.String()); now != row {
@@ -63,7 +63,7 @@ func TestS6_WaitingIsNoAttempt(t *testing.T) {
 		t.Errorf("READY are %s, %v", show(found), err)
 	}
 	e.complete(t, e.pool, running)
-	second := e.starts(t, e.pool, lease, waiting)[0]
+	second := e.wantStarts(t, e.pool, lease, waiting)[0]
 	if second.Attempt != 2 || second.LeaseNumber != first.LeaseNumber+1 || !second.RunAfter.Equal(before.RunAfter) {
 		t.Errorf("the second attempt is %s, the first was %s", show(second), show(first))
 	}
@@ -78,7 +78,7 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 	e := newEnv(t)
 	const waiting, batch = 10_000, 500
 	lease := e.lease(t, time.Hour)
-	blocker := e.starts(t, e.pool, lease, e.keyed(t, "k"))[0]
+	blocker := e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0]
 	exec(t, e.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('work'::text, array[$1::integer]),
 		resource_keys => (select jsonb_agg('["k"]'::jsonb) from generate_series(1, $1::integer)), namespace => $2::text)`, waiting, e.ns)
 	free := []uuid.UUID{e.keyed(t, "free"), e.keyed(t)}
@@ -105,7 +105,7 @@ func TestS7_ManyWaitingTasks(t *testing.T) {
 		from pg_catalog.pg_index i where i.indrelid = 'pgqueue.task_live'::regclass group by i.indrelid`
 	before := value[int64](t, conn, walked)
 	next := e.keyed(t, "free 2")
-	e.starts(t, conn, lease, next)
+	e.wantStarts(t, conn, lease, next)
 	e.complete(t, conn, blocker)
 	if n := value[int64](t, conn, walked) - before; n > 100 {
 		t.Errorf("a claim and an outcome walked over %d rows", n)
@@ -121,7 +121,7 @@ func TestS8_Order(t *testing.T) {
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
 	lease := e.lease(t, time.Hour)
-	running := e.starts(t, e.pool, lease, e.keyed(t, "k"))[0]
+	running := e.wantStarts(t, e.pool, lease, e.keyed(t, "k"))[0]
 	add := func(priority int, due time.Time) uuid.UUID {
 		return e.add(t, gen.EnqueueParams{Priority: &priority, RunAfter: &due, ResourceKeys: []string{"k"}})
 	}
@@ -132,7 +132,7 @@ func TestS8_Order(t *testing.T) {
 		twins[0], twins[1] = twins[1], twins[0]
 	}
 	other := e.add(t, gen.EnqueueParams{Queue: ptr("other"), Priority: ptr(-100), ResourceKeys: []string{"k"}})
-	e.starts(t, e.pool, lease)
+	e.wantStarts(t, e.pool, lease)
 	if claimed := e.claimMany(t, e.pool, lease, 1, "other"); len(claimed) != 0 {
 		t.Fatalf("claimed %s", show(claimed))
 	}
@@ -141,7 +141,7 @@ func TestS8_Order(t *testing.T) {
 		if waits := e.waitsFor(t, other); i == 0 && waits != "" {
 			t.Errorf("the first of the other queue waits for %q", waits)
 		}
-		running = e.starts(t, e.pool, lease, want)[0]
+		running = e.wantStarts(t, e.pool, lease, want)[0]
 	}
 	e.complete(t, e.pool, running)
 	e.claim(t, e.pool, lease, other, "other")
@@ -154,9 +154,9 @@ func TestS8_NobodyPushesIn(t *testing.T) {
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)
 	first, older := e.keyed(t, "k"), e.keyed(t, "k")
-	e.starts(t, e.pool, lease, first)
+	e.wantStarts(t, e.pool, lease, first)
 	exec(t, e.pool, "delete from pgqueue.task where namespace = $1::text and id = $2::uuid", e.ns, first.String())
 	e.keyed(t, "k")
-	e.starts(t, e.pool, lease, older)
+	e.wantStarts(t, e.pool, lease, older)
 	checkInvariants(t, e.pool)
 }

@@ -82,8 +82,8 @@ func TestZ9_Producers(t *testing.T) {
 			r.Wait = ptr(false)
 			wantRace(t, errorOf(gen.EnqueueUnique(t.Context(), e.pool, r)), "busy")
 			receipts := e.enqueueMany(t, e.pool, []batchItem{{request: r}, {request: e.inSequence("t")}, {request: r}}, noWait, continueOnConflict)
-			wantRefusal(t, receipts[0], "40001")
-			wantRefusal(t, receipts[2], "40001")
+			wantRejection(t, receipts[0], "40001")
+			wantRejection(t, receipts[2], "40001")
 			e.wantDue(t, id, wantCreated(t, receipts[1]))
 		},
 		"batches with opposite orders do not deadlock": func(t *testing.T, e *env) {
@@ -106,7 +106,7 @@ func TestZ9_Producers(t *testing.T) {
 		cases["the second waits for a "+end] = func(t *testing.T, e *env) {
 			producer := e.beginAt(t, readCommitted)
 			first := wantCreated(t, enqueue(t, producer, e.inSequence("s")))
-			waiting := e.blocked(t, e.session(t, readCommitted), e.inSequence("s"))
+			waiting := e.startBlockedEnqueue(t, e.session(t, readCommitted), e.inSequence("s"))
 			exec(t, producer, end)
 			second := wait(t, waiting)
 			noError(t, second.err)
@@ -147,7 +147,7 @@ func TestZ9_Snapshots(t *testing.T) {
 				exec(t, producer, "commit")
 				if e.wake(t); !c.races {
 					e.runInOrder(t, wantCreated(t, receipt))
-				} else if wantRefusal(t, receipt, "40001"); member(t, receipt.ErrorDetail, "cause") != "sequence_changed" {
+				} else if wantRejection(t, receipt, "40001"); member(t, receipt.ErrorDetail, "cause") != "sequence_changed" {
 					t.Errorf("the cause is in %s, want sequence_changed", receipt.ErrorDetail)
 				}
 			}

@@ -21,7 +21,7 @@ func (e *env) inSequence(key string) request {
 // sequence enqueues n tasks with the sequence key s.
 func (e *env) sequence(t testing.TB, n int) []uuid.UUID {
 	t.Helper()
-	return e.flow(t, "["+strings.Repeat(`,{"task_name": "send", "sequence_key": "s", "max_attempts": 1}`, n)[1:]+"]")
+	return e.enqueueItems(t, "["+strings.Repeat(`,{"task_name": "send", "sequence_key": "s", "max_attempts": 1}`, n)[1:]+"]")
 }
 
 // runInOrder expects exactly these tasks to start, each after the previous one has completed.
@@ -51,7 +51,7 @@ func TestZ1_Order(t *testing.T) {
 	t.Parallel()
 	scenarios(t, map[string]func(*testing.T, *env){
 		"across types, queues and priorities": func(t *testing.T, e *env) {
-			ids := e.flow(t, `[{"task_name": "a", "sequence_key": "s", "queue": "slow", "priority": -5},
+			ids := e.enqueueItems(t, `[{"task_name": "a", "sequence_key": "s", "queue": "slow", "priority": -5},
 				{"task_name": "b", "sequence_key": "s", "priority": 9}, {"task_name": "b", "sequence_key": "other"}]`)
 			e.runInOrder(t, ids[2])
 			e.complete(t, e.pool, e.claim(t, e.pool, e.lease(t, time.Hour), ids[0], "slow"))
@@ -82,7 +82,7 @@ func TestZ1_Order(t *testing.T) {
 			exec(t, e.pool, `select pgqueue.declare_schedule('n', '{"task_name": "event", "payload": {"c": 1}}', '@daily', namespace => $1)`, e.ns)
 			first := e.create(t, e.inSequence("c:1"))
 			e.runInOrder(t, first, value[uuid.UUID](t, e.pool, "select task_id from pgqueue.run_schedule_now('n', $1)", e.ns))
-			wantRefusal(t, tryEnqueue(t, e.pool, request{TaskName: "event", Namespace: &e.ns}), "PQ005")
+			wantRejection(t, tryEnqueue(t, e.pool, request{TaskName: "event", Namespace: &e.ns}), "PQ005")
 		},
 		"bad input writes nothing": func(t *testing.T, e *env) {
 			for call, code := range map[string]string{
@@ -131,7 +131,7 @@ func TestZ2_Halting(t *testing.T) {
 		},
 		"a task whose member failed keeps its place": func(t *testing.T, e *env) {
 			first := e.sequence(t, 1)[0]
-			ids := e.flow(t, `[{"task_name": "member", "max_attempts": 1}, {"task_name": "send", "sequence_key": "s", "after": [1]}]`)
+			ids := e.enqueueItems(t, `[{"task_name": "member", "max_attempts": 1}, {"task_name": "send", "sequence_key": "s", "after": [1]}]`)
 			last := e.sequence(t, 1)[0]
 			running := e.wantDue(t, first, ids[0])
 			e.fail(t, e.pool, running[1], gen.TaskStatusFailed)
@@ -181,13 +181,13 @@ func TestZ5_Places(t *testing.T) {
 	const plain = `{"task_name": "send", "sequence_key": "s"}`
 	scenarios(t, map[string]func(*testing.T, *env){
 		"a duplicate takes none, and a replacement keeps its own": func(t *testing.T, e *env) {
-			ids := e.flow(t, "["+plain+","+latest+","+plain+"]")
-			e.flow(t, `[`+latest+`, {"task_name": "send", "sequence_key": "s", "active_key": "k"}]`)
+			ids := e.enqueueItems(t, "["+plain+","+latest+","+plain+"]")
+			e.enqueueItems(t, `[`+latest+`, {"task_name": "send", "sequence_key": "s", "active_key": "k"}]`)
 			e.runInOrder(t, ids...)
 		},
 		"a follower in a batch stays ahead of later items": func(t *testing.T, e *env) {
-			running := e.wantDue(t, e.flow(t, "["+latest+"]")...)[0]
-			ids := e.flow(t, "["+plain+","+latest+","+plain+"]")
+			running := e.wantDue(t, e.enqueueItems(t, "["+latest+"]")...)[0]
+			ids := e.enqueueItems(t, "["+plain+","+latest+","+plain+"]")
 			e.complete(t, e.pool, running)
 			e.runInOrder(t, ids...)
 		},
@@ -215,7 +215,7 @@ func TestZ5_Places(t *testing.T) {
 			earlier := e.inSequence("s")
 			first, group, later := e.create(t, earlier), e.openGroup(t, plain), e.inSequence("s")
 			earlier.GroupID, later.GroupID = &group, &group
-			wantRefusal(t, tryEnqueue(t, e.pool, later), "22023")
+			wantRejection(t, tryEnqueue(t, e.pool, later), "22023")
 			_, err := e.pool.Exec(t.Context(), "select pgqueue.enqueue_many('["+plain+"]', group_id => $1, namespace => $2)", group, e.ns)
 			wantError(t, err, "22023")
 			wantReused(t, e.enqueue(t, earlier), first, gen.DuplicateMatchActive)
@@ -234,7 +234,7 @@ func TestZ5_Places(t *testing.T) {
 			member := e.inSequence("s")
 			member.GroupID = &ids[0]
 			id := e.create(t, member)
-			wantInOutput(t, e.stuck(t), "cycle of 3 tasks", id.String())
+			wantInOutput(t, e.stuckFindings(t), "cycle of 3 tasks", id.String())
 			e.discard(t, e.pool, id)
 		},
 	})

@@ -15,7 +15,7 @@ import (
 func TestZ3_SequencesInCLIAndUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cli, e := onEnv(t, cliBinary(t))
+	cli, e := newCLIEnv(t, cliBinary(t))
 	ui := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	var ids []uuid.UUID
 	for _, flag := range []string{"--priority=0", "--priority=1", "--continue-sequence"} {
@@ -31,7 +31,7 @@ func TestZ3_SequencesInCLIAndUI(t *testing.T) {
 	ui.get(t, "/tasks/"+last, http.StatusOK, "its turn in sequence &lt;c&gt;", `discards DISCARDED task <a href="tasks/`+first)
 	ui.get(t, "/tasks/"+first, http.StatusOK, `id="do-discard"`, `id="do-retry"`)
 	ui.get(t, "/operate?do=discard&id="+first, http.StatusOK, "Discard 1 task?")
-	ui.order(t, "discard", ids[0], nil)
+	ui.postAction(t, "discard", ids[0], nil)
 	ui.get(t, "/tasks/"+first, http.StatusOK, "has left the sequence")
 
 	e.discardByHandler(t, e.wantDue(t, ids[1])[0])
@@ -50,9 +50,9 @@ func TestZ1_InvariantsOfSequences(t *testing.T) {
 		"update pgqueue.sequence_entry set has_turn = true":          "the first has the turn",
 		"delete from pgqueue.sequence_lock":                          "the first has the turn",
 	} {
-		e := db.scope()
+		e := db.newNamespace()
 		e.sequence(t, 2)
-		e.checkScope(t)
+		e.checkNamespace(t)
 		exec(t, e.pool, statement+" where namespace = $1::text", e.ns)
 		wantInOutput(t, value[string](t, e.pool, "select concat(array_agg(rule)) from pgqueue.check_invariants($1)", e.ns), rule)
 	}

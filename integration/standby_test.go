@@ -19,31 +19,31 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// onLocalPrograms skips a test that starts its own server from the local binaries when the run targets another server or a pooler. It would
+// requireLocalBinaries skips a test that starts its own server from the local binaries when the run targets another server or a pooler. It would
 // only repeat what other runs show.
-func onLocalPrograms(t *testing.T) {
+func requireLocalBinaries(t *testing.T) {
 	t.Helper()
 	if os.Getenv(pgtest.ImageEnv) != "" || os.Getenv(pgtest.PoolerURLEnv) != "" {
 		t.Skip("does not depend on the server that the other tests have")
 	}
 }
 
-// ownServer starts a dedicated server with the schema installed. It always uses the local binaries.
-func ownServer(t *testing.T, settings map[string]string) (*devserver.Server, *pgx.Conn) {
+// startOwnServer starts a dedicated server with the schema installed. It always uses the local binaries.
+func startOwnServer(t *testing.T, settings map[string]string) (*devserver.Server, *pgx.Conn) {
 	t.Helper()
-	onLocalPrograms(t)
+	requireLocalBinaries(t)
 	server, err := devserver.StartTemporary(t.Context(), devserver.Options{Settings: settings})
 	if err != nil {
 		t.Fatalf("the test needs PostgreSQL's programs on this machine, besides what serves the other tests: %v", err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		if err := server.Stop(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	conn := direct(t, server.URL)
+	conn := connectPlain(t, server.URL)
 	if err := sql.Migrate(t.Context(), conn); err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func ownServer(t *testing.T, settings map[string]string) (*devserver.Server, *pg
 func TestStandby(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	server, conn := ownServer(t, nil)
+	server, conn := startOwnServer(t, nil)
 	held, fresh := request{TaskName: "send", ActiveKey: ptr("k")}, request{TaskName: "send", ActiveKey: ptr("new")}
 	id := wantCreated(t, enqueue(t, conn, held))
 	becomeStandby(t, server, conn)
@@ -68,10 +68,10 @@ func TestStandby(t *testing.T) {
 	if _, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{}); !errors.Is(err, pgqueue.ErrStandby) {
 		t.Errorf("NewClient: %v, want ErrStandby", err)
 	}
-	if err := sql.Migrate(t.Context(), direct(t, server.URL)); err == nil || !strings.Contains(err.Error(), "standby") {
+	if err := sql.Migrate(t.Context(), connectPlain(t, server.URL)); err == nil || !strings.Contains(err.Error(), "standby") {
 		t.Errorf("Migrate: %v, want a word on the standby", err)
 	}
-	if err := runScript(t, direct(t, server.URL)); err == nil || !strings.Contains(err.Error(), "standby") {
+	if err := runScript(t, connectPlain(t, server.URL)); err == nil || !strings.Contains(err.Error(), "standby") {
 		t.Errorf("the script for psql: %v, want a word on the standby", err)
 	}
 

@@ -16,13 +16,13 @@ import (
 )
 
 // startable calls count_startable with further named arguments.
-func (q tenants) startable(t *testing.T, db gen.DB, arguments ...string) int {
+func (q fairnessEnv) startable(t *testing.T, db gen.DB, arguments ...string) int {
 	t.Helper()
 	return value[int](t, db, "select pgqueue.count_startable("+strings.Join(append(arguments, "namespace => $1::text"), ", ")+")", q.ns)
 }
 
 // wantStartable checks the count, and that it is what a new worker would start. That worker's work is rolled back.
-func (q tenants) wantStartable(t *testing.T, want int) {
+func (q fairnessEnv) wantStartable(t *testing.T, want int) {
 	t.Helper()
 	if got := q.startable(t, q.pool); got != want {
 		t.Errorf("count_startable returns %d, want %d", got, want)
@@ -42,13 +42,13 @@ func (q tenants) wantStartable(t *testing.T, want int) {
 }
 
 // perform calls a function in the namespace. call lacks the schema and the closing parenthesis.
-func (q tenants) perform(t *testing.T, call string) {
+func (q fairnessEnv) perform(t *testing.T, call string) {
 	t.Helper()
 	exec(t, q.pool, "select pgqueue."+call+", namespace => $1::text)", q.ns)
 }
 
 // take claims up to n tasks of any queue under the namespace's lease.
-func (q tenants) take(t *testing.T, n int) {
+func (q fairnessEnv) take(t *testing.T, n int) {
 	t.Helper()
 	q.perform(t, fmt.Sprintf("claim('%s', '{*}', %d", q.worker, n))
 }
@@ -56,9 +56,9 @@ func (q tenants) take(t *testing.T, n int) {
 func TestQ4_Startable(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	base := newTenants(t)
-	for name, test := range map[string]func(*testing.T, tenants){
-		"due tasks": func(t *testing.T, q tenants) {
+	base := newFairnessEnv(t)
+	for name, test := range map[string]func(*testing.T, fairnessEnv){
+		"due tasks": func(t *testing.T, q fairnessEnv) {
 			q.wantStartable(t, 0)
 			q.load(t, "ab-", 2)
 			q.load(t, "a-", 1, `"priority": 5`, `"queue": "mail"`)
@@ -74,7 +74,7 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "pause_queue('default'")
 			q.wantStartable(t, 2)
 		},
-		"running tasks": func(t *testing.T, q tenants) {
+		"running tasks": func(t *testing.T, q fairnessEnv) {
 			q.load(t, "-", 5)
 			q.take(t, 3)
 			q.wantStartable(t, 2)
@@ -87,7 +87,7 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "resume_queue('default'")
 			q.wantStartable(t, 5)
 		},
-		"capacity": func(t *testing.T, q tenants) {
+		"capacity": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "declare_scope('k:*', capacity => 3")
 			q.load(t, "-", 5, `"resource_keys": ["k:1"]`)
 			q.load(t, "-", 5, `"resource_keys": ["k:1"]`, `"queue": "mail"`)
@@ -98,14 +98,14 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "declare_scope('k:*', capacity => 4")
 			q.wantStartable(t, 1)
 		},
-		"a full key does not use up another": func(t *testing.T, q tenants) {
+		"a full key does not use up another": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "close_scope('closed', delay => '1 hour'")
 			q.load(t, "-", 2, `"resource_keys": ["closed", "free"]`)
 			q.wantStartable(t, 0)
 			q.load(t, "-", 2, `"resource_keys": ["free"]`)
 			q.wantStartable(t, 1)
 		},
-		"rate": func(t *testing.T, q tenants) {
+		"rate": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "declare_scope('api', rate => 2, per => '1 minute'")
 			q.load(t, "-", 7, `"resource_keys": ["api"]`, `"queue": "calls"`)
 			q.take(t, 100)
@@ -118,21 +118,21 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "pause_queue('calls'")
 			q.wantStartable(t, 0)
 		},
-		"waits": func(t *testing.T, q tenants) {
+		"waits": func(t *testing.T, q fairnessEnv) {
 			q.load(t, "-", 4, `"sequence_key": "s"`)
 			q.perform(t, `enqueue_many('[{"task_name": "first"}, {"task_name": "second", "after": [1]}]'`)
 			q.wantStartable(t, 2)
 			q.take(t, 100)
 			q.wantStartable(t, 0)
 		},
-		"expiry": func(t *testing.T, q tenants) {
+		"expiry": func(t *testing.T, q fairnessEnv) {
 			q.load(t, "-", 1)
 			q.load(t, "a-", 2, `"expires_after": "1 minute"`)
 			q.wantStartable(t, 5)
 			q.clock.forward(t, time.Minute)
 			q.wantStartable(t, 1)
 		},
-		"pauses": func(t *testing.T, q tenants) {
+		"pauses": func(t *testing.T, q fairnessEnv) {
 			q.load(t, "ab", 1)
 			q.take(t, 2)
 			q.perform(t, "pause_tasks(fairness_key => 'a'")
@@ -147,7 +147,7 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "resume_tasks(fairness_key => 'a'")
 			q.wantStartable(t, 8)
 		},
-		"schedules": func(t *testing.T, q tenants) {
+		"schedules": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "declare_task('report', queue => 'reports'")
 			q.perform(t, `declare_schedule('a', '{"task_name": "report"}', every => '1 hour'`)
 			q.perform(t, `declare_schedule('b', '{"task_name": "report", "queue": "mail"}', every => '1 hour'`)
@@ -164,7 +164,7 @@ func TestQ4_Startable(t *testing.T) {
 			q.perform(t, "pause_queue('mail'")
 			q.wantStartable(t, 1)
 		},
-		"queues between known ones": func(t *testing.T, q tenants) {
+		"queues between known ones": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "declare_task('declared', queue => 'm'")
 			for _, queue := range []string{"a", "b", "m", "y", "z"} {
 				q.load(t, "-", 1, `"queue": "`+queue+`"`)
@@ -173,7 +173,7 @@ func TestQ4_Startable(t *testing.T) {
 				t.Errorf("list_queues returns %s", got)
 			}
 		},
-		"queues without claimable tasks": func(t *testing.T, q tenants) {
+		"queues without claimable tasks": func(t *testing.T, q fairnessEnv) {
 			q.perform(t, "close_scope('closed', delay => '1 hour'")
 			q.load(t, "-", 1, `"queue": "blocked"`, `"resource_keys": ["closed"]`)
 			q.load(t, "-", 1, `"queue": "running"`)
@@ -182,21 +182,21 @@ func TestQ4_Startable(t *testing.T) {
 				t.Errorf("list_queues returns %s", got)
 			}
 		},
-		"bad arguments": func(t *testing.T, q tenants) {
+		"bad arguments": func(t *testing.T, q fairnessEnv) {
 			for _, arguments := range []string{"max_tasks => 0", "max_tasks => 100001", "'{}'", "'{null}'", `'{""}'`, "'{{a},{b}}'"} {
 				_, err := q.pool.Exec(t.Context(), "select pgqueue.count_startable("+arguments+")")
 				wantError(t, err, "22023")
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) { test(t, base.fresh(t)) }) // not in parallel, because they share the clock
+		t.Run(name, func(t *testing.T) { test(t, base.inNewNamespace(t)) }) // not in parallel, because they share the clock
 	}
 }
 
 func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := besideSnapshot{newTenants(t).fresh(t)} // only for its method reads
+	q := oldSnapshotEnv{newFairnessEnv(t).inNewNamespace(t)} // only for its method reads
 	q.perform(t, "close_scope('closed', delay => '1 hour'")
 	q.load(t, "a", 5000, `"resource_keys": ["closed"]`)
 	if os.Getenv(pgtest.CitusURLEnv) != "" { // a function's planner settings do not reach other nodes, so they need statistics
@@ -221,7 +221,7 @@ func TestQ4_StartableBehindABlockedBacklog(t *testing.T) {
 func TestQ4_StartableBesideAnOldSnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newBesideSnapshot(t, newQuietTenants(t), `'{}'`)
+	q := newOldSnapshotEnv(t, newQuietFairnessEnv(t), `'{}'`)
 	q.load(t, "-", 3)
 	q.take(t, 1)
 	count := func(want int, arguments ...string) int64 {
@@ -258,7 +258,7 @@ func TestQ4_StartableWhileCleanupWaits(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the index statistics are on the other nodes")
 	t.Parallel()
-	q := newTenants(t)
+	q := newFairnessEnv(t)
 	conn, lease := q.backlogUnderSnapshot(t, 310)
 	exec(t, conn, `insert into pgqueue.chore (namespace, name, due_at, position) values ($1::text, 'snapshot', now(), '{"waiting": true}')`, q.ns)
 	exec(t, conn, "select pgqueue.close_lease($1, namespace => $2::text)", q.worker, q.ns)

@@ -20,7 +20,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
-func (s *stepTask) want(query, want string) {
+func (s *stepEnv) want(query, want string) {
 	s.t.Helper()
 	query = strings.ReplaceAll(query, "@", fmt.Sprintf("'%s', %d", s.claimed.ID, s.claimed.LeaseNumber))
 	if got := value[string](s.t, s.pool, strings.ReplaceAll(query, "#", "'"+s.claimed.ID.String()+"'"), s.ns); got != want {
@@ -30,7 +30,7 @@ func (s *stepTask) want(query, want string) {
 
 func TestE8_StepErrorsInSQL(t *testing.T) {
 	t.Parallel()
-	s := newEnv(t).newStepTask(t)
+	s := newEnv(t).newStepEnv(t)
 	const all = "select string_agg(concat_ws(' ', name, state, result ->> 'message'), ', ') from pgqueue.list_steps(#, $1, errors => true)"
 	for i, name := range []string{"a", "b", "c", "d", "a"} {
 		s.want(fmt.Sprintf(`select pgqueue.save_step_error(@, '%s', '{"message": "%d"}', $1)::text`, name, i), "true")
@@ -63,7 +63,7 @@ func TestE9_WaitAgainForAnySignal(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
-	s := e.newStepTask(t)
+	s := e.newStepEnv(t)
 	await := func(name, want string) {
 		t.Helper()
 		s.want("select concat_ws(' ', state, signal, value) from pgqueue.await_any_signal(@, '"+name+"', '{cancelled,paid}', '1 hour', $1)", want)
@@ -103,7 +103,7 @@ func TestE9_AnySignalRacesWithTheSuspension(t *testing.T) {
 	e := newEnv(t)
 	producer := e.session(t, readCommitted)
 	for _, commitFirst := range []bool{true, false} {
-		s := e.newStepTask(t)
+		s := e.newStepEnv(t)
 		s.must(s.pool, "select pgqueue.await_any_signal(@, 'wait', '{other,paid}', '1 hour', $1)")
 		exec(t, producer, "begin")
 		s.sendPaid(producer, "SENT")
@@ -121,7 +121,7 @@ func TestE9_AnySignalRacesWithTheSuspension(t *testing.T) {
 
 func TestE7_RunNowEndsASleepBesideAWait(t *testing.T) {
 	t.Parallel()
-	s := newEnv(t).newStepTask(t)
+	s := newEnv(t).newStepEnv(t)
 	s.awaitPaid(s.pool, "WAITING")
 	s.must(s.pool, "select pgqueue.sleep(@, 'pause', '2 hours', $1)")
 	s.suspend(s.pool)
@@ -133,8 +133,8 @@ func TestE7_RunNowEndsASleepBesideAWait(t *testing.T) {
 
 func TestE10_JoinedFailureIsRecorded(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		var branches sync.WaitGroup
 		var paid, reserved error
@@ -145,7 +145,7 @@ func TestE10_JoinedFailureIsRecorded(t *testing.T) {
 		branches.Wait()
 		return errors.Join(paid, reserved)
 	})
-	start(t, w)
+	startWorker(t, w)
 	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
 	h.awaitStatus(t, id, pgqueue.Failed)
 	wantInOutput(t, *h.onlyAttempt(t, id).Error, "sold out")
@@ -153,8 +153,8 @@ func TestE10_JoinedFailureIsRecorded(t *testing.T) {
 
 func TestE8_StoredErrorKeepsItsType(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, failure := pgqueue.StepTx(ctx, task, "divide", func(ctx context.Context, tx pgx.Tx) (any, error) { return tx.Exec(ctx, "select 1 / 0") })
 		if _, err := pgqueue.AwaitSignal[bool](ctx, task, "go", time.Hour); err != nil {
@@ -180,11 +180,11 @@ func TestE8_StoredErrorKeepsItsType(t *testing.T) {
 func TestE11_RejectedByTheDatabase(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "create table public.effect (n integer unique deferrable initially deferred)")
 	var calls atomic.Int32
-	var log watched
-	w := h.quick(logTo(t, &log))
+	var log syncBuffer
+	w := h.newWorker(logTo(t, &log))
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (any, error) {
 			return tx.Exec(ctx, "insert into public.effect values (1), (1)")
@@ -201,7 +201,7 @@ func TestE11_RejectedByTheDatabase(t *testing.T) {
 			}
 		}
 	})
-	start(t, w)
+	startWorker(t, w)
 	id := h.enqueue(t, 1)
 	h.awaitStatus(t, id, pgqueue.Discarded)
 	wantInOutput(t, *h.onlyAttempt(t, id).Error, "cannot be stored", "at most 16777216")
@@ -228,7 +228,7 @@ func TestE11_SizeIsCountedAsByTheDatabase(t *testing.T) {
 func TestE2_StepsWorkWhileThePoolIsExhausted(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t, pgtest.MaxConns(1))
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
 	if err != nil {
@@ -244,6 +244,6 @@ func TestE2_StepsWorkWhileThePoolIsExhausted(t *testing.T) {
 		_, err = pgqueue.Step(ctx, task, "mail", func(context.Context, string) (bool, error) { return true, nil })
 		return err
 	})
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, h.enqueue(t, 1, pgqueue.WithMaxAttempts(1)), pgqueue.Successful)
 }

@@ -11,7 +11,7 @@ import (
 
 func TestE1_E3_StepsLastUntilTheTaskStartsOver(t *testing.T) {
 	t.Parallel()
-	s := newEnv(t).newStepTask(t)
+	s := newEnv(t).newStepEnv(t)
 	keys := map[string]bool{}
 	for _, startOver := range []func(){
 		func() {
@@ -52,7 +52,7 @@ func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
 	e := newEnv(t)
 	conn := e.session(t, repeatableRead)
 	for _, retention := range []string{"0", "1 day"} {
-		s := e.newStepTask(t)
+		s := e.newStepEnv(t)
 		s.must(s.pool, "select pgqueue.save_step(@, 'a', '1', $1), pgqueue.set_retention('"+retention+"', namespace => $1)")
 		s.sendPaid(s.pool, "SENT")
 		exec(t, conn, "begin")
@@ -88,7 +88,7 @@ func TestE1_StepsAreDeletedWithTheirTask(t *testing.T) {
 
 func TestE1_StepLimits(t *testing.T) {
 	t.Parallel()
-	s := newEnv(t).newStepTask(t)
+	s := newEnv(t).newStepEnv(t)
 	rejects := func(call, message string) {
 		t.Helper()
 		if failed := wantError(t, s.sql(s.pool, "select pgqueue."+call), "22023"); !strings.Contains(failed.Message, message) {
@@ -119,7 +119,7 @@ func TestE5_E6_SignalAtEveryPoint(t *testing.T) {
 	for _, level := range levels {
 		producer, worker := e.session(t, level), e.session(t, min(level, repeatableRead))
 		for _, at := range [][3]int{{0, 0, 0}, {0, 0, 2}, {0, 0, 4}, {1, 1, 1}, {1, 1, 2}, {1, 1, 3}, {1, 3, 3}, {3, 3, 4}, {0, 4, 4}, {1, 4, 4}, {4, 4, 4}} {
-			s := e.newStepTask(t)
+			s := e.newStepEnv(t)
 			calls := []func(){
 				func() { s.must(worker, "select pgqueue.await_signal(@, 'paid', '1 hour', $1)") },
 				func() { exec(t, worker, "begin; select 1") },
@@ -160,7 +160,7 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 	producer := e.session(t, repeatableRead)
 	for end, want := range map[string]gen.StepState{"commit": "DONE", "rollback": "TIMED_OUT"} {
 		for _, suspended := range []bool{false, true} {
-			s := e.newStepTask(t)
+			s := e.newStepEnv(t)
 			s.awaitPaid(s.pool, "WAITING")
 			if suspended {
 				s.suspend(s.pool)
@@ -181,7 +181,7 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 		}
 	}
 
-	s := e.newStepTask(t)
+	s := e.newStepEnv(t)
 	exec(t, producer, "begin")
 	exec(t, producer, "select from pgqueue.task where namespace = $1", s.ns) // takes the snapshot, on Citus too
 	s.must(s.pool, "select pgqueue.await_signal(@, 'paid', '0', $1)")
@@ -193,7 +193,7 @@ func TestE5_E6_OpenSignalAtTheDeadline(t *testing.T) {
 func TestE7_RescheduleMovesTheDeadline(t *testing.T) {
 	t.Parallel()
 	e, clock := newClockEnv(t)
-	s := e.newStepTask(t)
+	s := e.newStepEnv(t)
 	s.awaitPaid(s.pool, "WAITING")
 	s.suspend(s.pool)
 	exec(t, s.pool, "select pgqueue.reschedule($2, delay => '3 hours', namespace => $1)", s.ns, s.claimed.ID.String())

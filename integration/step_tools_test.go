@@ -14,7 +14,7 @@ import (
 
 func TestE7_SuspendedTasksAreBlockedAndRunNowEndsOnlySleeps(t *testing.T) {
 	t.Parallel()
-	s := newEnv(t).newStepTask(t)
+	s := newEnv(t).newStepEnv(t)
 	s.must(s.pool, "select pgqueue.fail(@, 'boom', retry_after => '0', namespace => $1)")
 	for _, c := range []struct{ call, listed, afterRunNow string }{{"sleep(@, 'a'", "sleep a", ""}, {"await_signal(@, 'b'", "signal b", "signal b"}} {
 		s.resume()
@@ -38,16 +38,16 @@ func TestE7_SuspendedTasksAreBlockedAndRunNowEndsOnlySleeps(t *testing.T) {
 func TestStepsInCLIAndUI(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	cli, e := onEnv(t, cliBinary(t))
+	cli, e := newCLIEnv(t, cliBinary(t))
 	ui := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	s := &stepTask{env: e, t: t, leaseID: e.lease(t, time.Hour)}
+	s := &stepEnv{env: e, t: t, leaseID: e.lease(t, time.Hour)}
 	s.claimed.ID = e.create(t, e.active("k"))
 	id := s.claimed.ID.String()
 	for _, startOver := range []func(){
 		func() { cli.run(t, "", "retry", id, "--start-over") },
 		func() {
 			ui.get(t, "/operate?do=retry&id="+id, http.StatusOK, "start_over")
-			ui.ask(t, http.MethodPost, "/operate", url.Values{"do": {"retry"}, "id": {id}, "start_over": {"true"}}, nil)
+			ui.send(t, http.MethodPost, "/operate", url.Values{"do": {"retry"}, "id": {id}, "start_over": {"true"}}, nil)
 		},
 	} {
 		s.resume()
@@ -68,7 +68,7 @@ func TestStepsInCLIAndUI(t *testing.T) {
 }
 
 // exampleOrder runs an order that is paid and one that times out.
-func exampleOrder(t *testing.T, s shop, command string) {
+func exampleOrder(t *testing.T, s exampleEnv, command string) {
 	exec(t, s.pool, "delete from public.shop_reservation")
 	const place = `select task_id::text from pgqueue.enqueue('fulfill_order', jsonb_build_object('order_id', $1::integer, 'items', array['a', 'b']),
 		queue => 'orders')`
@@ -84,7 +84,7 @@ func exampleOrder(t *testing.T, s shop, command string) {
 }
 
 // exampleRefund runs an order with an item that cannot be packed, and one that is cancelled while it waits for its payment.
-func exampleRefund(t *testing.T, s shop) {
+func exampleRefund(t *testing.T, s exampleEnv) {
 	const command = "go run ./examples/go/order"
 	exec(t, s.pool, "delete from public.shop_reservation")
 	const place = "select task_id::text from pgqueue.enqueue('fulfill_order', $1::text::jsonb)"

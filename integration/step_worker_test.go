@@ -22,10 +22,10 @@ var signalRaces = flag.Int("signal-races", 36, "tasks in TestE5_SignalRaces")
 
 func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "create table public.effect (attempt integer)")
 	var keys, progress []string
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		failAt := func(attempt int) error {
 			if task.Attempt == attempt {
@@ -62,7 +62,7 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 		}
 		return errors.Join(failAt(3), task.SetResult([]int{written, charged}))
 	})
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	done := h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	stop()
 	effects := value[string](t, h.db.Conn(t), "select array_agg(attempt)::text from public.effect")
@@ -74,9 +74,9 @@ func TestE2_RetrySkipsSavedSteps(t *testing.T) {
 // N2: StepTx repeats its transaction after a serialization failure, also in the form that Citus gives it, without spending an attempt.
 func TestStepTxRepeatsAfterRaces(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	races := []string{"serialization_failure", "'could not commit transaction for shard 1 on at least one node' using errcode = 'XX000'"}
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		tries := 0
 		_, err := pgqueue.StepTx(ctx, task, "write", func(ctx context.Context, tx pgx.Tx) (_ int, err error) {
@@ -90,14 +90,14 @@ func TestStepTxRepeatsAfterRaces(t *testing.T) {
 		}
 		return nil
 	})
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 }
 
 func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.PollInterval = 1, time.Hour })
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 0 {
 			return pgqueue.Sleep(ctx, task, "pause", 50*time.Millisecond)
@@ -107,7 +107,7 @@ func TestE4_WaitFreesTheSlotAndSignalWakesAnIdleWorker(t *testing.T) {
 	})
 	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1), pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
 	other := h.enqueue(t, 0, pgqueue.WithResourceKeys("r"))
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, other, pgqueue.Successful)
 	h.awaitWaiting(t)
 	signal := pgqueue.Signal{Name: "paid", Value: 7, TaskName: "job", ActiveKey: "k"}
@@ -137,12 +137,12 @@ func TestE5_SignalRaces(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const senders = 4
-	h := newHouse(t)
+	h := newClientEnv(t)
 	races := make([]signalRace, *signalRaces)
 	for n := range races {
 		races[n].waiting, races[n].timeout = make(chan struct{}), []time.Duration{time.Hour, 0, time.Hour, 4 * time.Millisecond}[n%4]
 	}
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		race := &races[task.Args.N]
 		race.started.Do(func() { close(race.waiting) }) // not by lease number: a prefetched task can be handed back
@@ -153,7 +153,7 @@ func TestE5_SignalRaces(t *testing.T) {
 		race.resumed.Add(1)
 		return task.SetResult(received)
 	})
-	start(t, w)
+	startWorker(t, w)
 	pool := h.db.Pool(t, pgtest.MaxConns(senders))
 	var next atomic.Int64
 	var all sync.WaitGroup
@@ -195,9 +195,9 @@ func TestE5_SignalRaces(t *testing.T) {
 
 func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "drop function pgqueue.get_checkpoint")
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if task.LeaseNumber == 1 {
 			return pgqueue.Snooze(0)
@@ -207,7 +207,7 @@ func TestE2_UnreadableProgressFailsTheAttempt(t *testing.T) {
 		}
 		return nil
 	})
-	start(t, w)
+	startWorker(t, w)
 	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1))
 	h.awaitStatus(t, id, pgqueue.Failed)
 	wantInOutput(t, *h.onlyAttempt(t, id).Error, "load the task's steps and progress")

@@ -50,7 +50,7 @@ func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
 	if len(found) != 1 || found[0].CheckName != "stuck_handlers" || !strings.Contains(found[0].Description, timed.ID.String()) {
 		t.Fatalf("findings: %s", show(found))
 	}
-	heal(t, e.session(t, readCommitted), *found[0].Remedy)
+	applyRemedy(t, e.session(t, readCommitted), *found[0].Remedy)
 	e.wantStuck(t, true, "")
 	if got := heartbeat(time.Second); !slices.Equal(got, []uuid.UUID{timed.ID}) {
 		t.Errorf("the heartbeat after a forced cancel lists %v", got)
@@ -111,7 +111,7 @@ func TestL23_SearchIsBounded(t *testing.T) {
 }
 
 func cliForceCancel(t *testing.T, bin string) {
-	s, e := onEnv(t, bin)
+	s, e := newCLIEnv(t, bin)
 	id := e.create(t, request{TaskName: "t", Timeout: ptr(time.Second), Namespace: &e.ns})
 	e.claim(t, e.pool, e.lease(t, time.Hour), id)
 	if out := s.run(t, "", "cancel", "--force", id.String()); out != "DISCARDED "+id.String()+"\n" || e.task(t, id).Status != gen.TaskStatusDiscarded {

@@ -31,8 +31,8 @@ func (e *env) adopt(t testing.TB, db gen.DB, name string) map[uuid.UUID]gen.Adop
 	return found
 }
 
-// plain enqueues a task without a key.
-func (e *env) plain(t testing.TB, name, payload string) uuid.UUID {
+// enqueuePlain enqueues a task without a key.
+func (e *env) enqueuePlain(t testing.TB, name, payload string) uuid.UUID {
 	t.Helper()
 	got, err := gen.Enqueue(t.Context(), e.pool, gen.EnqueueParams(e.typed(name, payload)))
 	if err != nil {
@@ -49,7 +49,7 @@ func TestD6_AdoptPending(t *testing.T) {
 	clock.stop(t, noon)
 	next := func(payload string) uuid.UUID {
 		clock.forward(t, time.Second)
-		return e.plain(t, "send", payload)
+		return e.enqueuePlain(t, "send", payload)
 	}
 	settled := next(`{"id": "a"}`)
 	e.discard(t, e.pool, settled)
@@ -58,7 +58,7 @@ func TestD6_AdoptPending(t *testing.T) {
 	second, third := next(`{"id": "a"}`), next(`{"id": "a"}`)
 	alone := next(`{"id": 7}`)
 	keyless, twoKeys, badKey := next(`{}`), next(`[{"id": 1}, {"id": 2}]`), next(`{"id": ""}`)
-	other := e.plain(t, "other", `{"id": "a"}`)
+	other := e.enqueuePlain(t, "other", `{"id": "a"}`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
 	// A task that came after the declaration may hold a key already.
 	late := next(`{"id": "late"}`)
@@ -134,7 +134,7 @@ func TestD6_DerivedKeys(t *testing.T) {
 		_, err := gen.AdoptPending(t.Context(), e.pool, gen.AdoptPendingParams{TaskName: name, Namespace: &e.ns})
 		wantError(t, err, "22023")
 	}
-	first, second := e.plain(t, "send", `{"a": 1, "b": 2}`), e.plain(t, "send", `{"b": 2, "a": 1.0}`)
+	first, second := e.enqueuePlain(t, "send", `{"a": 1, "b": 2}`), e.enqueuePlain(t, "send", `{"b": 2, "a": 1.0}`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$")})
 	got := e.adopt(t, e.pool, "send")
 	if len(got) != 2 || !got[first].Adopted || !got[second].Adopted {
@@ -144,8 +144,8 @@ func TestD6_DerivedKeys(t *testing.T) {
 	checkInvariants(t, e.pool)
 }
 
-// adopts starts adopt_pending and returns when it waits for a lock.
-func (e *env) adopts(t *testing.T, conn *pgx.Conn, name string) <-chan error {
+// startBlockedAdopt starts adopt_pending and returns when it waits for a lock.
+func (e *env) startBlockedAdopt(t *testing.T, conn *pgx.Conn, name string) <-chan error {
 	t.Helper()
 	done := make(chan error, 1)
 	ctx := t.Context()
@@ -161,12 +161,12 @@ func (e *env) adopts(t *testing.T, conn *pgx.Conn, name string) <-chan error {
 func TestD6_TwoAdoptions(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	id := e.plain(t, "send", `{"id": "a"}`)
+	id := e.enqueuePlain(t, "send", `{"id": "a"}`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
 	first := e.session(t, readCommitted)
 	exec(t, first, "begin")
 	e.adopt(t, first, "send")
-	second := e.adopts(t, e.session(t, readCommitted), "send")
+	second := e.startBlockedAdopt(t, e.session(t, readCommitted), "send")
 	exec(t, first, "commit")
 	if err := wait(t, second); err != nil {
 		t.Fatal(err)
@@ -179,15 +179,15 @@ func TestD6_TwoAdoptions(t *testing.T) {
 func TestD6_AdoptionAndBatch(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	oldest := e.plain(t, "send", `{"id": "high"}`)
-	e.plain(t, "send", `{"id": "low"}`)
+	oldest := e.enqueuePlain(t, "send", `{"id": "high"}`)
+	e.enqueuePlain(t, "send", `{"id": "low"}`)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
 	blocker, producer, operator := e.session(t, readCommitted), e.session(t, readCommitted), e.session(t, readCommitted)
 	exec(t, blocker, "begin")
 	wantCreated(t, enqueue(t, blocker, e.typed("send", `{"id": "middle"}`)))
 	all := []batchItem{{request: e.typed("send", `{"id": "low"}`)}, {request: e.typed("send", `{"id": "middle"}`)}, {request: e.typed("send", `{"id": "high"}`)}}
 	batch := e.sendBatch(t, producer, all)
-	adoption := e.adopts(t, operator, "send")
+	adoption := e.startBlockedAdopt(t, operator, "send")
 	exec(t, blocker, "rollback")
 	if got := wait(t, batch); got.err != nil {
 		t.Errorf("the batch: %v", got.err)
@@ -208,7 +208,7 @@ func TestD6_AmongTraffic(t *testing.T) {
 	e := newEnv(t)
 	const keys = 40
 	for i := range 3 * keys {
-		e.plain(t, "send", fmt.Sprintf(`{"id": %d}`, i%keys))
+		e.enqueuePlain(t, "send", fmt.Sprintf(`{"id": %d}`, i%keys))
 	}
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", ActiveKeySelector: ptr("$.id")})
 	over, stop := context.WithCancel(t.Context())

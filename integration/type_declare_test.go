@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// refusedWith returns the error code of a rejection, whether it was raised or returned, or "" if there is none.
-func refusedWith(r gen.Receipt, err error) string {
+// rejectionCode returns the error code of a rejection, whether it was raised or returned, or "" if there is none.
+func rejectionCode(r gen.Receipt, err error) string {
 	var queue *pgqueue.Error
 	var server *pgconn.PgError
 	switch {
@@ -38,10 +38,10 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	for _, first := range ways() {
+	for _, first := range enqueueMethods() {
 		t.Run(first.name, func(t *testing.T) {
 			t.Parallel()
-			e := e.scope()
+			e := e.newNamespace()
 			e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
 			e.declare(t, gen.DeclareTaskParams{TaskName: "whole", ActiveKeySelector: ptr("$")})
 			e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("$.id"), WindowLength: ptr(time.Hour)})
@@ -62,7 +62,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 					t.Fatalf("%s: %v", name, err)
 				}
 				id := wantCreated(t, made)
-				for _, second := range ways() {
+				for _, second := range enqueueMethods() {
 					got, err := second.call(t.Context(), e.pool, r)
 					if err != nil {
 						t.Fatalf("%s by %s: %v", name, second.name, err)
@@ -73,11 +73,11 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 					continue
 				}
 				without := e.typed(name, `{}`)
-				if code := refusedWith(first.call(t.Context(), e.pool, without)); code != "PQ004" {
+				if code := rejectionCode(first.call(t.Context(), e.pool, without)); code != "PQ004" {
 					t.Errorf("%s without its key: %q", name, code)
 				}
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -85,7 +85,7 @@ func TestD1_B3_EveryWayPassesTheGate(t *testing.T) {
 // D1: spawn_children needs a running parent, so it is not one of the ways above. It applies the declaration too.
 func TestD1_ChildrenPassTheGate(t *testing.T) {
 	t.Parallel()
-	p := newEnv(t).newParent(t)
+	p := newEnv(t).newParentEnv(t)
 	p.declare(t, gen.DeclareTaskParams{TaskName: "child", ActiveKeySelector: ptr("$.id")})
 	_, err := p.trySpawn(p.pool, `"payload": {}`)
 	wantError(t, err, "PQ004")
@@ -122,7 +122,7 @@ func TestD1_Defaults(t *testing.T) {
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "send", Queue: ptr("typed"), Priority: ptr(-7), MaxAttempts: ptr(3),
 		Backoff: ptr(2 * time.Second), MaxBackoff: ptr(time.Minute), Timeout: ptr(1500 * time.Millisecond), Lease: ptr(time.Hour)})
-	for _, way := range ways() {
+	for _, way := range enqueueMethods() {
 		for _, key := range []*string{nil, ptr("key")} {
 			r := e.typed("send", `1`)
 			r.ActiveKey = key
@@ -193,14 +193,14 @@ func TestD1_P1_PayloadLimit(t *testing.T) {
 	e.declare(t, gen.DeclareTaskParams{TaskName: "small", MaxPayloadBytes: ptr(10)})
 	e.declare(t, gen.DeclareTaskParams{TaskName: "large", MaxPayloadBytes: ptr(2 << 20)})
 	large := `"` + strings.Repeat("x", 2<<20-2) + `"`
-	for _, way := range ways() {
+	for _, way := range enqueueMethods() {
 		for payload, want := range map[string]string{`"12345678"`: "", `"123456789"`: "22023", large: ""} {
 			name := "small"
 			if payload == large {
 				name = "large"
 			}
 			got, err := way.call(t.Context(), e.pool, e.typed(name, payload))
-			if code := refusedWith(got, err); code != want {
+			if code := rejectionCode(got, err); code != want {
 				t.Errorf("%s, %d bytes: %q, want %q", way.name, len(payload), code, want)
 			}
 		}
@@ -209,7 +209,7 @@ func TestD1_P1_PayloadLimit(t *testing.T) {
 	if *got.ErrorMessage != `payload has 11 bytes, at most 10 are allowed for task "small"` {
 		t.Errorf("the message is %s", *got.ErrorMessage)
 	}
-	wantRefusal(t, tryEnqueue(t, e.pool, e.typed("large", large[:len(large)-1]+`x"`)), "22023")
+	wantRejection(t, tryEnqueue(t, e.pool, e.typed("large", large[:len(large)-1]+`x"`)), "22023")
 }
 
 // D5: a type without declared keys accepts optional per-call keys, even if it declares defaults. A declaration applies only to its
@@ -218,11 +218,11 @@ func TestD5_WithoutDeclaredKeys(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "declared", Queue: ptr("q"), ActiveKeyRequired: ptr(false), WindowKeyRequired: ptr(false)})
-	other := e.scope()
+	other := e.newNamespace()
 	other.declare(t, gen.DeclareTaskParams{TaskName: "plain", ActiveKeyRequired: ptr(true)})
 	for _, name := range []string{"declared", "plain"} {
-		for _, way := range ways() {
-			e := e.scope()
+		for _, way := range enqueueMethods() {
+			e := e.newNamespace()
 			if name == "declared" {
 				e.declare(t, gen.DeclareTaskParams{TaskName: "declared", Queue: ptr("q")})
 			}

@@ -15,12 +15,12 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// refusedEverywhere checks that every way to enqueue rejects the request with the same code and writes nothing.
-func (e *env) refusedEverywhere(t *testing.T, r request, code string) gen.Receipt {
+// wantRejectedOnAllPaths checks that every way to enqueue rejects the request with the same code and writes nothing.
+func (e *env) wantRejectedOnAllPaths(t *testing.T, r request, code string) gen.Receipt {
 	t.Helper()
 	rows := e.rows(t)
-	for _, way := range ways() {
-		if got := refusedWith(way.call(t.Context(), e.pool, r)); got != code {
+	for _, way := range enqueueMethods() {
+		if got := rejectionCode(way.call(t.Context(), e.pool, r)); got != code {
 			t.Errorf("%s %s by %s: %q, want %q", r.TaskName, r.Payload, way.name, got, code)
 		}
 	}
@@ -72,7 +72,7 @@ func TestD2_KeyMismatch(t *testing.T) {
 			continue
 		}
 		var detail struct{ What, Given, Declared string }
-		got := e.refusedEverywhere(t, r, "PQ003")
+		got := e.wantRejectedOnAllPaths(t, r, "PQ003")
 		if err := json.Unmarshal(got.ErrorDetail, &detail); err != nil || detail.What != c.what || detail.Given == detail.Declared ||
 			!strings.HasPrefix(*got.ErrorMessage, "uniqueness_key_mismatch: "+c.what) {
 			t.Errorf("%s: %s", name, show(got))
@@ -103,7 +103,7 @@ func TestD3_SelectorFindsNoKey(t *testing.T) {
 			}
 			e.declare(t, declared)
 			for payload, code := range payloads {
-				got := e.refusedEverywhere(t, e.typed("send", payload), code)
+				got := e.wantRejectedOnAllPaths(t, e.typed("send", payload), code)
 				if got.ErrorCode == nil || *got.ErrorCode != code {
 					t.Errorf("%s of %s: %s", selector, payload, show(got))
 					continue
@@ -137,7 +137,7 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 		`12345678901234567890`: "12345678901234567890", `true`: "true", `false`: "false", `"true"`: "true",
 		`{"b": 2, "a": 1}`: hash(`{"a": 1, "b": 2}`), `{}`: hash(`{}`), `[1, [2]]`: "", `"` + strings.Repeat("k", 512) + `"`: strings.Repeat("k", 512),
 	} {
-		e := e.scope()
+		e := e.newNamespace()
 		e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("strict $.id")})
 		e.declare(t, gen.DeclareTaskParams{TaskName: "window", WindowKeySelector: ptr("strict $.id"), WindowLength: ptr(time.Hour)})
 		payload := `{"id": ` + value + `, "x": 1}`
@@ -162,11 +162,11 @@ func TestD1_K4_SelectedValues(t *testing.T) {
 			t.Errorf("%s makes the window key %s, want %s", value, stored, want)
 		}
 		wantReused(t, e.enqueue(t, e.typed("window", payload)), id, gen.DuplicateMatchWindow)
-		wantRefusal(t, tryEnqueue(t, e.pool, e.typed("window", `{"id": `+value+`}`)), "PQ001")
+		wantRejection(t, tryEnqueue(t, e.pool, e.typed("window", `{"id": `+value+`}`)), "PQ001")
 	}
 	for value, rule := range map[string]string{`""`: "empty", `"` + strings.Repeat("é", 257) + `"`: "too_long", `"a\nb"`: "control_character"} {
 		for _, name := range []string{"active", "window"} {
-			got := e.refusedEverywhere(t, e.typed(name, `{"id": `+value+`}`), "PQ006")
+			got := e.wantRejectedOnAllPaths(t, e.typed(name, `{"id": `+value+`}`), "PQ006")
 			if member(t, got.ErrorDetail, "rule") != rule || member(t, got.ErrorDetail, "key_kind") != name+"_key" {
 				t.Errorf("%s of %s: %s", value, name, show(got))
 			}
@@ -216,7 +216,7 @@ func TestD1_CheckedWhenDeclared(t *testing.T) {
 	wantError(t, err, "22004")
 	_, err = e.pool.Exec(t.Context(), "select pgqueue.declare_task('send', window_key_required => true, window_length => '1 month', namespace => $1::text)", e.ns)
 	wantError(t, err, "PQ007")
-	wantRefusal(t, tryEnqueue(t, e.pool, e.typed("send", `{}`)), "PQ004")
+	wantRejection(t, tryEnqueue(t, e.pool, e.typed("send", `{}`)), "PQ004")
 	if n := e.text(t, "select count(*)::text from pgqueue.task_type where namespace = $1::text"); n != "1" {
 		t.Errorf("%s types are declared", n)
 	}
@@ -297,7 +297,7 @@ func TestD3_SelectorsRunOnce(t *testing.T) {
 	}
 	for _, level := range levels {
 		for _, option := range []pgtest.ConnOption{pgtest.RuntimeParam("lock_timeout", "0"), pgtest.RuntimeParam("lock_timeout", "1min")} {
-			e := e.scope()
+			e := e.newNamespace()
 			e.declare(t, gen.DeclareTaskParams{TaskName: "both", ActiveKeySelector: ptr("$.id"), WindowKeySelector: ptr("$.no"), WindowLength: ptr(time.Hour)})
 			e.declare(t, gen.DeclareTaskParams{TaskName: "active", ActiveKeySelector: ptr("$.id")})
 			conn := e.session(t, level, option)

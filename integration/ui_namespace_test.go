@@ -69,7 +69,7 @@ func TestUI_OneNamespace(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
-	other := e.scope()
+	other := e.newNamespace()
 	other.populate(t, "classified", "classified")
 	foreign := other.populate(t, "shared", "classified")
 	own := e.populate(t, "shared", "visible")
@@ -83,7 +83,7 @@ func TestUI_OneNamespace(t *testing.T) {
 	}
 	before := snapshot()
 
-	sites := map[string]uiSite{"owner": e.ui(t, pgqueueui.Options{AllowWrite: true})}
+	sites := map[string]uiEnv{"owner": e.ui(t, pgqueueui.Options{AllowWrite: true})}
 	for name, grant := range map[string]struct {
 		kind       gen.RoleKind
 		namespaces []string
@@ -95,13 +95,13 @@ func TestUI_OneNamespace(t *testing.T) {
 	}
 	exec(t, e.pool, "alter table pgqueue.attempt set (autovacuum_enabled = off)")
 	for name, site := range sites {
-		overview := site.loaded(t, "/", "Queue shared has been paused", "visible is down")
+		overview := site.getWhenLoaded(t, "/", "Queue shared has been paused", "visible is down")
 		if got, want := strings.Contains(overview.body, "autovacuum is off for table"), name == "owner" || name == "global_reader"; got != want {
 			t.Errorf("%s sees database findings: %t, want %t", name, got, want)
 		}
-		site.loaded(t, "/errors", "visible is down")
-		site.loaded(t, "/tasks/"+own, "visible is down", "visible result", "visible signal")
-		site.loaded(t, "/fairness", "tenant:visible", ">37<")
+		site.getWhenLoaded(t, "/errors", "visible is down")
+		site.getWhenLoaded(t, "/tasks/"+own, "visible is down", "visible result", "visible signal")
+		site.getWhenLoaded(t, "/fairness", "tenant:visible", ">37<")
 	}
 	for _, route := range uiRoutes(t) {
 		for name, site := range sites {
@@ -121,7 +121,7 @@ func TestUI_OneNamespace(t *testing.T) {
 }
 
 // visit requests a route with no parameters, with names and with each task ID, and follows redirects.
-func (s uiSite) visit(t *testing.T, route string, ids ...string) (all []answered) {
+func (s uiEnv) visit(t *testing.T, route string, ids ...string) (all []uiResponse) {
 	t.Helper()
 	method, pattern, _ := strings.Cut(route, " ")
 	names := url.Values{}
@@ -141,14 +141,14 @@ func (s uiSite) visit(t *testing.T, route string, ids ...string) (all []answered
 		for _, action := range actions {
 			form = maps.Clone(form)
 			form.Set("do", action)
-			var got answered
+			var got uiResponse
 			if method == http.MethodGet {
-				got = s.loaded(t, path+"?"+form.Encode())
+				got = s.getWhenLoaded(t, path+"?"+form.Encode())
 			} else {
-				got = s.ask(t, method, path, form, nil)
+				got = s.send(t, method, path, form, nil)
 			}
 			if got.StatusCode == http.StatusSeeOther {
-				got = s.loaded(t, got.leadsTo(t))
+				got = s.getWhenLoaded(t, got.redirectPath(t))
 			}
 			all = append(all, got)
 		}
@@ -164,7 +164,7 @@ func TestUI_MountedWithTrailingSlash(t *testing.T) {
 	defer ui.Close()
 	server := httptest.NewServer(http.StripPrefix("/queue/", ui))
 	defer server.Close()
-	site := uiSite{server, server.Client()}
+	site := uiEnv{server, server.Client()}
 	site.get(t, "/queue/", http.StatusOK, `<base href="./">`)
 	site.get(t, "/queue/tasks?id="+id.String(), http.StatusOK, `<base href="./../">`)
 	site.get(t, "/queue/static/page.css", http.StatusOK, ":root")

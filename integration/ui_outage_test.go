@@ -20,11 +20,11 @@ func TestUI_Outage(t *testing.T) {
 		texts = append(texts, fmt.Sprintf("\x1b[31mHTTP\x1b[0m %d", 500+i))
 	}
 	ids := e.failWith(t, 3, texts...)
-	later := e.flow(t, `[{"task_name": "a", "delay": "1 day", "payload": {"t": 1}, "metadata": {"m": 2}, "resource_keys": ["k"]}]`)[0]
+	later := e.enqueueItems(t, `[{"task_name": "a", "delay": "1 day", "payload": {"t": 1}, "metadata": {"m": 2}, "resource_keys": ["k"]}]`)[0]
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.loaded(t, "/", `status=RETRYING">30<`, `status=SCHEDULED">1<`)
+	site.getWhenLoaded(t, "/", `status=RETRYING">30<`, `status=SCHEDULED">1<`)
 	for path, want := range map[string]int{"/errors": 25, "/errors?page=2": 5, "/errors?page=9": 5} {
-		if got := strings.Count(site.loaded(t, path, "of 2, 30 causes").body, "Run now…"); got != want {
+		if got := strings.Count(site.getWhenLoaded(t, path, "of 2, 30 causes").body, "Run now…"); got != want {
 			t.Errorf("%s has %d causes, want %d", path, got, want)
 		}
 	}
@@ -36,14 +36,14 @@ func TestUI_Outage(t *testing.T) {
 		site.get(t, path, http.StatusBadRequest)
 	}
 	site.get(t, "/tasks/"+ids[0].String(), http.StatusOK, "Run now…", "HTTP 500")
-	site.get(t, site.order(t, "run", ids[0], nil).leadsTo(t), http.StatusOK, "The task is due now.", "Waits for a worker")
+	site.get(t, site.postAction(t, "run", ids[0], nil).redirectPath(t), http.StatusOK, "The task is due now.", "Waits for a worker")
 
 	exec(t, e.pool, "select pgqueue.pause_queue('calls', $1)", e.ns)
-	sweep := site.ask(t, http.MethodGet, "/sweeps?do=run", nil, nil).leadsTo(t)
-	site.loaded(t, sweep, "Run 30 tasks now?")
-	site.ask(t, http.MethodPost, sweep, url.Values{"spread": {"soon"}}, nil).shows(t, "Invalid value")
-	site.ask(t, http.MethodPost, sweep, url.Values{"spread": {"5 minutes"}}, nil)
-	site.loaded(t, sweep, "Done: 30 changed, due within 5m 00s, 30 in a paused queue")
+	sweep := site.send(t, http.MethodGet, "/sweeps?do=run", nil, nil).redirectPath(t)
+	site.getWhenLoaded(t, sweep, "Run 30 tasks now?")
+	site.send(t, http.MethodPost, sweep, url.Values{"spread": {"soon"}}, nil).wantText(t, "Invalid value")
+	site.send(t, http.MethodPost, sweep, url.Values{"spread": {"5 minutes"}}, nil)
+	site.getWhenLoaded(t, sweep, "Done: 30 changed, due within 5m 00s, 30 in a paused queue")
 	if got := value[string](t, e.pool, "select (max(run_after) - min(run_after))::text from pgqueue.task where attempt = 1"); got != "00:04:50" {
 		t.Errorf("the tasks are spread over %s", got)
 	}
@@ -54,13 +54,13 @@ func TestUI_Limits(t *testing.T) {
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	task := "/tasks/" + e.keyed(t, "api:acme").String()
-	change := func(site uiSite, fields string, texts ...string) {
+	change := func(site uiEnv, fields string, texts ...string) {
 		t.Helper()
 		form, err := url.ParseQuery(fields + "&resource=api:acme")
 		if err != nil {
 			t.Fatal(err)
 		}
-		site.ask(t, http.MethodPost, "/keys", form, nil).shows(t, texts...)
+		site.send(t, http.MethodPost, "/keys", form, nil).wantText(t, texts...)
 	}
 	change(site, "resource=api:*&do=save&capacity=9", "The limits were saved.</p>")
 	change(site, "do=save&rate=5&per=1+minute", "saved.</p>", "5 in 1m", "9 <small>inherited", `max="1000" value=""`)
@@ -83,7 +83,7 @@ func TestUI_Graph(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
-	ids := e.flow(t, `[{"task_name": "<b>a"}, {"task_name": "b", "after": [1]}, {"task_name": "c", "after": [1]}, {"task_name": "d", "after": [1, 2, 3]}]`)
+	ids := e.enqueueItems(t, `[{"task_name": "<b>a"}, {"task_name": "b", "after": [1]}, {"task_name": "c", "after": [1]}, {"task_name": "d", "after": [1, 2, 3]}]`)
 	for _, id := range ids {
 		body := site.get(t, "/tasks/"+id.String(), http.StatusOK, "&lt;b&gt;a</text>", ids[3].String()+`" class="READY" transform="translate(392 12)"`)
 		if strings.Count(body, "<rect") != 4 || strings.Count(body, "<path") != 5 || strings.Contains(body, "+more") {
@@ -93,7 +93,7 @@ func TestUI_Graph(t *testing.T) {
 
 	// Of a large group, the member that failed is shown even if it is the last.
 	after := value[string](t, e.pool, "select json_agg(i)::text from generate_series(1, 60) i")
-	ids = e.flow(t, "["+strings.Repeat(`{"task_name": "part"},`, 60)+`{"task_name": "report", "after": `+after+"}]")
+	ids = e.enqueueItems(t, "["+strings.Repeat(`{"task_name": "part"},`, 60)+`{"task_name": "report", "after": `+after+"}]")
 	e.discard(t, e.pool, ids[59])
 	nodes, err := e.client(t).Dependencies(t.Context(), ids[60])
 	if err != nil || len(nodes) != 13 || !nodes[0].Truncated || !slices.Contains(nodes[0].Members, ids[59]) || nodes[1].Status != pgqueue.Discarded {

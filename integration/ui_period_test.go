@@ -15,7 +15,7 @@ func TestUI_Periods(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	for n, ago := range map[int]time.Duration{1: 10 * time.Minute, 10: 5 * time.Hour, 100: 3 * 24 * time.Hour, 200: 20 * 24 * time.Hour} {
-		e.old(t, n, gen.TaskStatusSuccessful, ago)
+		e.addFinishedTasks(t, n, gen.TaskStatusSuccessful, ago)
 	}
 	if n := e.pruneStep(t, e.pool); n != 200 {
 		t.Fatalf("pruned %d tasks, want 200", n)

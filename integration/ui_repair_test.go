@@ -36,24 +36,24 @@ func TestUI_Identify(t *testing.T) {
 	for _, route := range uiRoutes(t) {
 		method, pattern, _ := strings.Cut(route, " ")
 		path := strings.NewReplacer("{$}", "", "{id}", id.String(), "{document}", "payload").Replace(pattern)
-		if got := site.ask(t, method, path, nil, nil); got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "sign in first") {
+		if got := site.send(t, method, path, nil, nil); got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "sign in first") {
 			t.Errorf("%s without a user: %s", route, got.Status)
 		}
 		if method == http.MethodPost {
-			site.ask(t, method, path, nil, withHeaders("User", "bob")).shows(t, "Your access to the web UI is read-only.")
+			site.send(t, method, path, nil, withHeaders("User", "bob")).wantText(t, "Your access to the web UI is read-only.")
 		}
 	}
-	if page := site.ask(t, http.MethodGet, "/tasks/"+id.String(), nil, withHeaders("User", "bob")).body; strings.Contains(page, "Discard") {
+	if page := site.send(t, http.MethodGet, "/tasks/"+id.String(), nil, withHeaders("User", "bob")).body; strings.Contains(page, "Discard") {
 		t.Errorf("a reader is offered a change:\n%s", page)
 	}
 	form := url.Values{"do": {"discard"}, "id": {id.String()}, "reason": {strings.Repeat("x", 1001)}}
-	site.ask(t, http.MethodPost, "/operate", form, withHeaders("User", "ada")).shows(t, "Bad Request", "at most 1000 bytes")
+	site.send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada")).wantText(t, "Bad Request", "at most 1000 bytes")
 	e.wantStatus(t, id, gen.TaskStatusReady)
 	form.Set("reason", "<b>spam\u202e")
-	site.ask(t, http.MethodPost, "/operate", form, withHeaders("User", "ada"))
+	site.send(t, http.MethodPost, "/operate", form, withHeaders("User", "ada"))
 	e.wantStatus(t, id, gen.TaskStatusDiscarded)
 	for _, path := range []string{"/audit", "/tasks/" + id.String()} {
-		site.ask(t, http.MethodGet, path, nil, withHeaders("User", "bob")).shows(t, "<strong>discard</strong>", "by ada", `&lt;b&gt;spam\u202e`, "Signed in as bob")
+		site.send(t, http.MethodGet, path, nil, withHeaders("User", "bob")).wantText(t, "<strong>discard</strong>", "by ada", `&lt;b&gt;spam\u202e`, "Signed in as bob")
 	}
 }
 
@@ -64,9 +64,9 @@ func TestUI_StaleCounts(t *testing.T) {
 	e.create(t, request{TaskName: "send", Queue: ptr("mail"), FairnessKey: ptr("t"), Namespace: &e.ns})
 	exec(t, e.pool, "select pgqueue.pause_queue('mail', $1)", e.ns)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.loaded(t, "/", "Queue mail has been paused")
+	site.getWhenLoaded(t, "/", "Queue mail has been paused")
 	for _, path := range []string{"/?queue=mail", "/errors", "/fairness", "/workers"} {
-		site.loaded(t, path, "Counted <time", "s ago</time>, at ")
+		site.getWhenLoaded(t, path, "Counted <time", "s ago</time>, at ")
 	}
 	site.get(t, "/tasks", http.StatusOK, "1 at the last count, <time")
 
@@ -84,15 +84,15 @@ func TestUI_NoEffect(t *testing.T) {
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	id := e.create(t, e.active("k")).String()
-	post := func(path, fields string) answered {
+	post := func(path, fields string) uiResponse {
 		t.Helper()
 		form, err := url.ParseQuery(fields)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := site.ask(t, http.MethodPost, path, form, nil)
+		got := site.send(t, http.MethodPost, path, form, nil)
 		if got.StatusCode == http.StatusSeeOther {
-			return site.loaded(t, got.leadsTo(t))
+			return site.getWhenLoaded(t, got.redirectPath(t))
 		}
 		return got
 	}
@@ -100,21 +100,21 @@ func TestUI_NoEffect(t *testing.T) {
 	site.get(t, "/operate?do=force&id="+id, http.StatusOK, "Force to end would have no effect")
 	site.get(t, "/pause?do=resume&type=send", http.StatusOK, "The task type send is not paused")
 	site.get(t, "/pause?do=pause&fairness=typo", http.StatusOK, "No waiting task has this fairness key")
-	post("/queues", "do=resume&queue=default").shows(t, "had no effect")
-	post("/queues", "do=resume&queue=").shows(t, "Bad Request")
-	post("/pause", "do=resume&type=send").shows(t, "had no effect")
-	post("/keys", "do=save&capacity=0&resource=typo").shows(t, `class="notice"`)
-	job := site.ask(t, http.MethodGet, "/sweeps?do=change&name=send", nil, nil).leadsTo(t)
-	site.loaded(t, job)
+	post("/queues", "do=resume&queue=default").wantText(t, "had no effect")
+	post("/queues", "do=resume&queue=").wantText(t, "Bad Request")
+	post("/pause", "do=resume&type=send").wantText(t, "had no effect")
+	post("/keys", "do=save&capacity=0&resource=typo").wantText(t, `class="notice"`)
+	job := site.send(t, http.MethodGet, "/sweeps?do=change&name=send", nil, nil).redirectPath(t)
+	site.getWhenLoaded(t, job)
 	for _, fields := range []string{"", "priority=101", "max_attempts=0", "start=soon"} {
-		post(job, fields).shows(t, "Bad Request")
+		post(job, fields).wantText(t, "Bad Request")
 	}
-	post(job, "new_queue=default").shows(t, "Done: 0 changed, 1 without effect")
+	post(job, "new_queue=default").wantText(t, "Done: 0 changed, 1 without effect")
 	for fields, words := range map[string]string{
 		"do=change&new_queue=default": "no effect: it already has these values", "do=delete-step&step=x": "no effect: it has no such step",
 		"do=timeout": "0 done, 1 skipped", "do=copy&new_payload={": "must be JSON",
 	} {
-		post("/operate", fields+"&id="+id).shows(t, words)
+		post("/operate", fields+"&id="+id).wantText(t, words)
 	}
 	if entries, err := e.client(t).AuditLog(t.Context(), pgqueue.AuditFilter{Actor: "web UI"}); err != nil || len(entries) != 1 || entries[0].Action != "declare_scope" {
 		t.Errorf("the audit log has %s, %v; want only the limit", show(entries), err)
@@ -122,22 +122,22 @@ func TestUI_NoEffect(t *testing.T) {
 }
 
 // cliUIBehindProxy checks that pgqueue ui trusts a proxy's headers only on request.
-func cliUIBehindProxy(t *testing.T, s site) {
+func cliUIBehindProxy(t *testing.T, s cliEnv) {
 	const user, groups = "X-Forwarded-User", "X-Forwarded-Groups"
-	serve := func(flags ...string) (uiSite, func()) {
+	serve := func(flags ...string) (uiEnv, func()) {
 		p := s.start(t, "", append([]string{"ui", "--address", "127.0.0.1:0", "--json", "--allow-write"}, flags...)...)
 		p.stdout.await(t, "\n", 1)
 		var said struct{ URL string }
 		decode(t, p.stdout.String(), &said)
 		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-		return uiSite{&httptest.Server{URL: strings.TrimSuffix(said.URL, "/")}, client}, func() {
+		return uiEnv{&httptest.Server{URL: strings.TrimSuffix(said.URL, "/")}, client}, func() {
 			p.signal(t, os.Interrupt)
 			p.wait(t)
 		}
 	}
-	pause := func(ui uiSite, queue string, want int, headers ...string) {
+	pause := func(ui uiEnv, queue string, want int, headers ...string) {
 		t.Helper()
-		if got := ui.ask(t, http.MethodPost, "/queues", url.Values{"do": {"pause"}, "queue": {queue}}, withHeaders(headers...)); got.StatusCode != want {
+		if got := ui.send(t, http.MethodPost, "/queues", url.Values{"do": {"pause"}, "queue": {queue}}, withHeaders(headers...)); got.StatusCode != want {
 			t.Errorf("with %q: %s, want %d", headers, got.Status, want)
 		}
 	}
@@ -151,7 +151,7 @@ func cliUIBehindProxy(t *testing.T, s site) {
 	pause(ui, "second", http.StatusForbidden, user, "bob", user, "ada", groups, "oncall")
 	pause(ui, "second", http.StatusForbidden, user, "bob", groups, "not-oncall")
 	pause(ui, "second", http.StatusOK, user, "ada", groups, "staff, oncall")
-	ui.ask(t, http.MethodGet, "/audit", nil, withHeaders(user, "bob")).shows(t, "by ada", "Read-only mode.")
+	ui.send(t, http.MethodGet, "/audit", nil, withHeaders(user, "bob")).wantText(t, "by ada", "Read-only mode.")
 	stop()
 
 	s.fails(t, 2, "", "needs --user-header and --allow-write", "ui", "--write-header", groups+"=oncall")

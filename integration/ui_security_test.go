@@ -23,7 +23,7 @@ func TestUI_ReadsOnly(t *testing.T) {
 	}
 	site.get(t, "/operate?do=discard&id="+id.String(), http.StatusForbidden, "--allow-write")
 	for _, do := range []string{"retry", "discard", "cancel"} {
-		if got := site.order(t, do, id, nil); got.StatusCode != http.StatusForbidden {
+		if got := site.postAction(t, do, id, nil); got.StatusCode != http.StatusForbidden {
 			t.Errorf("%s: %s", do, got.Status)
 		}
 	}
@@ -42,17 +42,17 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 		"older browser":        {"Origin", "https://evil.test"},
 		"hidden origin":        {"Origin", "null"},
 	} {
-		got := site.order(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) })
+		got := site.postAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) })
 		if got.StatusCode != http.StatusForbidden || !strings.Contains(got.body, "Cross-site request rejected") {
 			t.Errorf("%s: %s\n%s", name, got.Status, got.body)
 		}
 	}
-	if got := site.ask(t, http.MethodGet, "/operate?do=discard&id="+id.String(), nil, nil); got.StatusCode != http.StatusOK {
+	if got := site.send(t, http.MethodGet, "/operate?do=discard&id="+id.String(), nil, nil); got.StatusCode != http.StatusOK {
 		t.Errorf("the question whether it is meant: %s", got.Status)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)
 	for _, header := range [][2]string{{"Sec-Fetch-Site", "same-origin"}, {"Origin", site.server.URL}} {
-		if got := site.order(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) }); got.StatusCode != http.StatusSeeOther {
+		if got := site.postAction(t, "discard", id, func(r *http.Request) { r.Header.Set(header[0], header[1]) }); got.StatusCode != http.StatusSeeOther {
 			t.Errorf("our own form: %s\n%s", got.Status, got.body)
 		}
 		e.wantStatus(t, id, gen.TaskStatusDiscarded)
@@ -70,10 +70,10 @@ func TestUI_Host(t *testing.T) {
 		"evil.test": 421, "evil.test:7432": 421, "localhost.evil.test": 421, "127.0.0.1.evil.test": 421, "192.168.1.7": 421, "0.0.0.0": 421,
 	} {
 		as := func(r *http.Request) { r.Host = host }
-		if got := open.ask(t, http.MethodGet, "/keys", nil, as); got.StatusCode != status || status != 200 && strings.Contains(got.body, e.ns) {
+		if got := open.send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != status || status != 200 && strings.Contains(got.body, e.ns) {
 			t.Errorf("%s: %s, want %d\n%s", host, got.Status, status, got.body)
 		}
-		if got := guarded.ask(t, http.MethodGet, "/keys", nil, as); got.StatusCode != http.StatusUnauthorized {
+		if got := guarded.send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != http.StatusUnauthorized {
 			t.Errorf("%s, with a token: %s", host, got.Status)
 		}
 	}
@@ -90,12 +90,12 @@ func TestUI_Token(t *testing.T) {
 			t.Errorf("%s tells strangers something:\n%s", path, body)
 		}
 	}
-	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusUnauthorized {
+	if got := site.postAction(t, "discard", id, nil); got.StatusCode != http.StatusUnauthorized {
 		t.Errorf("an order without a token: %s", got.Status)
 	}
-	signIn := func(path, token string) answered {
+	signIn := func(path, token string) uiResponse {
 		t.Helper()
-		return site.ask(t, http.MethodPost, path, url.Values{"token": {token}}, nil)
+		return site.send(t, http.MethodPost, path, url.Values{"token": {token}}, nil)
 	}
 	for _, wrong := range []string{"", "correct", token + "x", strings.ToUpper(token)} {
 		if got := signIn("/", wrong); got.StatusCode != http.StatusUnauthorized || len(got.Cookies()) > 0 || !strings.Contains(got.body, "Incorrect token.") {
@@ -121,15 +121,15 @@ func TestUI_Token(t *testing.T) {
 		},
 		"bearer": func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) },
 	} {
-		if got := site.ask(t, http.MethodGet, "/tasks", nil, change); got.StatusCode != http.StatusOK || !strings.Contains(got.body, id.String()) {
+		if got := site.send(t, http.MethodGet, "/tasks", nil, change); got.StatusCode != http.StatusOK || !strings.Contains(got.body, id.String()) {
 			t.Errorf("%s: %s", name, got.Status)
 		}
 	}
 	forged := http.Cookie{Name: cookies[0].Name, Value: strings.Repeat("0", len(cookies[0].Value))}
-	if got := site.ask(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.AddCookie(&forged) }); got.StatusCode != http.StatusUnauthorized {
+	if got := site.send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.AddCookie(&forged) }); got.StatusCode != http.StatusUnauthorized {
 		t.Errorf("a forged cookie: %s", got.Status)
 	}
-	if got := site.order(t, "discard", id, func(r *http.Request) { r.AddCookie(cookies[0]) }); got.StatusCode != http.StatusSeeOther {
+	if got := site.postAction(t, "discard", id, func(r *http.Request) { r.AddCookie(cookies[0]) }); got.StatusCode != http.StatusSeeOther {
 		t.Errorf("an order with the cookie: %s", got.Status)
 	}
 	e.wantStatus(t, id, gen.TaskStatusDiscarded)
@@ -144,16 +144,16 @@ func TestUI_Sessions(t *testing.T) {
 	site, restarted := e.ui(t, pgqueueui.Options{}, token), e.ui(t, pgqueueui.Options{}, token)
 	signIn := func(change func(*http.Request)) *http.Cookie {
 		t.Helper()
-		cookies := site.ask(t, http.MethodPost, "/", url.Values{"token": {token}}, change).Cookies()
+		cookies := site.send(t, http.MethodPost, "/", url.Values{"token": {token}}, change).Cookies()
 		if len(cookies) != 1 {
 			t.Fatalf("signing in sets %s", cookies)
 		}
 		return cookies[0]
 	}
-	wantStatus := func(what string, site uiSite, c *http.Cookie, want int) {
+	wantStatus := func(what string, site uiEnv, c *http.Cookie, want int) {
 		t.Helper()
 		host := func(r *http.Request) { r.AddCookie(c); r.Host = "queue.test:7432" }
-		if got := site.ask(t, http.MethodGet, "/tasks", nil, host); got.StatusCode != want {
+		if got := site.send(t, http.MethodGet, "/tasks", nil, host); got.StatusCode != want {
 			t.Errorf("%s: %s, want %d", what, got.Status, want)
 		}
 	}
@@ -164,7 +164,7 @@ func TestUI_Sessions(t *testing.T) {
 	}
 	wantStatus("the same token at another server", restarted, first, http.StatusUnauthorized)
 	signOut := func(r *http.Request) { r.AddCookie(first); onPort(r) }
-	if got := site.ask(t, http.MethodPost, "/signout", nil, signOut); got.StatusCode != http.StatusSeeOther || got.Cookies()[0].Name != first.Name || got.Cookies()[0].MaxAge >= 0 {
+	if got := site.send(t, http.MethodPost, "/signout", nil, signOut); got.StatusCode != http.StatusSeeOther || got.Cookies()[0].Name != first.Name || got.Cookies()[0].MaxAge >= 0 {
 		t.Errorf("signing out: %s, %v", got.Status, got.Header)
 	}
 	wantStatus("after the sign-out", site, first, http.StatusUnauthorized)
@@ -172,7 +172,7 @@ func TestUI_Sessions(t *testing.T) {
 
 	// A browser omits a strict cookie when it follows a link from another site. It sends the cookie on a reload, so the page reloads once.
 	for from, want := range map[string]string{"cross-site": "0", "same-origin": ""} {
-		got := site.ask(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
+		got := site.send(t, http.MethodGet, "/tasks", nil, func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", from) })
 		if refresh := got.Header.Get("Refresh"); got.StatusCode != http.StatusUnauthorized || refresh != want {
 			t.Errorf("a link, %s: %s, Refresh %q", from, got.Status, refresh)
 		}
@@ -191,7 +191,7 @@ func TestUI_Headers(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	id := e.create(t, e.active("k"))
 	for _, path := range []string{"/", "/tasks", "/tasks/" + id.String(), "/tasks/" + id.String() + "/payload", "/keys", "/workers", "/nowhere", "/static/x"} {
-		got := site.ask(t, http.MethodGet, path, nil, nil)
+		got := site.send(t, http.MethodGet, path, nil, nil)
 		policy := got.Header.Get("Content-Security-Policy")
 		for _, rule := range []string{"default-src 'none'", "script-src 'self';", "frame-ancestors 'none'", "base-uri 'self'", "form-action 'self'"} {
 			if !strings.Contains(policy, rule) {
@@ -221,7 +221,7 @@ func TestUI_Reader(t *testing.T) {
 		site.get(t, path, http.StatusOK, id.String())
 	}
 	eventually(t, func() bool { return strings.Contains(site.get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
-	if got := site.order(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "stopped after 0 tasks") || !strings.Contains(got.body, "permission denied") {
+	if got := site.postAction(t, "discard", id, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "stopped after 0 tasks") || !strings.Contains(got.body, "permission denied") {
 		t.Errorf("%s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)

@@ -64,7 +64,7 @@ func TestUI_Escapes(t *testing.T) {
 		"/tasks?status=" + url.QueryEscape(evil): {"There is no status"},
 		"/tasks/" + url.PathEscape(evil):         {"is not a task"},
 	} {
-		body := site.loaded(t, path).body
+		body := site.getWhenLoaded(t, path).body
 		for _, tag := range []string{"<script>", "<img", "</script><"} {
 			if strings.Contains(body, tag) {
 				t.Errorf("%s has the tag %s:\n%s", path, tag, body)
@@ -77,7 +77,7 @@ func TestUI_Escapes(t *testing.T) {
 			}
 		}
 	}
-	raw := site.ask(t, http.MethodGet, "/tasks/"+id.String()+"/payload", nil, nil)
+	raw := site.send(t, http.MethodGet, "/tasks/"+id.String()+"/payload", nil, nil)
 	if raw.Header.Get("Content-Type") != "application/json" || raw.Header.Get("X-Content-Type-Options") != "nosniff" || !json.Valid([]byte(raw.body)) {
 		t.Errorf("the payload is sent as %v: %s", raw.Header, raw.body)
 	}
@@ -120,11 +120,11 @@ func TestUI_Schedules(t *testing.T) {
 	site.get(t, "/schedules", http.StatusOK, "No schedules.")
 	e.schedule(t, gen.DeclareScheduleParams{Name: "daily", Cron: ptr("0 9 * * *"), Zone: ptr("Europe/Berlin"), Owner: ptr("reports")})
 	site.get(t, "/schedules", http.StatusOK, "daily", "owned by reports", "0 9 * * * Europe/Berlin", "–")
-	change := func(do string) answered {
+	change := func(do string) uiResponse {
 		t.Helper()
-		return site.ask(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {do}}, nil)
+		return site.send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {do}}, nil)
 	}
-	site.get(t, change("run").leadsTo(t), http.StatusOK, "work")
+	site.get(t, change("run").redirectPath(t), http.StatusOK, "work")
 	exec(t, e.pool, "update pgqueue.schedule set next_at = now(), due_at = now() where namespace = $1", e.ns)
 	e.runSchedules(t, e.pool)
 	site.get(t, "/schedules", http.StatusOK, "tasks/"+e.scheduleState(t, "daily").LastTaskID.String(), "ms ago")
@@ -138,7 +138,7 @@ func TestUI_Schedules(t *testing.T) {
 		t.Errorf("sing: %s", got.Status)
 	}
 	reading := e.ui(t, pgqueueui.Options{})
-	if got := reading.ask(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden || e.scheduleState(t, "daily").Paused {
+	if got := reading.send(t, http.MethodPost, "/schedules", url.Values{"name": {"daily"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden || e.scheduleState(t, "daily").Paused {
 		t.Errorf("a page that only reads answers %s", got.Status)
 	}
 }
@@ -163,7 +163,7 @@ func TestUI_ResourceKeys(t *testing.T) {
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{})
 	site.get(t, "/keys", http.StatusOK, "No resource key blocks a task or has its own limits.")
-	e.keepBack(t, 1, "tenant:42")
+	e.blockOnResourceKey(t, 1, "tenant:42")
 	exec(t, e.pool, "select pgqueue.declare_scope('mail:*', rate => 100, per => '1 minute', namespace => $1)", e.ns)
 	exec(t, e.pool, "select pgqueue.close_scope('api:acme', delay => '1 hour', namespace => $1)", e.ns)
 	running := value[string](t, e.pool, "select id::text from pgqueue.task where status = 'RUNNING'")
@@ -176,7 +176,7 @@ func TestUI_ResourceKeys(t *testing.T) {
 	site.get(t, "/keys?resource=a*b", http.StatusBadRequest, "is only allowed at the end, directly after the first colon")
 }
 
-var furtherLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
+var nextPageLink = regexp.MustCompile(`href="(tasks\?[^"]*before=[^"]*)"`)
 
 // A search continues across pages to the end, and shows each task once.
 func TestUI_Search(t *testing.T) {
@@ -200,7 +200,7 @@ func TestUI_Search(t *testing.T) {
 			delete(want, found[1])
 		}
 		path = ""
-		if next := furtherLink.FindStringSubmatch(body); next != nil {
+		if next := nextPageLink.FindStringSubmatch(body); next != nil {
 			path = "/" + html.UnescapeString(next[1])
 		}
 	}
@@ -247,8 +247,8 @@ func TestUI_Operate(t *testing.T) {
 	done := func(do string, status gen.TaskStatus, words string) {
 		t.Helper()
 		site.get(t, "/operate?do="+do+"&id="+id.String(), http.StatusOK, "1 task?", `method="post"`)
-		got := site.order(t, do, id, nil)
-		location := got.leadsTo(t)
+		got := site.postAction(t, do, id, nil)
+		location := got.redirectPath(t)
 		if got.StatusCode != http.StatusSeeOther || !strings.HasPrefix(location, path+"?") {
 			t.Fatalf("%s: %s to %q\n%s", do, got.Status, location, got.body)
 		}
@@ -271,7 +271,7 @@ func TestUI_Operate(t *testing.T) {
 	e.discard(t, e.pool, id)
 	both := url.Values{"do": {"retry"}, "id": {id.String(), newer.String()}}
 	site.get(t, "/operate?"+both.Encode(), http.StatusOK, "Retry 1 task?", "1 task not eligible for this action")
-	if got := site.ask(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 skipped") {
+	if got := site.send(t, http.MethodPost, "/operate", both, nil); got.StatusCode != http.StatusOK || !strings.Contains(got.body, "Retry: 1 done, 1 skipped") {
 		t.Errorf("two tasks: %s\n%s", got.Status, got.body)
 	}
 	e.wantStatus(t, id, gen.TaskStatusReady)
@@ -286,7 +286,7 @@ func TestUI_Rates(t *testing.T) {
 	minute := func() time.Time { return value[time.Time](t, e.pool, "select date_trunc('minute', now())") }
 	body := ""
 	for begun := minute(); body == "" || !minute().Equal(begun); { // all in one minute
-		e, begun = e.scope(), minute()
+		e, begun = e.newNamespace(), minute()
 		exec(t, e.pool, `insert into pgqueue.task (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, started_at, finished_at, payload)
 			select $1::text, pgqueue._new_id(at), 'send', 'mail', 'SUCCESSFUL', false, 0, 1, at, at, at + interval '2 seconds', at + interval '5 seconds', '1'
 			from (select date_trunc('minute', now()) - n % 5 * interval '1 minute' - interval '50 seconds' as at from generate_series(1, 600) n) x`, e.ns)
@@ -339,7 +339,7 @@ func TestUI_Errors(t *testing.T) {
 	if len(retry) == 0 || strings.Count(body, "Retry these") != len(causes) {
 		t.Fatalf("want %d causes:\n%s", len(causes), body)
 	}
-	path := site.ask(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).leadsTo(t)
+	path := site.send(t, http.MethodGet, "/"+html.UnescapeString(retry[1]), nil, nil).redirectPath(t)
 	ask := func(words string) {
 		t.Helper()
 		eventually(t, func() bool { return strings.Contains(site.get(t, path, http.StatusOK), words) },
@@ -348,7 +348,7 @@ func TestUI_Errors(t *testing.T) {
 	ask("Retry 20 tasks</button>")
 	ask("and 15 more")
 	for range 2 { // a second click changes nothing
-		if got := site.ask(t, http.MethodPost, path, nil, nil); got.StatusCode != http.StatusSeeOther {
+		if got := site.send(t, http.MethodPost, path, nil, nil); got.StatusCode != http.StatusSeeOther {
 			t.Fatalf("%s\n%s", got.Status, got.body)
 		}
 	}
@@ -364,7 +364,7 @@ func TestUI_Errors(t *testing.T) {
 	if n := strings.Count(body, `class="what"`); n != 1 || len(discard) == 0 {
 		t.Fatalf("%d tasks have the payload:\n%s", n, body)
 	}
-	path = site.ask(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).leadsTo(t)
+	path = site.send(t, http.MethodGet, "/"+html.UnescapeString(discard[1]), nil, nil).redirectPath(t)
 	ask("Discard 1 task</button>")
 	site.get(t, "/sweeps?do=cancel&status=FAILED", http.StatusBadRequest, "Cancel applies only to tasks that are RUNNING.")
 	site.get(t, "/sweeps?do=sing", http.StatusBadRequest, "There is no action")
@@ -381,7 +381,7 @@ func TestUI_Errors(t *testing.T) {
 func TestUI_Queues(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
-	e.serve(t, []string{"mail", "other"}, nil)
+	e.openWorkerLease(t, []string{"mail", "other"}, nil)
 	e.create(t, request{TaskName: "send", Queue: ptr("mail"), Namespace: &e.ns})
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
 	shows := func(path string, words ...string) {
@@ -395,11 +395,11 @@ func TestUI_Queues(t *testing.T) {
 	}
 	shows("/?queue=mail", "Served by w.", ">Pause</button>", `href="./?type=send"`)
 	shows("/?type=send", "type send", `href="./?queue=mail"`)
-	change := func(do string) answered {
-		return site.ask(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {do}}, nil)
+	change := func(do string) uiResponse {
+		return site.send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {do}}, nil)
 	}
-	if got := change("pause"); got.leadsTo(t) != "/?queue=mail" {
-		t.Errorf("pause leads to %s", got.leadsTo(t))
+	if got := change("pause"); got.redirectPath(t) != "/?queue=mail" {
+		t.Errorf("pause leads to %s", got.redirectPath(t))
 	}
 	shows("/?queue=mail", ">Resume</button>", "<strong>paused</strong>")
 	shows("/", "Queue mail has been paused", "<code>select pgqueue.resume_queue")
@@ -409,7 +409,7 @@ func TestUI_Queues(t *testing.T) {
 	if got := change("sing"); got.StatusCode != http.StatusBadRequest {
 		t.Errorf("sing: %s", got.Status)
 	}
-	if got := e.ui(t, pgqueueui.Options{}).ask(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden {
+	if got := e.ui(t, pgqueueui.Options{}).send(t, http.MethodPost, "/queues", url.Values{"queue": {"mail"}, "do": {"pause"}}, nil); got.StatusCode != http.StatusForbidden {
 		t.Errorf("a page that only reads pauses: %s", got.Status)
 	}
 }

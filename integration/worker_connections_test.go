@@ -22,8 +22,8 @@ import (
 func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	log := &watched{}
+	h := newClientEnv(t)
+	log := &syncBuffer{}
 	// Bypass the pooler: one with few connections would still starve the worker.
 	pool := h.db.DirectPool(t, pgtest.MaxConns(2))
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{
@@ -32,8 +32,8 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := &house{Client: client, db: h.db, listen: h.listen}
-	w := small.quick(renewing)
+	small := &clientEnv{Client: client, db: h.db, listen: h.listen}
+	w := small.newWorker(withShortLease)
 	holding, finish := make(chan struct{}, 100), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 0 {
@@ -50,7 +50,7 @@ func TestL12_WorkerHasItsOwnConnections(t *testing.T) {
 		})
 	})
 	held, cancelled := h.enqueue(t, 1), h.enqueue(t, 2)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, holding, "the first transaction")
 	receive(t, holding, "the second")
 	log.await(t, "pool_max_conns=2 concurrency=4", 1)
@@ -97,7 +97,7 @@ func (*claimSessions) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEn
 // A session's first claim is slow, so other calls must not take the session whose plans are cached.
 func TestClaimsKeepTheirSession(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	sessions := &claimSessions{}
 	pool := h.db.DirectPool(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = sessions })
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
@@ -106,7 +106,7 @@ func TestClaimsKeepTheirSession(t *testing.T) {
 	}
 	w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{ListenConfig: h.listen})
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	for n := range 3 {
 		h.awaitStatus(t, h.enqueue(t, n), pgqueue.Successful)
 	}

@@ -19,11 +19,11 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// wires are connections that can die silently, as behind a firewall that has dropped their state: data is lost without an error.
-type wires struct {
+// lossyNetwork are connections that can die silently, as behind a firewall that has dropped their state: data is lost without an error.
+type lossyNetwork struct {
 	mu      sync.Mutex
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	all     []*wire
+	all     []*lossyConn
 	fatal   string // the first connection that sends this text dies
 	heard   bool   // the server still receives it, and only the response is lost
 	cut     bool   // new connections fail
@@ -32,15 +32,15 @@ type wires struct {
 
 var errCut = errors.New("the wires are cut")
 
-type wire struct {
+type lossyConn struct {
 	net.Conn
 
-	all  *wires
+	all  *lossyNetwork
 	mu   sync.Mutex
 	dead bool
 }
 
-func (w *wire) Write(p []byte) (int, error) {
+func (w *lossyConn) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	killed := w.all.kills(p)
@@ -51,7 +51,7 @@ func (w *wire) Write(p []byte) (int, error) {
 	return w.Conn.Write(p)
 }
 
-func (w *wire) Read(p []byte) (n int, err error) {
+func (w *lossyConn) Read(p []byte) (n int, err error) {
 	for {
 		n, err = w.Conn.Read(p)
 		w.mu.Lock()
@@ -63,7 +63,7 @@ func (w *wire) Read(p []byte) (n int, err error) {
 	}
 }
 
-func (w *wires) connect(ctx context.Context, network, address string) (net.Conn, error) {
+func (w *lossyNetwork) connect(ctx context.Context, network, address string) (net.Conn, error) {
 	w.mu.Lock()
 	cut := w.cut
 	if cut {
@@ -83,12 +83,12 @@ func (w *wires) connect(ctx context.Context, network, address string) (net.Conn,
 		w.refused++
 		return nil, errors.Join(errCut, conn.Close())
 	}
-	made := &wire{Conn: conn, all: w}
+	made := &lossyConn{Conn: conn, all: w}
 	w.all = append(w.all, made)
 	return made, nil
 }
 
-func (w *wires) kills(p []byte) bool {
+func (w *lossyNetwork) kills(p []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.fatal == "" || !bytes.Contains(p, []byte(w.fatal)) {
@@ -99,7 +99,7 @@ func (w *wires) kills(p []byte) bool {
 }
 
 // each calls do for every existing connection.
-func (w *wires) each(do func(w *wire)) {
+func (w *lossyNetwork) each(do func(w *lossyConn)) {
 	w.mu.Lock()
 	all := slices.Clone(w.all)
 	w.mu.Unlock()
@@ -108,34 +108,34 @@ func (w *wires) each(do func(w *wire)) {
 	}
 }
 
-// wired is a client of the same database whose connections are wires.
-func (h *house) wired(t *testing.T, w *wires) *house {
+// withLossyNetwork is a client of the same database whose connections are wires.
+func (h *clientEnv) withLossyNetwork(t *testing.T, w *lossyNetwork) *clientEnv {
 	t.Helper()
 	pool := h.db.Pool(t, pgtest.MaxConns(10), pgtest.Configure(func(c *pgxpool.Config) {
 		w.dial, c.ConnConfig.DialFunc = c.ConnConfig.DialFunc, w.connect
 	}))
-	t.Cleanup(func() { w.each(func(w *wire) { w.Close() }) })
+	t.Cleanup(func() { w.each(func(w *lossyConn) { w.Close() }) })
 	client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: testLog(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &house{Client: client, db: h.db, listen: h.listen}
+	return &clientEnv{Client: client, db: h.db, listen: h.listen}
 }
 
 // A worker whose connections all die silently continues on new ones.
 func TestWorkerDeadConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := &wires{}
-	wired := h.wired(t, w)
+	h := newClientEnv(t)
+	w := &lossyNetwork{}
+	wired := h.withLossyNetwork(t, w)
 	// Calls on a dead connection time out after a third of the lease, and claims after the whole lease.
-	worker := wired.quick(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+	worker := wired.newWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, worker)
+	startWorker(t, worker)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 
-	w.each(func(w *wire) {
+	w.each(func(w *lossyConn) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.dead = true
@@ -143,7 +143,7 @@ func TestWorkerDeadConnections(t *testing.T) {
 	h.awaitStatus(t, h.enqueue(t, 2), pgqueue.Successful)
 	// The server would eventually notice too. Until then, a transaction on a dead connection may lock the lease, which the worker must
 	// close when it stops.
-	w.each(func(w *wire) {
+	w.each(func(w *lossyConn) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.dead {
@@ -156,15 +156,15 @@ func TestWorkerDeadConnections(t *testing.T) {
 func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	wired := h.wired(t, &wires{fatal: "pgqueue.complete_many"})
-	worker := wired.quick(renewing)
+	h := newClientEnv(t)
+	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.complete_many"})
+	worker := wired.newWorker(withShortLease)
 	var runs atomic.Int32
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		runs.Add(1)
 		return nil
 	})
-	start(t, worker)
+	startWorker(t, worker)
 	task := h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	if n := runs.Load(); n != 1 || task.LeaseNumber != 1 {
 		t.Errorf("the task ran %d times, and is %+v", n, task)
@@ -175,14 +175,14 @@ func TestWorkerOutcomeOnDeadConnection(t *testing.T) {
 func TestWorkerReapsOnDeadConnection(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	id := h.enqueue(t, 1)
 	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	wired := h.wired(t, &wires{fatal: "pgqueue.reap_lost"})
-	worker := wired.quick()
+	wired := h.withLossyNetwork(t, &lossyNetwork{fatal: "pgqueue.reap_lost"})
+	worker := wired.newWorker()
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, worker)
+	startWorker(t, worker)
 	h.awaitStatus(t, id, pgqueue.Successful)
 }
 
@@ -190,10 +190,10 @@ func TestWorkerReapsOnDeadConnection(t *testing.T) {
 func TestWorkerCutConnections(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	worker := h.quick(func(c *pgqueue.WorkerConfig) { c.ReapInterval = time.Hour })
+	h := newClientEnv(t)
+	worker := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ReapInterval = time.Hour })
 	pgqueue.Handle(worker, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, worker)
+	startWorker(t, worker)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	admin := h.conn(t)
 	for n := range 3 {
@@ -211,10 +211,10 @@ func TestWorkerCutConnections(t *testing.T) {
 }
 
 // retry repeats a call that may hit a closed connection.
-func (h *house) retry(t *testing.T, call func() error) {
+func (h *clientEnv) retry(t *testing.T, call func() error) {
 	t.Helper()
 	var err error
-	for began := time.Now(); time.Since(began) < patience; time.Sleep(50 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < waitTimeout; time.Sleep(50 * time.Millisecond) {
 		if err = call(); err == nil {
 			return
 		}
@@ -222,7 +222,7 @@ func (h *house) retry(t *testing.T, call func() error) {
 	t.Fatal(err)
 }
 
-func (h *house) awaitSuccess(t *testing.T, id pgqueue.TaskID) {
+func (h *clientEnv) awaitSuccess(t *testing.T, id pgqueue.TaskID) {
 	t.Helper()
 	h.retry(t, func() error {
 		task, err := h.Task(t.Context(), id)

@@ -12,7 +12,7 @@ import (
 
 func drainWith(t *testing.T, w *pgqueue.Worker) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := w.RunUntilEmpty(ctx); err != nil || ctx.Err() != nil {
 		t.Fatalf("the drain returned %v, and its context %v", err, ctx.Err())
@@ -20,20 +20,20 @@ func drainWith(t *testing.T, w *pgqueue.Worker) {
 }
 
 // noopWorker completes jobs. It reclaims only when it drains.
-func (h *house) noopWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
-	w := h.quick(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
+func (h *clientEnv) noopWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
+	w := h.newWorker(append(change, func(c *pgqueue.WorkerConfig) { c.ReapInterval = 1000 * time.Hour })...)
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	return w
 }
 
-func (h *house) wantStatus(t *testing.T, id pgqueue.TaskID, want pgqueue.TaskStatus) {
+func (h *clientEnv) wantStatus(t *testing.T, id pgqueue.TaskID, want pgqueue.TaskStatus) {
 	t.Helper()
 	if task, err := h.Task(t.Context(), id); err != nil || task.Status != want {
 		t.Errorf("task is %s, %v; want %s", show(task), err, want)
 	}
 }
 
-func (h *house) wantCount(t *testing.T, from string, want int) {
+func (h *clientEnv) wantCount(t *testing.T, from string, want int) {
 	t.Helper()
 	if n := value[int](t, h.conn(t), "select count(*) from "+from); n != want {
 		t.Errorf("%d rows in %s, want %d", n, from, want)
@@ -43,7 +43,7 @@ func (h *house) wantCount(t *testing.T, from string, want int) {
 func TestL30_DrainRecoversAndRunsSchedules(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	reclaimed := h.enqueue(t, 1)
 	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead'))")
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
@@ -58,7 +58,7 @@ func TestL30_DrainRecoversAndRunsSchedules(t *testing.T) {
 func TestL30_DrainArchivesAndPrunes(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "select pgqueue.set_retention('1 millisecond')")
 	h.enqueue(t, 1)
 	drainWith(t, h.noopWorker(func(c *pgqueue.WorkerConfig) { c.NoPruning = true }))
@@ -76,7 +76,7 @@ func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 	for name, key := range map[string]string{"without fairness keys": "null", "with fairness keys": "'k' || i % 3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newHouse(t)
+			h := newClientEnv(t)
 			exec(t, h.db.Conn(t), "begin isolation level repeatable read; select from pgqueue.task")
 			h.exec(t, `select count(*) from pgqueue.enqueue_many((select jsonb_agg(jsonb_build_object('task_name', 'job', 'payload', '{}'::jsonb,
 				'run_after', now() - interval '1 hour', 'fairness_key', `+key+`,
@@ -90,7 +90,7 @@ func TestL30_DrainFindsTasksBeforeTheClaimPosition(t *testing.T) {
 func TestL30_DrainWaitsForLockedDueTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log := newHouse(t), &watched{}
+	h, log := newClientEnv(t), &syncBuffer{}
 	id := h.enqueue(t, 1)
 	tx := h.openTx(t)
 	exec(t, tx, "select pgqueue.cancel($1::uuid)", id.String())
@@ -107,12 +107,12 @@ func TestL30_DrainWaitsForLockedDueTask(t *testing.T) {
 func TestL30_DrainWaitsOnlyForItsOwnTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, "select pgqueue.declare_scope('api:*', rate => 1, per => '300 ms')")
 	h.exec(t, "select count(pgqueue.enqueue('other', queue => 'elsewhere', resource_keys => '{api:other}')) from generate_series(1, 1000)")
-	other := h.quick(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"elsewhere"} })
+	other := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"elsewhere"} })
 	pgqueue.Handle(other, pgqueue.Define("other", pgqueue.TaskOptions[*job]{Queue: "elsewhere"}), func(context.Context, *pgqueue.Task[*job]) error { return nil })
-	start(t, other)
+	startWorker(t, other)
 	h.awaitRow(t, "select from pgqueue.task where waits_for is not null limit 1")
 
 	h.exec(t, "select pgqueue.enqueue('unknown'), pgqueue.enqueue('job', queue => 'paused'), pgqueue.pause_queue('paused')")
@@ -135,15 +135,15 @@ func TestL30_DrainReportsFailingMaintenance(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it uses a trigger")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, `create function public.reject() returns trigger language plpgsql as $$ begin raise exception 'injected fault'; end $$;
 		create trigger reject before update on pgqueue.chore for each row execute function public.reject()`)
 	id := h.enqueue(t, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := h.noopWorker().RunUntilEmpty(ctx); err == nil || !strings.Contains(err.Error(), "injected fault") {
 		t.Errorf("the drain returned %v", err)
 	}
 	h.wantStatus(t, id, pgqueue.Successful)
-	h.mustHaveNoLease(t)
+	h.wantNoLease(t)
 }

@@ -73,7 +73,7 @@ func (c frozenConn) Write(p []byte) (sent int, err error) {
 }
 
 // runUntilFrozen runs a worker with a short lease until it has frozen. It thaws at the end of the test.
-func (h *house) runUntilFrozen(t *testing.T, f *freezer, handler func(context.Context, *pgxpool.Pool, *pgqueue.Task[job]) error, options ...pgtest.ConnOption) {
+func (h *clientEnv) runUntilFrozen(t *testing.T, f *freezer, handler func(context.Context, *pgxpool.Pool, *pgqueue.Task[job]) error, options ...pgtest.ConnOption) {
 	t.Helper()
 	f.frozen, f.thawed = make(chan struct{}), make(chan struct{})
 	connect := h.db.Pool
@@ -125,22 +125,22 @@ func TestL29_FrozenCallHoldsNothing(t *testing.T) {
 		t.Run(fmt.Sprintf("%s without %d messages", c.call, c.omit), func(t *testing.T) {
 			t.Parallel()
 			const tasks = 12
-			h := newHouse(t, pgtest.WithIsolation(c.level))
+			h := newClientEnv(t, pgtest.WithIsolation(c.level))
 			h.exec(t, "select count(pgqueue.enqueue('job', jsonb_build_object('pad', repeat('x', $1::integer)))) from generate_series(1, $2::integer)", c.bytes, tasks)
 			h.runUntilFrozen(t, &freezer{trigger: "pgqueue." + c.call + "(", omit: c.omit}, func(ctx context.Context, _ *pgxpool.Pool, task *pgqueue.Task[job]) error {
 				_, err := pgqueue.Step(ctx, task, "step", func(context.Context, string) (int, error) { return 1, nil })
 				return errors.Join(err, task.SetProgress(ctx, 1))
 			})
-			healthy := (&house{Client: h.directClient(t), db: h.db}).quick()
+			healthy := (&clientEnv{Client: h.directClient(t), db: h.db}).newWorker()
 			pgqueue.Handle(healthy, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-			start(t, healthy)
+			startWorker(t, healthy)
 			h.awaitRow(t, fmt.Sprintf("select from pgqueue.task where status = 'SUCCESSFUL' having count(*) = %d", tasks))
 		})
 	}
 }
 
 // directClient bypasses the pooler, whose few sessions a frozen client can occupy.
-func (h *house) directClient(t *testing.T, options ...pgtest.ConnOption) *pgqueue.Client {
+func (h *clientEnv) directClient(t *testing.T, options ...pgtest.ConnOption) *pgqueue.Client {
 	t.Helper()
 	client, err := pgqueue.NewClient(t.Context(), h.db.DirectPool(t, options...), pgqueue.Config{Logger: testLog(t)})
 	if err != nil {
@@ -183,7 +183,7 @@ func TestL29_FrozenTransactionIsTerminated(t *testing.T) {
 	for name, handler := range transactionHandlers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newHouse(t)
+			h := newClientEnv(t)
 			h.exec(t, "create table public.counter as select 0 as n")
 			id := h.enqueue(t, 1)
 			h.runUntilFrozen(t, &freezer{trigger: "freeze here"}, handler)
@@ -201,7 +201,7 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it changes a function's owner")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	owner := quoted((&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "owner"))
 	// Only a superuser may terminate a superuser's sessions.
 	h.exec(t, "create table public.counter as select 0 as n; grant pg_read_all_data, pg_write_all_data to "+owner+
@@ -210,10 +210,10 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 	id := h.enqueue(t, 1)
 	handler := transactionHandlers["CompleteTx"]
 	h.runUntilFrozen(t, &freezer{trigger: "freeze here"}, handler)
-	log, pool := &watched{}, h.db.DirectPool(t)
-	healthy := (&house{Client: h.directClient(t), db: h.db}).quick(logTo(t, log))
+	log, pool := &syncBuffer{}, h.db.DirectPool(t)
+	healthy := (&clientEnv{Client: h.directClient(t), db: h.db}).newWorker(logTo(t, log))
 	pgqueue.Handle(healthy, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error { return handler(ctx, pool, task) })
-	start(t, healthy)
+	startWorker(t, healthy)
 	h.awaitStatus(t, id, pgqueue.Successful)
 	log.await(t, "terminated the open transactions", 1)
 	if n := value[int](t, pool, "select n from public.counter"); n != 1 {
@@ -225,9 +225,9 @@ func TestL29_WorkerTerminatesWhatTheOwnerMayNot(t *testing.T) {
 func TestL29_CutOffStepTxEnds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	lines := &wires{}
-	w := h.wired(t, lines).quick(renewing)
+	h := newClientEnv(t)
+	lines := &lossyNetwork{}
+	w := h.withLossyNetwork(t, lines).newWorker(withShortLease)
 	lines.mu.Lock()
 	lines.fatal = "commit\x00" // only now, because NewClient commits too at stricter isolation levels
 	lines.mu.Unlock()
@@ -236,7 +236,7 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 		return err
 	})
 	id := h.enqueue(t, 1, func(r *pgqueue.Request) { r.Timeout, r.Backoff = 2*time.Second, time.Millisecond })
-	start(t, w)
+	startWorker(t, w)
 	if task := h.awaitStatus(t, id, pgqueue.Successful); task.Attempt < 2 {
 		t.Errorf("task is %s", show(task))
 	}
@@ -244,8 +244,8 @@ func TestL29_CutOffStepTxEnds(t *testing.T) {
 
 func TestStepTxCanSetItsIsolationLevel(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t, pgtest.WithIsolation(readCommitted))
-	w := h.quick()
+	h := newClientEnv(t, pgtest.WithIsolation(readCommitted))
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		_, err := pgqueue.StepTx(ctx, task, "step", func(ctx context.Context, tx pgx.Tx) (int, error) {
 			_, err := tx.Exec(ctx, "set transaction isolation level repeatable read")

@@ -12,10 +12,10 @@ import (
 // G5, G9: Go enqueues a batch with its completion task, and one member already exists. The completion handler reads the members' results.
 func TestG9_FromGo(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	part := pgqueue.Define("part", pgqueue.TaskOptions[job]{UniquePayload: true})
 	total := pgqueue.Define("total", pgqueue.TaskOptions[string]{})
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, part, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N < 0 {
 			return pgqueue.Discard(errors.New("no such part"))
@@ -44,7 +44,7 @@ func TestG9_FromGo(t *testing.T) {
 	bad := group(pgqueue.GroupOptions{}, job{4}, job{-1})
 	worse := group(pgqueue.GroupOptions{NeedsSuccess: true}, job{5}, job{-2})
 	none := group(pgqueue.GroupOptions{})
-	start(t, w)
+	startWorker(t, w)
 	if got, err := pgqueue.Await[[]int](t.Context(), h.Client, good); err != nil || !slices.Equal(got, []int{10, 20, 30}) {
 		t.Errorf("the last task read %v, %v", got, err)
 	}
@@ -64,12 +64,12 @@ func TestG9_FromGo(t *testing.T) {
 // G3: a running member adds more members and seals their group.
 func TestG3_MembersFromWithin(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	type site struct{ Group pgqueue.TaskID }
 	crawl := pgqueue.Define("crawl", pgqueue.TaskOptions[site]{})
 	page := pgqueue.Define("page", pgqueue.TaskOptions[job]{})
 	index := pgqueue.Define("index", pgqueue.TaskOptions[string]{})
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, crawl, func(ctx context.Context, task *pgqueue.Task[site]) error {
 		if _, err := page.EnqueueMany(ctx, h.Client, []job{{1}, {2}}, pgqueue.WithGroup(task.Args.Group)); err != nil {
 			return err
@@ -91,7 +91,7 @@ func TestG3_MembersFromWithin(t *testing.T) {
 	if _, err := crawl.Enqueue(t.Context(), h.Client, site{group.TaskID}, pgqueue.WithGroup(group.TaskID)); err != nil {
 		t.Fatal(err)
 	}
-	start(t, w)
+	startWorker(t, w)
 	if got, err := pgqueue.Await[[]int](t.Context(), h.Client, group.TaskID); err != nil || !slices.Equal(got, []int{0, 1, 2, 3}) {
 		t.Errorf("the last task read %v, %v", got, err)
 	}

@@ -19,17 +19,17 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "it changes functions and limits on one node")
 	t.Parallel()
-	for name, fault := range map[string]func(t *testing.T, h *house, role string, log *watched) (repair func()){
-		"error": func(t *testing.T, h *house, role string, _ *watched) func() {
+	for name, fault := range map[string]func(t *testing.T, h *clientEnv, role string, log *syncBuffer) (repair func()){
+		"error": func(t *testing.T, h *clientEnv, role string, _ *syncBuffer) func() {
 			h.exec(t, "revoke execute on function pgqueue.claim from "+quoted(role))
 			return func() { h.exec(t, "select pgqueue.grant_worker($1::text)", role) }
 		},
-		"lock": func(t *testing.T, h *house, _ string, _ *watched) func() {
+		"lock": func(t *testing.T, h *clientEnv, _ string, _ *syncBuffer) func() {
 			tx := h.openTx(t)
 			exec(t, tx, "lock table pgqueue.queue")
 			return func() { rollBack(t, tx) }
 		},
-		"connection limit": func(t *testing.T, h *house, role string, log *watched) func() {
+		"connection limit": func(t *testing.T, h *clientEnv, role string, log *syncBuffer) func() {
 			h.exec(t, "alter role "+quoted(role)+" connection limit 0")
 			// The pool for claims can have a spare connection, which shows only once a claim has used it.
 			admin := h.conn(t)
@@ -43,11 +43,11 @@ func TestL25_L16_WorkerThatCannotClaimIsUnhealthy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, log := newHouse(t), &watched{}
+			h, log := newClientEnv(t), &syncBuffer{}
 			role := (&env{db: h.db, pool: h.db.DirectPool(t)}).role(t, "worker")
 			h.exec(t, "select pgqueue.grant_worker($1::text)", role)
-			w := (&house{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
-			start(t, w)
+			w := (&clientEnv{Client: h.directClient(t, loginAs(role)), db: h.db}).noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+			startWorker(t, w)
 			h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 			repair := fault(t, h, role, log)
 			log.await(t, "it cannot claim tasks", 1)
@@ -69,14 +69,14 @@ const noNotifications = "notifications do not arrive"
 func TestL31_WarningWhenNotificationsDoNotArrive(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, working, misdirected := newHouse(t), &watched{}, &watched{}
+	h, working, misdirected := newClientEnv(t), &syncBuffer{}, &syncBuffer{}
 	elsewhere, err := pgx.ParseConfig(pgtest.Empty(t).URL())
 	if err != nil {
 		t.Fatal(err)
 	}
-	start(t, h.noopWorker(logTo(t, working)))
+	startWorker(t, h.noopWorker(logTo(t, working)))
 	h.awaitWaiting(t)
-	start(t, h.noopWorker(logTo(t, misdirected), func(c *pgqueue.WorkerConfig) { c.ListenConfig = elsewhere }))
+	startWorker(t, h.noopWorker(logTo(t, misdirected), func(c *pgqueue.WorkerConfig) { c.ListenConfig = elsewhere }))
 	misdirected.await(t, noNotifications, 1)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	if strings.Contains(working.String(), noNotifications) || strings.Count(misdirected.String(), noNotifications) != 1 {
@@ -89,8 +89,8 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 	if os.Getenv(pgtest.PoolerURLEnv) == "" {
 		t.Skip("needs a pooler: run .ci/pooler")
 	}
-	h, log := newHouse(t), &watched{}
-	stop := start(t, h.noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.ListenConfig = nil }))
+	h, log := newClientEnv(t), &syncBuffer{}
+	stop := startWorker(t, h.noopWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.ListenConfig = nil }))
 	log.await(t, "LISTEN does not work through a transaction pooler", 1)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	stop()
@@ -111,14 +111,14 @@ func TestL31_NoListenInAPoolersSession(t *testing.T) {
 func TestL15_WorkerWithTwoLeasesIsListedOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, finish := newHouse(t), make(chan struct{})
+	h, finish := newClientEnv(t), make(chan struct{})
 	defer close(finish)
-	w := (&house{Client: h.directClient(t), db: h.db}).quick()
+	w := (&clientEnv{Client: h.directClient(t), db: h.db}).newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		ignoreContext(t, finish)
 		return nil
 	})
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Running)
 	before, err := h.Workers(t.Context())
 	if err != nil {

@@ -20,7 +20,7 @@ func TestL21_ListenerRunsPoolHooks(t *testing.T) {
 	for _, name := range []string{"default", "ListenConfig"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newHouse(t)
+			h := newClientEnv(t)
 			pool := h.db.DirectPool(t, pgtest.Configure(func(c *pgxpool.Config) {
 				c.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
 					config.RuntimeParams["application_name"] = "before"
@@ -41,7 +41,7 @@ func TestL21_ListenerRunsPoolHooks(t *testing.T) {
 			}
 			w := pgqueue.NewWorker(client, config)
 			pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-			start(t, w)
+			startWorker(t, w)
 			var got string
 			h.awaitRow(t, "select application_name from pg_stat_activity where datname = current_database() and query like 'listen %'", &got)
 			if got != "before after" {

@@ -17,7 +17,7 @@ import (
 )
 
 // openTx begins a transaction on a session of its own.
-func (h *house) openTx(t *testing.T) pgx.Tx {
+func (h *clientEnv) openTx(t *testing.T) pgx.Tx {
 	t.Helper()
 	tx, err := h.conn(t).Begin(t.Context())
 	if err != nil {
@@ -55,8 +55,8 @@ func TestL28_LockedRowDelaysOnlyItsOutcome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const tasks, locked = 8, 2
-			h, log := newHouse(t), &watched{}
-			w := h.quick(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Concurrency = tasks })
+			h, log := newClientEnv(t), &syncBuffer{}
+			w := h.newWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Concurrency = tasks })
 			var runs atomic.Int32
 			finish := make(chan struct{})
 			pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
@@ -68,7 +68,7 @@ func TestL28_LockedRowDelaysOnlyItsOutcome(t *testing.T) {
 			for n := range tasks {
 				ids = append(ids, h.enqueue(t, n))
 			}
-			start(t, w)
+			startWorker(t, w)
 			eventually(t, func() bool { return runs.Load() == tasks }, func() string { return "the tasks do not start" })
 			tx := h.openTx(t)
 			for _, id := range ids[:locked] {
@@ -95,11 +95,11 @@ func TestL28_LockedRowDelaysOnlyItsOutcome(t *testing.T) {
 func TestL28_OutcomeOutwaitsItsLock(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log := newHouse(t), &watched{}
-	w, tx := h.quick(logTo(t, log)), h.openTx(t)
+	h, log := newClientEnv(t), &syncBuffer{}
+	w, tx := h.newWorker(logTo(t, log)), h.openTx(t)
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error { return task.Guard(ctx, tx) })
 	id := h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	log.await(t, "outcomes are waiting for a lock", 1)
 	rollBack(t, tx)
 	if task := h.awaitStatus(t, id, pgqueue.Successful); task.LeaseNumber != 1 {
@@ -110,8 +110,8 @@ func TestL28_OutcomeOutwaitsItsLock(t *testing.T) {
 func TestL28_ShutdownPassesLockedTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
 	started, finish := make(chan struct{}, 3), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		started <- struct{}{}
@@ -123,7 +123,7 @@ func TestL28_ShutdownPassesLockedTasks(t *testing.T) {
 		return ctx.Err()
 	})
 	finished, interrupted, unlocked := h.enqueue(t, 0), h.enqueue(t, 1), h.enqueue(t, 2)
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	for range 3 {
 		receive(t, started, "the start of a task")
 	}

@@ -16,11 +16,11 @@ import (
 func TestL16_OutageInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	wires := &wires{}
-	log := &watched{}
-	wired := h.wired(t, wires)
-	w := wired.quick(calmlyRenewing, logTo(t, log))
+	h := newClientEnv(t)
+	wires := &lossyNetwork{}
+	log := &syncBuffer{}
+	wired := h.withLossyNetwork(t, wires)
+	w := wired.newWorker(withMediumLease, logTo(t, log))
 	running, finish := make(chan struct{}), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 1 {
@@ -30,7 +30,7 @@ func TestL16_OutageInLog(t *testing.T) {
 		return nil
 	})
 	id := h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	h.awaitWaiting(t)
 	before := log.String()
@@ -42,7 +42,7 @@ func TestL16_OutageInLog(t *testing.T) {
 		return wires.refused
 	}
 	cut(true)
-	wires.each(func(w *wire) { w.Close() })
+	wires.each(func(w *lossyConn) { w.Close() })
 	close(finish) // so that an outcome waits to be written
 	// The line appears immediately, or after ten seconds if a slow server was mistaken for an outage in the last minute.
 	log.await(t, "database unavailable", strings.Count(before, "database unavailable")+1)
@@ -62,9 +62,9 @@ func TestL16_OutageInLog(t *testing.T) {
 func TestL16_LevelsInLog(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	log := &watched{}
-	w := h.quick(logTo(t, log), calmlyRenewing)
+	h := newClientEnv(t)
+	log := &syncBuffer{}
+	w := h.newWorker(logTo(t, log), withMediumLease)
 	running := make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		switch task.Args.N {
@@ -83,7 +83,7 @@ func TestL16_LevelsInLog(t *testing.T) {
 		}
 		return nil
 	})
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	want := map[pgqueue.TaskID]string{
 		h.enqueue(t, 0): "",
 		h.enqueue(t, 1): `level=INFO msg="task failed, will retry"`,
@@ -119,7 +119,7 @@ func TestL16_LevelsInLog(t *testing.T) {
 // tasks.
 func TestWorkerServesItsHandlers(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	done := func(context.Context, *pgqueue.Task[job]) error { return nil }
 	mail, report := pgqueue.Define("mail", pgqueue.TaskOptions[job]{Queue: "mail"}), pgqueue.Define("report", pgqueue.TaskOptions[job]{Queue: "slow"})
 	var ids []pgqueue.TaskID
@@ -132,8 +132,8 @@ func TestWorkerServesItsHandlers(t *testing.T) {
 	}
 	run := func(queues ...string) string {
 		t.Helper()
-		log := &watched{}
-		w := h.quick(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Queues, c.ExitWhenEmpty = queues, true })
+		log := &syncBuffer{}
+		w := h.newWorker(logTo(t, log), func(c *pgqueue.WorkerConfig) { c.Queues, c.ExitWhenEmpty = queues, true })
 		pgqueue.Handle(w, mail, done)
 		pgqueue.Handle(w, report, done)
 		pgqueue.Handle(w, plainJob, done)

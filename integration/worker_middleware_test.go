@@ -19,7 +19,7 @@ import (
 // Middleware wraps every way to enqueue, with the first one outermost. It can change and reject requests.
 func TestMiddlewareEnqueue(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	var seen []string
 	errFull := errors.New("full")
 	named := func(name string) pgqueue.Middleware {
@@ -87,7 +87,7 @@ func TestMiddlewareEnqueue(t *testing.T) {
 // for every handler.
 func TestMiddlewareHandle(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	var mu sync.Mutex
 	fates := map[string]pgqueue.TaskStatus{}
 	watch := func(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
@@ -143,7 +143,7 @@ func TestMiddlewareHandle(t *testing.T) {
 // An enqueue commits or rolls back with a database/sql transaction, and a handler can complete its task in one.
 func TestSQLTx(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	db := stdlib.OpenDBFromPool(h.db.Pool(t))
 	defer db.Close()
 	within := func(commit bool, do func(tx pgqueue.DB)) {

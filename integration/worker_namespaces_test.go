@@ -17,7 +17,7 @@ func TestManyNamespaces(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "calls take longer, so more sessions are busy at once")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t, pgtest.MaxConns(8))
 	const namespaces = 24
 	ran := make(chan string, namespaces)
@@ -33,7 +33,7 @@ func TestManyNamespaces(t *testing.T) {
 			ran <- name
 			return nil
 		})
-		start(t, w)
+		startWorker(t, w)
 		clients[i] = client
 	}
 	// The workers wait for notifications, and each enqueue sends one.

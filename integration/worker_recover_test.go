@@ -94,12 +94,12 @@ func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h, log := newHouse(t), &watched{}
+			h, log := newClientEnv(t), &syncBuffer{}
 			h.use(t, middleware, pgqueue.Middleware{
 				Claimed: func(context.Context, string, int, time.Duration, error) { runtime.Goexit() },
 				Written: func(context.Context, string, int, time.Duration, error) { panicForever() },
 			})
-			w := h.quick(logTo(t, log))
+			w := h.newWorker(logTo(t, log))
 			pgqueue.HandleOther(w, func(_ context.Context, task *pgqueue.Task[json.RawMessage]) error { return cases[task.Name].run(task) })
 			pgqueue.Handle(w, pgqueue.Define("undecodable", pgqueue.TaskOptions[undecodable]{}), nil)
 			ids := map[string]pgqueue.TaskID{}
@@ -110,7 +110,7 @@ func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
 				}
 				ids[name] = receipt.TaskID
 			}
-			start(t, w)
+			startWorker(t, w)
 			for name, c := range cases {
 				h.awaitStatus(t, ids[name], c.status)
 				if attempt := h.onlyAttempt(t, ids[name]); !strings.Contains(*attempt.Error, c.text) {
@@ -124,7 +124,7 @@ func TestL22_UserCodeCannotCrashTheWorker(t *testing.T) {
 }
 
 // use replaces the client with one that has middleware.
-func (h *house) use(t *testing.T, middleware ...pgqueue.Middleware) {
+func (h *clientEnv) use(t *testing.T, middleware ...pgqueue.Middleware) {
 	t.Helper()
 	var err error
 	if h.Client, err = pgqueue.NewClient(t.Context(), h.db.Pool(t), pgqueue.Config{Middleware: middleware, Logger: testLog(t)}); err != nil {
@@ -132,7 +132,7 @@ func (h *house) use(t *testing.T, middleware ...pgqueue.Middleware) {
 	}
 }
 
-func (h *house) onlyAttempt(t *testing.T, id pgqueue.TaskID) pgqueue.Attempt {
+func (h *clientEnv) onlyAttempt(t *testing.T, id pgqueue.TaskID) pgqueue.Attempt {
 	t.Helper()
 	attempts, err := h.Attempts(t.Context(), id)
 	if err != nil || len(attempts) != 1 {

@@ -15,8 +15,8 @@ import (
 func TestT3_BusyWorker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = 1 })
 	running, finish := make(chan struct{}, 100), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		running <- struct{}{}
@@ -24,7 +24,7 @@ func TestT3_BusyWorker(t *testing.T) {
 		return nil
 	})
 	h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	if _, err := h.Schedule(t.Context(), plainJob.Schedule(pgqueue.ScheduleOptions{Name: "s", Every: time.Second}, job{2})); err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestT3_BusyWorker(t *testing.T) {
 // T1, T11: a service declares its schedules in Go. Every field of the request is stored.
 func TestT11_FromGo(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	priority := 7
 	all := pgqueue.Request{
 		TaskName: "work", Payload: json.RawMessage(`{"a": [1]}`), Queue: "q", Priority: &priority, Delay: time.Second, ActiveKey: "k", WindowKey: "w", Window: time.Hour,

@@ -22,7 +22,7 @@ var keyedJob = pgqueue.Define("keyed", pgqueue.TaskOptions[job]{
 // S12: a Go task type derives its resource keys from the arguments, in every way to enqueue.
 func TestS12_ResourceKeysOfGoType(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	const key = "tenant:7"
 	with := pgqueue.WithResourceKeys("api:acme")
 	receipts, err := keyedJob.EnqueueMany(t.Context(), h.Client, []job{{7}, {17}}, with)
@@ -66,7 +66,7 @@ func TestS12_ResourceKeysOfGoType(t *testing.T) {
 // S11, S16: limits are declared, explained, listed and removed from Go.
 func TestS11_S16_ScopesFromGo(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	explain := func(key string) pgqueue.ScopeState {
 		t.Helper()
 		state, err := h.ExplainScope(t.Context(), key)
@@ -117,7 +117,7 @@ func TestS11_S16_ScopesFromGo(t *testing.T) {
 // S5: workers find waiting tasks that were never woken, because the holder was deleted manually or the key was reopened.
 func TestS5_WorkersWake(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	first := h.enqueue(t, 1, pgqueue.WithResourceKeys("a"))
 	h.exec(t, "select pgqueue.claim(pgqueue.open_lease('dead', length => '1 day'))")
 	second := h.enqueue(t, 2, pgqueue.WithResourceKeys("a"))
@@ -125,9 +125,9 @@ func TestS5_WorkersWake(t *testing.T) {
 	if err := h.CloseScope(t.Context(), "b", time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	for id, key := range map[pgqueue.TaskID]string{second: "key a", third: "key b"} {
 		h.await(t, id, "kept back by "+key, func(task *pgqueue.TaskInfo) bool { return task.WaitsFor != nil && *task.WaitsFor == key })
 	}
@@ -143,7 +143,7 @@ func TestS5_WorkersWake(t *testing.T) {
 func TestS5_DrainLeavesNothing(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	if err := h.DeclareScope(t.Context(), pgqueue.ScopeOptions{Key: "api", Capacity: new(5), Rate: new(1), Per: new(300 * time.Millisecond)}); err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestS5_DrainLeavesNothing(t *testing.T) {
 	for n := range 4 {
 		ids = append(ids, h.enqueue(t, n, pgqueue.WithResourceKeys("api")))
 	}
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 	if err := w.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -171,9 +171,9 @@ func TestS5_DrainLeavesNothing(t *testing.T) {
 func TestS15_HandlerClosesKeys(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	log := &watched{}
-	w := h.quick(logTo(t, log))
+	h := newClientEnv(t)
+	log := &syncBuffer{}
+	w := h.newWorker(logTo(t, log))
 	busy := errors.New("429 Too Many Requests")
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		switch task.Args.N {
@@ -185,7 +185,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 		return nil
 	})
 	failed, snoozed := h.enqueue(t, 1, pgqueue.WithResourceKeys("api:acme")), h.enqueue(t, 2, pgqueue.WithResourceKeys("api:other"))
-	start(t, w)
+	startWorker(t, w)
 	later := func(task *pgqueue.TaskInfo) bool {
 		return task.Status == pgqueue.Ready && time.Until(task.RunAfter) > 50*time.Minute
 	}
@@ -216,7 +216,7 @@ func TestS15_HandlerClosesKeys(t *testing.T) {
 
 // reapAll reclaims all running tasks, as if their workers had missed their heartbeats, in a transaction that the caller ends. It returns
 // the number of tasks.
-func (h *house) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
+func (h *clientEnv) reapAll(t *testing.T) (tx pgx.Tx, reaped int64) {
 	t.Helper()
 	tx, err := h.conn(t).Begin(t.Context())
 	if err == nil {
@@ -253,10 +253,10 @@ func TestS13_Guard(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			h := newHouse(t)
+			h := newClientEnv(t)
 			h.exec(t, "create table public.effect (fence bigint)")
 			pool := h.db.Pool(t, atLevel(readCommitted))
-			w := h.quick()
+			w := h.newWorker()
 			started, goOn, guarded, ended := make(chan struct{}), make(chan struct{}), make(chan error), make(chan struct{})
 			pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 				defer func() { ended <- struct{}{} }()
@@ -282,7 +282,7 @@ func TestS13_Guard(t *testing.T) {
 				receive(t, started, "the start of the task")
 				return id
 			}
-			start(t, w)
+			startWorker(t, w)
 
 			kept := run(1, "a")
 			goOn <- struct{}{}
@@ -339,9 +339,9 @@ func TestS13_Guard(t *testing.T) {
 func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	wires := &wires{}
-	w := h.wired(t, wires).quick(renewing)
+	h := newClientEnv(t)
+	wires := &lossyNetwork{}
+	w := h.withLossyNetwork(t, wires).newWorker(withShortLease)
 	running, cause := make(chan struct{}, 1), make(chan error, 1)
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		if task.LeaseNumber > 1 {
@@ -354,7 +354,7 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 	})
 	id := h.enqueue(t, 1)
 	conn := h.conn(t)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	cut := func(cut bool) {
 		wires.mu.Lock()
@@ -362,7 +362,7 @@ func TestS13_HandlerEndsBeforeItsLease(t *testing.T) {
 		wires.cut = cut
 	}
 	cut(true)
-	wires.each(func(w *wire) {
+	wires.each(func(w *lossyConn) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.dead = true

@@ -13,7 +13,7 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	// The first heartbeat waits for a lock. All later ones fail, as does opening a second lease.
 	h.exec(t, `create sequence public.heartbeats;
 		create function public.delay_heartbeat() returns trigger language plpgsql as $$
@@ -29,7 +29,7 @@ func TestSlowHeartbeatStillCounts(t *testing.T) {
 	holder := h.conn(t)
 	exec(t, holder, "select pg_advisory_lock(1)")
 	w := h.noopWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second })
-	start(t, w)
+	startWorker(t, w)
 	h.awaitRow(t, "select from public.heartbeats where last_value > 2")
 	opened := w.Health().LastHeartbeat
 	exec(t, holder, "select pg_advisory_unlock(1)")
@@ -41,11 +41,11 @@ func TestSlowCloseSucceeds(t *testing.T) {
 	slow.Test(t)
 	notOnCitus(t, "the test adds a trigger")
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	h.exec(t, `create function public.delay_close() returns trigger language plpgsql as $$ begin perform pg_sleep(4.1); return null; end $$;
 		create trigger delay_close before update of closed_at on pgqueue.lease execute function public.delay_close()`)
 	if err := h.noopWorker().RunUntilEmpty(t.Context()); err != nil {
 		t.Error(err)
 	}
-	h.mustHaveNoLease(t)
+	h.wantNoLease(t)
 }

@@ -23,11 +23,13 @@ func ignoreContext(t *testing.T, release <-chan struct{}) {
 	}
 }
 
-func timesOutAtOnce(r *pgqueue.Request) { r.Timeout, r.Backoff = time.Millisecond, time.Millisecond }
+func timesOutImmediately(r *pgqueue.Request) {
+	r.Timeout, r.Backoff = time.Millisecond, time.Millisecond
+}
 
-func oneSlot(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }
+func withOneSlot(c *pgqueue.WorkerConfig) { c.Concurrency = 1 }
 
-func forcing(c *pgqueue.WorkerConfig) { c.ForceAfter = 100 * time.Millisecond }
+func withForceAfter(c *pgqueue.WorkerConfig) { c.ForceAfter = 100 * time.Millisecond }
 
 func awaitHealth(t *testing.T, w *pgqueue.Worker, is func(pgqueue.Health) bool) {
 	t.Helper()
@@ -37,17 +39,17 @@ func awaitHealth(t *testing.T, w *pgqueue.Worker, is func(pgqueue.Health) bool) 
 func TestL23_L24_StuckHandlerIsReportedAndCancelled(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log, release := newHouse(t), &watched{}, make(chan struct{})
+	h, log, release := newClientEnv(t), &syncBuffer{}, make(chan struct{})
 	collect := h.useMetrics(t)
-	w := h.quick(logTo(t, log), oneSlot)
+	w := h.newWorker(logTo(t, log), withOneSlot)
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 1 {
 			ignoreContext(t, release)
 		}
 		return nil
 	})
-	stuck := h.enqueue(t, 1, timesOutAtOnce, pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
-	start(t, w)
+	stuck := h.enqueue(t, 1, timesOutImmediately, pgqueue.WithActiveKey("k"), pgqueue.WithResourceKeys("r"))
+	startWorker(t, w)
 	log.await(t, "integration_test.ignoreContext", 1)
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return !h.Healthy && h.StuckHandlers == 1 })
 	h.awaitRow(t, "select 1 from pgqueue.lease where cardinality(stuck_task_ids) = 1", new(int))
@@ -70,9 +72,9 @@ func TestL23_L24_StuckHandlerIsReportedAndCancelled(t *testing.T) {
 
 func TestL24_ForceAfterRetriesAndFences(t *testing.T) {
 	t.Parallel()
-	h, release, guarded := newHouse(t), make(chan struct{}), make(chan error, 1)
+	h, release, guarded := newClientEnv(t), make(chan struct{}), make(chan error, 1)
 	pool := h.db.Pool(t)
-	w := h.quick(oneSlot, forcing)
+	w := h.newWorker(withOneSlot, withForceAfter)
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Attempt == 1 {
 			ignoreContext(t, release)
@@ -80,8 +82,8 @@ func TestL24_ForceAfterRetriesAndFences(t *testing.T) {
 		}
 		return task.SetResult(task.Attempt)
 	})
-	id := h.enqueue(t, 1, timesOutAtOnce, pgqueue.WithResourceKeys("r"))
-	start(t, w)
+	id := h.enqueue(t, 1, timesOutImmediately, pgqueue.WithResourceKeys("r"))
+	startWorker(t, w)
 	h.awaitStatus(t, id, pgqueue.Successful)
 	close(release)
 	if err := receive(t, guarded, "the late guard"); !errors.Is(err, pgqueue.ErrLeaseLost) {
@@ -99,10 +101,10 @@ func TestL24_ForceAfterRetriesAndFences(t *testing.T) {
 func TestL24_ForceRespectsGuard(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log, guarded, release := newHouse(t), &watched{}, make(chan struct{}), make(chan struct{})
+	h, log, guarded, release := newClientEnv(t), &syncBuffer{}, make(chan struct{}), make(chan struct{})
 	// Holds the watchdog until the guard is in place.
 	h.use(t, pgqueue.Middleware{Stuck: func(context.Context, pgqueue.TaskID, string, string, error) { ignoreContext(t, guarded) }})
-	w := h.quick(logTo(t, log), forcing)
+	w := h.newWorker(logTo(t, log), withForceAfter)
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == 1 {
 			ignoreContext(t, release)
@@ -114,8 +116,8 @@ func TestL24_ForceRespectsGuard(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer tx.Rollback(t.Context())
-	id := h.enqueue(t, 1, timesOutAtOnce, pgqueue.WithMaxAttempts(1))
-	start(t, w)
+	id := h.enqueue(t, 1, timesOutImmediately, pgqueue.WithMaxAttempts(1))
+	startWorker(t, w)
 	exec(t, tx, "select pgqueue.guard($1::uuid, $2::integer)", id.String(), h.awaitStatus(t, id, pgqueue.Running).LeaseNumber)
 	close(guarded)
 	log.await(t, "cannot end the stuck attempt", 1)
@@ -136,7 +138,7 @@ func TestL24_ForceRespectsGuard(t *testing.T) {
 func TestL25_Health(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h, log, started, release := newHouse(t), &watched{}, make(chan struct{}), make(chan struct{})
+	h, log, started, release := newClientEnv(t), &syncBuffer{}, make(chan struct{}), make(chan struct{})
 	client, err := pgqueue.NewClient(t.Context(), h.db.Pool(t, pgtest.MaxConns(4)), pgqueue.Config{})
 	if err != nil {
 		t.Fatal(err)
@@ -183,10 +185,10 @@ func TestL25_Health(t *testing.T) {
 func TestL25_UnhealthyWithoutHeartbeat(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Lease = 3 * time.Second })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	awaitHealth(t, w, func(h pgqueue.Health) bool { return h.Healthy })
 	conn := h.conn(t)
 	exec(t, conn, "begin")

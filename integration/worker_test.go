@@ -17,8 +17,8 @@ import (
 
 func TestWorkerCompletes(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Attempt != 1 || task.Name != "job" || task.Queue != "default" {
 			return fmt.Errorf("unexpected task %+v", task)
@@ -26,7 +26,7 @@ func TestWorkerCompletes(t *testing.T) {
 		return task.SetResult(map[string]int{"doubled": 2 * task.Args.N})
 	})
 	id := h.enqueue(t, 21)
-	start(t, w)
+	startWorker(t, w)
 	task := h.awaitStatus(t, id, pgqueue.Successful)
 	if string(task.Result) != `{"doubled": 42}` || task.FinishedAt == nil || task.Attempt != 1 {
 		t.Errorf("task is %+v", task)
@@ -36,8 +36,8 @@ func TestWorkerCompletes(t *testing.T) {
 // L4: a task with attempts left is requeued with a backoff, and each failed attempt is stored with its error, worker and times.
 func TestWorkerRetries(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		switch task.Attempt {
 		case 1:
@@ -52,7 +52,7 @@ func TestWorkerRetries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, receipt.TaskID, pgqueue.Successful)
 	attempts, err := h.Attempts(t.Context(), receipt.TaskID)
 	if err != nil || len(attempts) != 2 {
@@ -69,11 +69,11 @@ func TestWorkerRetries(t *testing.T) {
 
 func TestWorkerSpendsAttempts(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return pgqueue.RetryAfter(0, errors.New("never")) })
 	id := h.enqueue(t, 1, pgqueue.WithMaxAttempts(3))
-	start(t, w)
+	startWorker(t, w)
 	if task := h.awaitStatus(t, id, pgqueue.Failed); task.Attempt != 3 {
 		t.Errorf("attempts: %d, want 3", task.Attempt)
 	}
@@ -82,8 +82,8 @@ func TestWorkerSpendsAttempts(t *testing.T) {
 // L9: snooze and discard from inside a handler.
 func TestWorkerSnoozesAndDiscards(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	var mu sync.Mutex
 	runs := map[pgqueue.TaskID]int{}
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
@@ -99,7 +99,7 @@ func TestWorkerSnoozesAndDiscards(t *testing.T) {
 		return nil
 	})
 	snoozed, discarded := h.enqueue(t, 1, pgqueue.WithMaxAttempts(1)), h.enqueue(t, 2)
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	if task := h.awaitStatus(t, snoozed, pgqueue.Successful); task.Attempt != 1 {
 		t.Errorf("attempt is %d, snoozed ones should not count", task.Attempt)
 	}
@@ -116,8 +116,8 @@ func TestWorkerSnoozesAndDiscards(t *testing.T) {
 
 func TestWorkerTimeout(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	slow := pgqueue.Define("slow", pgqueue.TaskOptions[job]{Timeout: 30 * time.Millisecond, MaxAttempts: 1})
 	pgqueue.Handle(w, slow, func(ctx context.Context, _ *pgqueue.Task[job]) error {
 		<-ctx.Done()
@@ -127,7 +127,7 @@ func TestWorkerTimeout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start(t, w)
+	startWorker(t, w)
 	h.awaitStatus(t, receipt.TaskID, pgqueue.Failed)
 	attempts, err := h.Attempts(t.Context(), receipt.TaskID)
 	if err != nil || len(attempts) != 1 || !strings.Contains(*attempts[0].Error, "timed out") || *attempts[0].ErrorType != "context.deadlineExceededError" {
@@ -139,8 +139,8 @@ func TestWorkerTimeout(t *testing.T) {
 func TestWorkerCancel(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(renewing)
+	h := newClientEnv(t)
+	w := h.newWorker(withShortLease)
 	running := make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, _ *pgqueue.Task[job]) error {
 		close(running)
@@ -148,7 +148,7 @@ func TestWorkerCancel(t *testing.T) {
 		return context.Cause(ctx)
 	})
 	id := h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	status, err := h.Cancel(t.Context(), id)
 	if err != nil || status != pgqueue.Running {
@@ -161,10 +161,10 @@ func TestWorkerCancel(t *testing.T) {
 func TestL13_RollingDeployment(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	log := &watched{}
+	h := newClientEnv(t)
+	log := &syncBuffer{}
 	done := func(context.Context, *pgqueue.Task[job]) error { return nil }
-	old := h.quick(logTo(t, log))
+	old := h.newWorker(logTo(t, log))
 	pgqueue.Handle(old, plainJob, done)
 	added := pgqueue.Define("added", pgqueue.TaskOptions[job]{MaxAttempts: 1})
 	var ids []pgqueue.TaskID
@@ -175,7 +175,7 @@ func TestL13_RollingDeployment(t *testing.T) {
 		}
 		ids = append(ids, receipt.TaskID)
 	}
-	start(t, old)
+	startWorker(t, old)
 	log.await(t, "no handler for them\" worker=quick name=added queue=default", 1)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 	for _, id := range ids {
@@ -183,10 +183,10 @@ func TestL13_RollingDeployment(t *testing.T) {
 			t.Errorf("the old worker touched %+v", task)
 		}
 	}
-	released := h.quick()
+	released := h.newWorker()
 	pgqueue.Handle(released, plainJob, done)
 	pgqueue.Handle(released, added, done)
-	start(t, released)
+	startWorker(t, released)
 	for _, id := range ids {
 		h.awaitStatus(t, id, pgqueue.Successful)
 	}
@@ -198,8 +198,8 @@ func TestL13_RollingDeployment(t *testing.T) {
 // L4: a handler that ends its goroutine, as t.FailNow does, has failed.
 func TestWorkerExitedHandler(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		runtime.Goexit()
 		return nil
@@ -214,7 +214,7 @@ func TestWorkerExitedHandler(t *testing.T) {
 // Each of many tasks runs once when several workers compete for them.
 func TestWorkersShareTasks(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	const tasks = 2000
 	requests := make([]pgqueue.Request, tasks)
 	for i := range requests {
@@ -227,7 +227,7 @@ func TestWorkersShareTasks(t *testing.T) {
 	runs := make([]int, tasks)
 	var workers sync.WaitGroup
 	for range 3 {
-		w := h.quick(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+		w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
 		pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 			mu.Lock()
 			defer mu.Unlock()
@@ -255,10 +255,10 @@ func TestWorkersShareTasks(t *testing.T) {
 // A notification wakes an idle worker long before its poll interval.
 func TestWorkerListens(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	h.awaitWaiting(t)
 	h.awaitStatus(t, h.enqueue(t, 1), pgqueue.Successful)
 }
@@ -267,10 +267,10 @@ func TestWorkerListens(t *testing.T) {
 func TestWorkerListensAgain(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.PollInterval = time.Hour })
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	h.awaitWaiting(t)
 	for n := range 3 {
 		h.exec(t, `select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity
@@ -280,10 +280,10 @@ func TestWorkerListensAgain(t *testing.T) {
 }
 
 // awaitWaiting blocks until the worker has registered as waiting and is listening.
-func (h *house) awaitWaiting(t *testing.T) {
+func (h *clientEnv) awaitWaiting(t *testing.T) {
 	t.Helper()
 	conn := h.conn(t)
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for waiting := false; !waiting; time.Sleep(5 * time.Millisecond) {
 		waiting = value[bool](t, conn, "select exists (select 1 from pgqueue.queue where waiting_until > now())") && value[bool](t, conn, `
 			select exists (select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'listen %' and state = 'idle')`)
@@ -297,13 +297,13 @@ func (h *house) awaitWaiting(t *testing.T) {
 func TestWorkerAtSerializableDefault(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t, pgtest.WithIsolation("serializable"))
+	h := newClientEnv(t, pgtest.WithIsolation("serializable"))
 	var workers sync.WaitGroup
 	for range 200 {
 		h.enqueue(t, 1)
 	}
 	for range 3 {
-		w := h.quick(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
+		w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.ExitWhenEmpty = true })
 		pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
 		workers.Go(func() {
 			if err := w.Run(t.Context()); err != nil {

@@ -19,9 +19,9 @@ import (
 func TestWorkerDrains(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	log := &watched{}
-	w := h.quick(renewing, logTo(t, log))
+	h := newClientEnv(t)
+	log := &syncBuffer{}
+	w := h.newWorker(withShortLease, logTo(t, log))
 	running, finish := make(chan struct{}, 2), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
 		running <- struct{}{}
@@ -59,15 +59,15 @@ func TestWorkerDrains(t *testing.T) {
 	if task := h.awaitStatus(t, later, pgqueue.Ready); task.Attempt != 0 {
 		t.Errorf("a draining worker claimed a task: %+v", task)
 	}
-	h.mustHaveNoLease(t)
+	h.wantNoLease(t)
 }
 
 // An abandoned worker cancels its running tasks, which are requeued without using an attempt.
 func TestWorkerAbandons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	running := make(chan struct{}, 1)
 	cause := make(chan error, 1)
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, _ *pgqueue.Task[job]) error {
@@ -92,15 +92,15 @@ func TestWorkerAbandons(t *testing.T) {
 	if task := h.awaitStatus(t, id, pgqueue.Ready); task.Attempt != 0 || task.LeaseNumber != 2 {
 		t.Errorf("task is %+v", task)
 	}
-	h.mustHaveNoLease(t)
+	h.wantNoLease(t)
 }
 
 // L2: a worker whose lease was reclaimed cancels its tasks, and their outcomes are rejected.
 func TestWorkerLosesLease(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick()
+	h := newClientEnv(t)
+	w := h.newWorker()
 	started := make(chan int, 1)
 	cause := make(chan error, 1)
 	pgqueue.Handle(w, plainJob, func(ctx context.Context, task *pgqueue.Task[job]) error {
@@ -112,7 +112,7 @@ func TestWorkerLosesLease(t *testing.T) {
 		return nil // the first one too: its success must not count
 	})
 	id := h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, started, "the first attempt")
 	// Expire and reap in one transaction, because an outcome written in between would count. The loop waits for a claim in flight, which
 	// locks the lease.
@@ -140,8 +140,8 @@ func TestWorkerLosesLease(t *testing.T) {
 func TestWorkerLosesClaim(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"default", "other"} })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Queues = []string{"default", "other"} })
 	running, finish := make(chan struct{}, 10), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		running <- struct{}{}
@@ -151,7 +151,7 @@ func TestWorkerLosesClaim(t *testing.T) {
 		return nil
 	})
 	busy := h.enqueue(t, 1)
-	start(t, w)
+	startWorker(t, w)
 	receive(t, running, "the start of the task")
 	conn := h.conn(t)
 	tx, err := conn.Begin(t.Context())
@@ -196,8 +196,8 @@ func TestWorkerLosesClaim(t *testing.T) {
 func TestWorkerLeavesStubbornHandler(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
+	h := newClientEnv(t)
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Millisecond })
 	running, finish, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error {
 		defer close(done)
@@ -206,7 +206,7 @@ func TestWorkerLeavesStubbornHandler(t *testing.T) {
 		return nil
 	})
 	id := h.enqueue(t, 1)
-	stop := start(t, w)
+	stop := startWorker(t, w)
 	receive(t, running, "the start of the task")
 	stop()
 	task := h.awaitStatus(t, id, pgqueue.Ready)
@@ -221,7 +221,7 @@ func TestWorkerLeavesStubbornHandler(t *testing.T) {
 func TestWorkerReapsOthers(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	pool := h.db.Pool(t)
 	dead, err := gen.OpenLease(t.Context(), pool, gen.OpenLeaseParams{Worker: "dead"})
 	if err != nil {
@@ -233,16 +233,16 @@ func TestWorkerReapsOthers(t *testing.T) {
 		t.Fatalf("claimed %+v, %v", claimed, err)
 	}
 	h.exec(t, "update pgqueue.lease set renewed_at = 'epoch', expires_at = 'epoch'")
-	w := h.quick()
+	w := h.newWorker()
 	pgqueue.Handle(w, plainJob, func(context.Context, *pgqueue.Task[job]) error { return nil })
-	start(t, w)
+	startWorker(t, w)
 	if task := h.awaitStatus(t, again, pgqueue.Successful); task.Attempt != 2 {
 		t.Errorf("task is %+v", task)
 	}
 	h.awaitStatus(t, last, pgqueue.Lost)
 }
 
-func (h *house) mustHaveNoLease(t *testing.T) {
+func (h *clientEnv) wantNoLease(t *testing.T) {
 	t.Helper()
 	var leases int
 	if err := h.conn(t).QueryRow(t.Context(), "select count(*) from pgqueue.lease where closed_at is null").Scan(&leases); err != nil || leases != 0 {
@@ -256,7 +256,7 @@ func TestWorkerHandsBackWhatWaits(t *testing.T) {
 	t.Parallel()
 	const long, tasks = 1000, 2000
 	var most atomic.Int64
-	h := newHouse(t)
+	h := newClientEnv(t)
 	var err error
 	h.Client, err = pgqueue.NewClient(t.Context(), h.db.Pool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t), Middleware: []pgqueue.Middleware{{
 		Claimed: func(_ context.Context, _ string, tasks int, _ time.Duration, _ error) {
@@ -274,7 +274,7 @@ func TestWorkerHandsBackWhatWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	running, finish := make(chan struct{}), make(chan struct{})
-	w := h.quick(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.ExitWhenEmpty = 1, true })
+	w := h.newWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency, c.ExitWhenEmpty = 1, true })
 	pgqueue.Handle(w, plainJob, func(_ context.Context, task *pgqueue.Task[job]) error {
 		if task.Args.N == long {
 			close(running)

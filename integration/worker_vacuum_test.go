@@ -14,8 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// vacuumRig is a server on which autovacuum never runs.
-type vacuumRig struct {
+// vacuumEnv is a server on which autovacuum never runs.
+type vacuumEnv struct {
 	url   string
 	admin *pgx.Conn
 }
@@ -23,10 +23,10 @@ type vacuumRig struct {
 const liveStatistics = " from pg_stat_user_tables where relid = 'pgqueue.task_live'::regclass"
 
 // churn leaves dead rows in task_live, and waits until the statistics include them.
-func (r vacuumRig) churn(t *testing.T, rows int) {
+func (r vacuumEnv) churn(t *testing.T, rows int) {
 	t.Helper()
 	want := value[int](t, r.admin, "select n_tup_del"+liveStatistics) + rows
-	session := direct(t, r.url)
+	session := connectPlain(t, r.url)
 	exec(t, session, `insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, priority, max_attempts, run_after, created_at, payload)
 		select 'churn', gen_random_uuid(), 't', 'q', 'SUCCESSFUL', false, 0, 1, now(), now(), '1' from generate_series(1, $1)`, rows)
 	exec(t, session, "delete from pgqueue.task_live where namespace = 'churn'")
@@ -34,12 +34,12 @@ func (r vacuumRig) churn(t *testing.T, rows int) {
 	r.await(t, fmt.Sprint("n_tup_del = ", want))
 }
 
-func (r vacuumRig) await(t *testing.T, condition string) {
+func (r vacuumEnv) await(t *testing.T, condition string) {
 	t.Helper()
 	eventually(t, func() bool { return value[bool](t, r.admin, "select "+condition+liveStatistics) }, func() string { return "not true: " + condition })
 }
 
-func (r vacuumRig) pool(t *testing.T, role string) *pgxpool.Pool {
+func (r vacuumEnv) pool(t *testing.T, role string) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(r.url)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r vacuumRig) pool(t *testing.T, role string) *pgxpool.Pool {
 }
 
 // wantVacuum runs a worker's vacuum check with a threshold of 100 rows.
-func (r vacuumRig) wantVacuum(t *testing.T, when, role string, want bool) {
+func (r vacuumEnv) wantVacuum(t *testing.T, when, role string, want bool) {
 	t.Helper()
 	db, err := conn.Open(t.Context(), r.pool(t, role))
 	if err != nil {
@@ -77,8 +77,8 @@ func (r vacuumRig) wantVacuum(t *testing.T, when, role string, want bool) {
 func TestWorker_Vacuums(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	server, admin := ownServer(t, map[string]string{"autovacuum": "off"})
-	r, owner := vacuumRig{server.URL, admin}, admin.Config().User
+	server, admin := startOwnServer(t, map[string]string{"autovacuum": "off"})
+	r, owner := vacuumEnv{server.URL, admin}, admin.Config().User
 	exec(t, admin, "create role plain; select pgqueue.grant_worker('plain')")
 
 	r.churn(t, 99)
@@ -88,7 +88,7 @@ func TestWorker_Vacuums(t *testing.T) {
 	exec(t, admin, "alter table pgqueue.task_live set (autovacuum_enabled = off)")
 	r.wantVacuum(t, "turned off for the table", owner, false)
 	exec(t, admin, "alter table pgqueue.task_live reset (autovacuum_enabled)")
-	other := direct(t, r.url)
+	other := connectPlain(t, r.url)
 	exec(t, other, "begin; lock table pgqueue.task_live in share update exclusive mode")
 	r.wantVacuum(t, "during another vacuum", owner, false)
 	exec(t, other, "rollback")

@@ -27,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate}) }
 
-const patience = pgtest.Patience
+const patience = pgtest.WaitTimeout
 
 // site is the page on a test's database, and a tab that shows it.
 type site struct {

@@ -55,7 +55,7 @@ func (s *site) open(t *testing.T, enter, program string, args ...string) *termin
 	writing.Close()
 	t.Cleanup(func() {
 		term.input.Close()
-		timer := time.AfterFunc(pgtest.Patience, cancel)
+		timer := time.AfterFunc(pgtest.WaitTimeout, cancel)
 		defer timer.Stop()
 		defer cancel()
 		_ = term.cmd.Wait() // a block's failure has already been reported

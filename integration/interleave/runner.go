@@ -169,7 +169,7 @@ func query(ctx context.Context, conn *pgx.Conn, step Step) ([]string, string, er
 // awaitBlocked returns when the step waits for a lock.
 func (r *runner) awaitBlocked(p *pending) {
 	r.t.Helper()
-	for deadline := time.Now().Add(pgtest.Patience); ; {
+	for deadline := time.Now().Add(pgtest.WaitTimeout); ; {
 		select {
 		case result := <-p.result:
 			r.forget(p)
@@ -191,7 +191,7 @@ func (r *runner) awaitDone(p *pending) {
 	r.t.Helper()
 	patience := p.at.Patience
 	if patience == 0 {
-		patience = pgtest.Patience
+		patience = pgtest.WaitTimeout
 	}
 	begin := time.Now()
 	var blockedSince time.Time
@@ -210,7 +210,7 @@ func (r *runner) awaitDone(p *pending) {
 		case time.Since(blockedSince) > patience:
 			r.t.Fatalf("interleave: step %s blocks and should not\n%s", p.at.Step, r.activity())
 		}
-		if time.Since(begin) > pgtest.Patience+patience {
+		if time.Since(begin) > pgtest.WaitTimeout+patience {
 			r.t.Fatalf("interleave: step %s does not end\n%s", p.at.Step, r.activity())
 		}
 	}
@@ -219,7 +219,7 @@ func (r *runner) awaitDone(p *pending) {
 // awaitUnblocked waits for a blocked step to finish after the step named by has unblocked it.
 func (r *runner) awaitUnblocked(p *pending, by string) {
 	r.t.Helper()
-	timer := time.NewTimer(pgtest.Patience)
+	timer := time.NewTimer(pgtest.WaitTimeout)
 	defer timer.Stop()
 	select {
 	case result := <-p.result:

@@ -160,7 +160,7 @@ func (c *concurrent) await(who *client, statements string) answer {
 			<-done
 		}
 	}()
-	for deadline := time.Now().Add(pgtest.Patience); ; {
+	for deadline := time.Now().Add(pgtest.WaitTimeout); ; {
 		select {
 		case <-done:
 			if err != nil {

@@ -113,8 +113,8 @@ func startContainer(ctx context.Context, image string) (_ server, err error) {
 			},
 		}}),
 		// By TCP, because the image first starts a server that has only a socket.
-		testcontainers.WithWaitStrategyAndDeadline(Patience,
-			wait.ForExec([]string{"pg_isready", "-h", "127.0.0.1"}).WithStartupTimeout(Patience)),
+		testcontainers.WithWaitStrategyAndDeadline(WaitTimeout,
+			wait.ForExec([]string{"pg_isready", "-h", "127.0.0.1"}).WithStartupTimeout(WaitTimeout)),
 	)
 	s := server{name: "a container of " + image, stop: func() error {
 		defer untether()

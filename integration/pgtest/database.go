@@ -165,7 +165,7 @@ func (db *DB) Conn(t testing.TB, options ...ConnOption) *pgx.Conn {
 		t.Fatalf("pgtest: %v", err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), WaitTimeout)
 		defer cancel()
 		if err := conn.Close(ctx); err != nil {
 			t.Logf("pgtest: close connection: %v", err) // the test may have broken it on purpose

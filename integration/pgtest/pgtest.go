@@ -44,8 +44,8 @@ const (
 // Timeouts for events that a test expects. They are long because they cost nothing in a passing test, and a busy machine can take seconds
 // for what an idle one does in milliseconds.
 const (
-	// Patience is the timeout for anything that takes milliseconds on an idle machine.
-	Patience = time.Minute
+	// WaitTimeout is the timeout for anything that takes milliseconds on an idle machine.
+	WaitTimeout = time.Minute
 	// StatementTimeout is a statement_timeout for sessions that nothing else would end.
 	StatementTimeout = "5min"
 )

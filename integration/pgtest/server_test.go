@@ -188,7 +188,7 @@ func TestKilledTestsLeaveNoContainer(t *testing.T) {
 	if cmd.Wait() == nil {
 		t.Fatal("the tests ended by themselves")
 	}
-	for deadline := time.Now().Add(Patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(WaitTimeout); ; time.Sleep(50 * time.Millisecond) {
 		_, err := d.ContainerInspect(t.Context(), id, client.ContainerInspectOptions{})
 		if errdefs.IsNotFound(err) {
 			return

@@ -64,10 +64,10 @@ func Look(ctx context.Context, q Querier, pid uint32) (Backend, error) {
 	return found, err
 }
 
-// WaitBlocked waits until the session waits for a lock. After Patience, it fails the test and lists all sessions.
+// WaitBlocked waits until the session waits for a lock. After WaitTimeout, it fails the test and lists all sessions.
 func WaitBlocked(t testing.TB, q Querier, pid uint32) {
 	t.Helper()
-	waitBlocked(t, q, pid, Patience)
+	waitBlocked(t, q, pid, WaitTimeout)
 }
 
 func waitBlocked(t testing.TB, q Querier, pid uint32, limit time.Duration) {
@@ -78,12 +78,12 @@ func waitBlocked(t testing.TB, q Querier, pid uint32, limit time.Duration) {
 // WaitIdle waits until the session is idle, inside or outside a transaction. It fails like WaitBlocked.
 func WaitIdle(t testing.TB, q Querier, pid uint32) {
 	t.Helper()
-	waitFor(t, q, pid, Patience, "become idle", Backend.Idle)
+	waitFor(t, q, pid, WaitTimeout, "become idle", Backend.Idle)
 }
 
 func waitFor(t testing.TB, q Querier, pid uint32, limit time.Duration, what string, reached func(Backend) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit+Patience) // extra time for the last poll and the session list
+	ctx, cancel := context.WithTimeout(t.Context(), limit+WaitTimeout) // extra time for the last poll and the session list
 	defer cancel()
 	for deadline := time.Now().Add(limit); ; time.Sleep(waitStep) {
 		found, err := Look(ctx, q, pid)

@@ -22,7 +22,7 @@ import (
 var (
 	all      = flag.Bool("all", false, "run every case instead of a sample")
 	seed     = flag.Uint64("seed", 1, "selects the sample")
-	patience = flag.Duration("patience", pgtest.Patience, "how long to wait for something that must happen")
+	patience = flag.Duration("patience", pgtest.WaitTimeout, "how long to wait for something that must happen")
 )
 
 const (

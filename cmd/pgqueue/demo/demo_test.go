@@ -49,7 +49,7 @@ func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 func wantNobody(t *testing.T, db *pgtest.DB) {
 	t.Helper()
 	conn := db.Conn(t)
-	deadline := time.Now().Add(pgtest.Patience)
+	deadline := time.Now().Add(pgtest.WaitTimeout)
 	for {
 		var sessions int
 		err := conn.QueryRow(t.Context(), `select count(*) from pg_catalog.pg_stat_activity
@@ -141,7 +141,7 @@ func TestInterrupt(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, o) }()
 	conn := db.Conn(t)
-	deadline := time.Now().Add(pgtest.Patience)
+	deadline := time.Now().Add(pgtest.WaitTimeout)
 	for begun := false; !begun; time.Sleep(20 * time.Millisecond) {
 		err := conn.QueryRow(t.Context(), "select exists (select from pgqueue.task)").Scan(&begun)
 		if err != nil || time.Now().After(deadline) {

@@ -22,22 +22,22 @@ type job struct {
 
 var plainJob = pgqueue.Define("job", pgqueue.TaskOptions[job]{})
 
-// house is a database with a client.
-type house struct {
+// clientEnv is a database with a client.
+type clientEnv struct {
 	*pgqueue.Client
 
 	db     *pgtest.DB
 	listen *pgx.ConnConfig
 }
 
-func newHouse(t *testing.T, options ...pgtest.Option) *house {
+func newClientEnv(t *testing.T, options ...pgtest.Option) *clientEnv {
 	t.Helper()
 	db := pgtest.New(t, options...)
 	client, err := pgqueue.NewClient(t.Context(), db.Pool(t, pgtest.MaxConns(8)), pgqueue.Config{Logger: testLog(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &house{Client: client, db: db}
+	h := &clientEnv{Client: client, db: db}
 	if os.Getenv(pgtest.PoolerURLEnv) != "" { // notifications do not pass through a pooler
 		if h.listen, err = pgx.ParseConfig(db.URL()); err != nil {
 			t.Fatal(err)
@@ -48,7 +48,7 @@ func newHouse(t *testing.T, options ...pgtest.Option) *house {
 
 // conn is a session for a test's own statements. It is READ COMMITTED whatever the database's default, because workers update the same rows
 // concurrently.
-func (h *house) conn(t *testing.T) *pgx.Conn {
+func (h *clientEnv) conn(t *testing.T) *pgx.Conn {
 	t.Helper()
 	return h.db.Conn(t, atLevel(readCommitted))
 }
@@ -58,8 +58,8 @@ func testLog(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// quick returns a worker with short intervals and a long lease, which it does not lose on a busy machine.
-func (h *house) quick(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
+// newWorker returns a worker with short intervals and a long lease, which it does not lose on a busy machine.
+func (h *clientEnv) newWorker(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
 	config := pgqueue.WorkerConfig{
 		Name: "quick", Concurrency: 4, Lease: time.Hour, PollInterval: 50 * time.Millisecond,
 		ReapInterval: 100 * time.Millisecond, ListenConfig: h.listen,
@@ -71,20 +71,20 @@ func (h *house) quick(change ...func(*pgqueue.WorkerConfig)) *pgqueue.Worker {
 }
 
 // logTo keeps the worker's log in memory too.
-func logTo(t testing.TB, log *watched) func(*pgqueue.WorkerConfig) {
+func logTo(t testing.TB, log *syncBuffer) func(*pgqueue.WorkerConfig) {
 	return func(c *pgqueue.WorkerConfig) {
 		c.Logger = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 }
 
-// renewing configures a worker to renew its lease during the test. A worker renews after a third of the lease.
-func renewing(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second }
+// withShortLease configures a worker to renew its lease during the test. A worker renews after a third of the lease.
+func withShortLease(c *pgqueue.WorkerConfig) { c.Lease = 6 * time.Second }
 
-// calmlyRenewing is like renewing, for workers that must not lose their lease on a slow machine.
-func calmlyRenewing(c *pgqueue.WorkerConfig) { c.Lease = 20 * time.Second }
+// withMediumLease is like renewing, for workers that must not lose their lease on a slow machine.
+func withMediumLease(c *pgqueue.WorkerConfig) { c.Lease = 20 * time.Second }
 
-// start runs a worker; stop drains it.
-func start(t *testing.T, w *pgqueue.Worker) (stop func()) {
+// startWorker runs a worker; stop drains it.
+func startWorker(t *testing.T, w *pgqueue.Worker) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -102,7 +102,7 @@ func start(t *testing.T, w *pgqueue.Worker) (stop func()) {
 			if err != nil {
 				t.Errorf("Run: %v", err)
 			}
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			t.Error("Run does not end")
 		}
 	}
@@ -110,7 +110,7 @@ func start(t *testing.T, w *pgqueue.Worker) (stop func()) {
 	return stop
 }
 
-func (h *house) enqueue(t *testing.T, n int, options ...pgqueue.EnqueueOption) pgqueue.TaskID {
+func (h *clientEnv) enqueue(t *testing.T, n int, options ...pgqueue.EnqueueOption) pgqueue.TaskID {
 	t.Helper()
 	receipt, err := plainJob.Enqueue(t.Context(), h.Client, job{n}, options...)
 	if err != nil {
@@ -120,9 +120,9 @@ func (h *house) enqueue(t *testing.T, n int, options ...pgqueue.EnqueueOption) p
 }
 
 // await polls the database until the task satisfies a condition.
-func (h *house) await(t *testing.T, id pgqueue.TaskID, what string, is func(*pgqueue.TaskInfo) bool) *pgqueue.TaskInfo {
+func (h *clientEnv) await(t *testing.T, id pgqueue.TaskID, what string, is func(*pgqueue.TaskInfo) bool) *pgqueue.TaskInfo {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for {
 		task, err := h.Task(t.Context(), id)
 		if err != nil {
@@ -139,7 +139,7 @@ func (h *house) await(t *testing.T, id pgqueue.TaskID, what string, is func(*pgq
 	}
 }
 
-func (h *house) awaitStatus(t *testing.T, id pgqueue.TaskID, status pgqueue.TaskStatus) *pgqueue.TaskInfo {
+func (h *clientEnv) awaitStatus(t *testing.T, id pgqueue.TaskID, status pgqueue.TaskStatus) *pgqueue.TaskInfo {
 	t.Helper()
 	return h.await(t, id, string(status), func(task *pgqueue.TaskInfo) bool { return task.Status == status })
 }
@@ -148,13 +148,13 @@ func receive[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Fatalf("%s does not happen", what)
 	}
 	return v
 }
 
-func (h *house) exec(t *testing.T, sql string, args ...any) {
+func (h *clientEnv) exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
 	if _, err := h.conn(t).Exec(t.Context(), sql, args...); err != nil {
 		t.Fatal(err)
@@ -162,10 +162,10 @@ func (h *house) exec(t *testing.T, sql string, args ...any) {
 }
 
 // awaitRow polls until a query returns a row.
-func (h *house) awaitRow(t *testing.T, sql string, into ...any) {
+func (h *clientEnv) awaitRow(t *testing.T, sql string, into ...any) {
 	t.Helper()
 	conn := h.conn(t)
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(5 * time.Millisecond) {
 		err := conn.QueryRow(t.Context(), sql).Scan(into...)
 		if err == nil {
 			return

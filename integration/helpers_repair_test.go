@@ -13,31 +13,31 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// repairing is a namespace with a stopped clock, and a client for it.
-type repairing struct {
-	expiring
+// repairEnv is a namespace with a stopped clock, and a client for it.
+type repairEnv struct {
+	expiryEnv
 
 	c *pgqueue.Client
 }
 
 // repairCases runs each case in its own namespace of one database, and then checks its invariants.
-func repairCases(t *testing.T, cases map[string]func(*testing.T, repairing)) {
+func repairCases(t *testing.T, cases map[string]func(*testing.T, repairEnv)) {
 	t.Helper()
-	wrapped := map[string]func(*testing.T, expiring){}
+	wrapped := map[string]func(*testing.T, expiryEnv){}
 	for name, run := range cases {
-		wrapped[name] = func(t *testing.T, q expiring) { run(t, repairing{q, q.client(t)}) }
+		wrapped[name] = func(t *testing.T, q expiryEnv) { run(t, repairEnv{q, q.client(t)}) }
 	}
 	expiryCases(t, wrapped)
 }
 
 // run executes a statement in which $1 is the namespace.
-func (q repairing) run(t *testing.T, db gen.DB, statement string, args ...any) {
+func (q repairEnv) run(t *testing.T, db gen.DB, statement string, args ...any) {
 	t.Helper()
 	exec(t, db, statement, append([]any{q.ns}, args...)...)
 }
 
 // open returns a session with an open transaction.
-func (q repairing) open(t *testing.T) gen.DB {
+func (q repairEnv) open(t *testing.T) gen.DB {
 	t.Helper()
 	conn := q.session(t, readCommitted)
 	exec(t, conn, "begin")
@@ -63,22 +63,22 @@ func wantResults(t *testing.T, got []pgqueue.RepairResult, ids []uuid.UUID, want
 	}
 }
 
-func (q repairing) wantChange(t *testing.T, change pgqueue.TaskChange, want string, ids ...uuid.UUID) {
+func (q repairEnv) wantChange(t *testing.T, change pgqueue.TaskChange, want string, ids ...uuid.UUID) {
 	t.Helper()
 	got, err := q.c.ChangeTasks(t.Context(), ids, change)
 	noError(t, err)
 	wantResults(t, got, ids, want)
 }
 
-func (q repairing) wantTimeOut(t *testing.T, name, want string, ids ...uuid.UUID) {
+func (q repairEnv) wantTimeOut(t *testing.T, name, want string, ids ...uuid.UUID) {
 	t.Helper()
 	got, err := q.c.TimeOutSignals(t.Context(), ids, name)
 	noError(t, err)
 	wantResults(t, got, ids, want)
 }
 
-// wantAnswer returns a check for the results of a repair that says whether it changed anything.
-func wantAnswer(t *testing.T, want bool) func(bool, error) {
+// wantChanged returns a check for the results of a repair that says whether it changed anything.
+func wantChanged(t *testing.T, want bool) func(bool, error) {
 	t.Helper()
 	return func(got bool, err error) {
 		t.Helper()
@@ -88,24 +88,24 @@ func wantAnswer(t *testing.T, want bool) func(bool, error) {
 	}
 }
 
-func (q repairing) pause(t *testing.T, target pgqueue.PauseTarget) {
+func (q repairEnv) pause(t *testing.T, target pgqueue.PauseTarget) {
 	t.Helper()
-	wantAnswer(t, true)(q.c.PauseTasks(t.Context(), target))
+	wantChanged(t, true)(q.c.PauseTasks(t.Context(), target))
 }
 
-func (q repairing) resume(t *testing.T, target pgqueue.PauseTarget) {
+func (q repairEnv) resume(t *testing.T, target pgqueue.PauseTarget) {
 	t.Helper()
-	wantAnswer(t, true)(q.c.ResumeTasks(t.Context(), target))
+	wantChanged(t, true)(q.c.ResumeTasks(t.Context(), target))
 }
 
 // held counts the tasks that have a pause as their reason to wait.
-func (q repairing) held(t *testing.T) int {
+func (q repairEnv) held(t *testing.T) int {
 	t.Helper()
 	return value[int](t, q.pool, "select count(*) from pgqueue.task_view where namespace = $1::text and waits_for like 'pause %'", q.ns)
 }
 
 // replace runs a patched copy instead of a task, and returns the copy.
-func (q repairing) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
+func (q repairEnv) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 	t.Helper()
 	receipt, err := q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{Patch: json.RawMessage(patch), DiscardOriginal: true})
 	if err != nil || !receipt.Created() {
@@ -115,7 +115,7 @@ func (q repairing) replace(t *testing.T, id uuid.UUID, patch string) uuid.UUID {
 }
 
 // awaiting returns a task that has saved the step charge and is suspended for an hour, or until the signal arrives.
-func (q repairing) awaiting(t *testing.T, signal string) uuid.UUID {
+func (q repairEnv) awaiting(t *testing.T, signal string) uuid.UUID {
 	t.Helper()
 	task := q.wantDue(t, q.one(t, `"max_attempts": 1`))[0]
 	q.call(t, "save_step", task, `'charge', '"ch_1"'`)
@@ -125,7 +125,7 @@ func (q repairing) awaiting(t *testing.T, signal string) uuid.UUID {
 }
 
 // wantWait calls await_signal, and compares the state and value.
-func (q repairing) wantWait(t *testing.T, task gen.ClaimedTask, signal, want string) {
+func (q repairEnv) wantWait(t *testing.T, task gen.ClaimedTask, signal, want string) {
 	t.Helper()
 	got := value[string](t, q.pool,
 		"select concat_ws(' ', state, value) from pgqueue.await_signal($1::uuid, $2::integer, $3::text, '1 hour', $4::text)",
@@ -135,7 +135,7 @@ func (q repairing) wantWait(t *testing.T, task gen.ClaimedTask, signal, want str
 	}
 }
 
-func (q repairing) wantSteps(t *testing.T, id uuid.UUID, want string) {
+func (q repairEnv) wantSteps(t *testing.T, id uuid.UUID, want string) {
 	t.Helper()
 	const list = "select coalesce(string_agg(concat_ws(' ', name, state, result), ', '), '') from pgqueue.list_steps($1::uuid, $2::text)"
 	if got := value[string](t, q.pool, list, id, q.ns); got != want {
@@ -143,14 +143,14 @@ func (q repairing) wantSteps(t *testing.T, id uuid.UUID, want string) {
 	}
 }
 
-func (q repairing) signal(t *testing.T, id uuid.UUID, name string, v any, want pgqueue.SignalDisposition) {
+func (q repairEnv) signal(t *testing.T, id uuid.UUID, name string, v any, want pgqueue.SignalDisposition) {
 	t.Helper()
 	if got, err := q.c.Signal(t.Context(), pgqueue.Signal{TaskID: id, Name: name, Value: v}); err != nil || got.Disposition != want {
 		t.Fatalf("the signal is %s, %v; want %s", show(got), err, want)
 	}
 }
 
-func (q repairing) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uuid.UUID) {
+func (q repairEnv) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uuid.UUID) {
 	t.Helper()
 	page, err := q.c.FindTasks(t.Context(), filter, 100, nil)
 	noError(t, err)
@@ -167,7 +167,7 @@ func (q repairing) wantFound(t *testing.T, filter pgqueue.TaskFilter, want ...uu
 }
 
 // wantAudit compares the actions and counts of the audit log, sorted by action.
-func (q repairing) wantAudit(t *testing.T, want ...string) {
+func (q repairEnv) wantAudit(t *testing.T, want ...string) {
 	t.Helper()
 	got := value[string](t, q.pool, `select coalesce(string_agg(action || ' ' || count, ', ' order by action, count), '')
 		from pgqueue.list_audit(namespace => $1::text)`, q.ns)

@@ -10,37 +10,37 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// expiring is a namespace whose clock starts at noon.
-type expiring struct{ tenants }
+// expiryEnv is a namespace whose clock starts at noon.
+type expiryEnv struct{ fairnessEnv }
 
 // expiryCases runs each case in its own namespace of one database, one after another, because they share its clock.
-func expiryCases(t *testing.T, cases map[string]func(*testing.T, expiring)) {
+func expiryCases(t *testing.T, cases map[string]func(*testing.T, expiryEnv)) {
 	t.Helper()
-	base := newQuietTenants(t)
+	base := newQuietFairnessEnv(t)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			base.clock.stop(t, noon)
-			q := expiring{base.fresh(t)}
+			q := expiryEnv{base.inNewNamespace(t)}
 			run(t, q)
-			q.checkScope(t)
+			q.checkNamespace(t)
 		})
 	}
 }
 
 // code is a request with an active key that expires after a minute.
-func (q expiring) code() request {
+func (q expiryEnv) code() request {
 	r := q.active("user:1")
 	r.ExpiresAfter = new(time.Minute)
 	return r
 }
 
 // one enqueues a task of type send with these further JSON members.
-func (q expiring) one(t *testing.T, members string) uuid.UUID {
+func (q expiryEnv) one(t *testing.T, members string) uuid.UUID {
 	t.Helper()
-	return q.flow(t, `[{"task_name": "send", `+members+`}]`)[0]
+	return q.enqueueItems(t, `[{"task_name": "send", `+members+`}]`)[0]
 }
 
-func (q expiring) expiry(t *testing.T, id uuid.UUID) gen.TaskExpiry {
+func (q expiryEnv) expiry(t *testing.T, id uuid.UUID) gen.TaskExpiry {
 	t.Helper()
 	found, err := gen.GetExpiry(t.Context(), q.pool, gen.GetExpiryParams{TaskID: id, Namespace: &q.ns})
 	if err != nil || len(found) != 1 {
@@ -50,14 +50,14 @@ func (q expiring) expiry(t *testing.T, id uuid.UUID) gen.TaskExpiry {
 }
 
 // wantExpiry checks how long after noon a task expires.
-func (q expiring) wantExpiry(t *testing.T, id uuid.UUID, want time.Duration) {
+func (q expiryEnv) wantExpiry(t *testing.T, id uuid.UUID, want time.Duration) {
 	t.Helper()
 	if got := q.expiry(t, id).ExpiresAt; got == nil || got.Sub(noon) != want {
 		t.Errorf("the task expires at %v, want %s after noon", got, want)
 	}
 }
 
-func (q expiring) wantExpired(t *testing.T, ids ...uuid.UUID) {
+func (q expiryEnv) wantExpired(t *testing.T, ids ...uuid.UUID) {
 	t.Helper()
 	for _, id := range ids {
 		got := value[string](t, q.pool, "select format('%s: %s', status, error) from pgqueue.list_settled(array[$1::uuid], $2::text) union all select 'pending' limit 1",
@@ -69,7 +69,7 @@ func (q expiring) wantExpired(t *testing.T, ids ...uuid.UUID) {
 }
 
 // call runs a function with the ID and lease number of a claimed task as its first arguments.
-func (q expiring) call(t *testing.T, function string, task gen.ClaimedTask, arguments string) {
+func (q expiryEnv) call(t *testing.T, function string, task gen.ClaimedTask, arguments string) {
 	t.Helper()
 	exec(t, q.pool, fmt.Sprintf("select pgqueue.%s($1::uuid, $2::integer, %s, namespace => $3::text)", function, arguments),
 		task.ID, task.LeaseNumber, q.ns)

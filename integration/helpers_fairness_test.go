@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// tenants is a queue with a stopped clock. Each task is named after its one-letter fairness key, or - if it has none.
-type tenants struct {
+// fairnessEnv is a queue with a stopped clock. Each task is named after its one-letter fairness key, or - if it has none.
+type fairnessEnv struct {
 	*env
 	clock  clock
 	worker uuid.UUID
@@ -19,39 +19,39 @@ type tenants struct {
 	weighted bool
 }
 
-func newTenants(t *testing.T) tenants {
+func newFairnessEnv(t *testing.T) fairnessEnv {
 	t.Helper()
 	e, c := newClockEnv(t)
 	c.stop(t, noon)
-	return tenants{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
+	return fairnessEnv{env: e, clock: c, worker: e.lease(t, 24*time.Hour)}
 }
 
 // withAndWithoutWeights runs a test in a namespace without weights, and in one with.
-func withAndWithoutWeights(t *testing.T, test func(*testing.T, tenants)) {
+func withAndWithoutWeights(t *testing.T, test func(*testing.T, fairnessEnv)) {
 	t.Helper()
 	for name, weighted := range map[string]bool{"no weights": false, "weights": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q := newTenants(t)
+			q := newFairnessEnv(t)
 			q.weighted = weighted
-			test(t, q.fresh(t))
+			test(t, q.inNewNamespace(t))
 		})
 	}
 }
 
-// fresh returns another namespace of the same database.
-func (q tenants) fresh(t *testing.T) tenants {
+// inNewNamespace returns another namespace of the same database.
+func (q fairnessEnv) inNewNamespace(t *testing.T) fairnessEnv {
 	t.Helper()
-	q.env = q.scope()
+	q.env = q.newNamespace()
 	q.worker = q.lease(t, 24*time.Hour)
 	if q.weighted {
-		q.weigh(t, "unused", 2)
+		q.setWeight(t, "unused", 2)
 	}
 	return q
 }
 
 // load enqueues n tasks for each letter of keys. fields are further JSON members of the items.
-func (q tenants) load(t *testing.T, keys string, n int, fields ...string) {
+func (q fairnessEnv) load(t *testing.T, keys string, n int, fields ...string) {
 	t.Helper()
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_many((
 		select jsonb_agg(jsonb_build_object('task_name', k, 'fairness_key', nullif(k, '-'), 'payload', i) || $3::text::jsonb order by k, i)
@@ -60,7 +60,7 @@ func (q tenants) load(t *testing.T, keys string, n int, fields ...string) {
 	q.clock.forward(t, time.Millisecond)
 }
 
-func (q tenants) weigh(t *testing.T, key string, weight int) {
+func (q fairnessEnv) setWeight(t *testing.T, key string, weight int) {
 	t.Helper()
 	if err := gen.SetFairnessWeight(t.Context(), q.pool, gen.SetFairnessWeightParams{Key: key, Weight: &weight, Namespace: &q.ns}); err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func (q tenants) weigh(t *testing.T, key string, weight int) {
 }
 
 // handling returns the queue as a worker with only these task types sees it.
-func (q tenants) handling(t *testing.T, names ...string) tenants {
+func (q fairnessEnv) handling(t *testing.T, names ...string) fairnessEnv {
 	t.Helper()
 	var err error
 	q.worker, err = gen.OpenLease(t.Context(), q.pool, gen.OpenLeaseParams{Worker: "w", TaskNames: names, Length: new(time.Hour), Namespace: &q.ns})
@@ -79,7 +79,7 @@ func (q tenants) handling(t *testing.T, names ...string) tenants {
 }
 
 // turns makes one claim of each size and returns the names of the tasks.
-func (q tenants) turns(t *testing.T, db gen.DB, sizes ...int) string {
+func (q fairnessEnv) turns(t *testing.T, db gen.DB, sizes ...int) string {
 	t.Helper()
 	var names strings.Builder
 	for _, size := range sizes {
@@ -90,7 +90,7 @@ func (q tenants) turns(t *testing.T, db gen.DB, sizes ...int) string {
 	return names.String()
 }
 
-func (q tenants) wantTurns(t *testing.T, db gen.DB, want string, sizes ...int) {
+func (q fairnessEnv) wantTurns(t *testing.T, db gen.DB, want string, sizes ...int) {
 	t.Helper()
 	if got := q.turns(t, db, sizes...); got != want {
 		t.Fatalf("claims of %v started %q, want %q", sizes, got, want)

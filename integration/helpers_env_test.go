@@ -32,13 +32,13 @@ func atLevel(level string) pgtest.ConnOption {
 	return pgtest.RuntimeParam("default_transaction_isolation", level)
 }
 
-// bounded sets a statement timeout, so that a hanging statement fails before the test binary times out.
-func bounded() pgtest.ConnOption {
+// withStatementTimeout sets a statement timeout, so that a hanging statement fails before the test binary times out.
+func withStatementTimeout() pgtest.ConnOption {
 	return pgtest.RuntimeParam("statement_timeout", pgtest.StatementTimeout)
 }
 
-// patience is how long the tests wait for an expected event.
-const patience = pgtest.Patience
+// waitTimeout is how long the tests wait for an expected event.
+const waitTimeout = pgtest.WaitTimeout
 
 // env is a namespace in a test's database. Subtests that share the database take a namespace each, see scope.
 type env struct {
@@ -51,12 +51,12 @@ type env struct {
 func newEnv(t testing.TB, options ...pgtest.Option) *env {
 	t.Helper()
 	db := pgtest.New(t, options...)
-	e := &env{db: db, pool: db.Pool(t, atLevel(readCommitted), bounded()), made: &atomic.Int64{}}
-	return e.scope()
+	e := &env{db: db, pool: db.Pool(t, atLevel(readCommitted), withStatementTimeout()), made: &atomic.Int64{}}
+	return e.newNamespace()
 }
 
-// scope returns an env for a new namespace in the same database.
-func (e *env) scope() *env {
+// newNamespace returns an env for a new namespace in the same database.
+func (e *env) newNamespace() *env {
 	other := *e
 	other.ns = fmt.Sprintf("ns%d", e.made.Add(1))
 	return &other
@@ -65,7 +65,7 @@ func (e *env) scope() *env {
 // session opens a connection outside the pool.
 func (e *env) session(t testing.TB, level string, options ...pgtest.ConnOption) *pgx.Conn {
 	t.Helper()
-	return e.db.Conn(t, append([]pgtest.ConnOption{atLevel(level), bounded()}, options...)...)
+	return e.db.Conn(t, append([]pgtest.ConnOption{atLevel(level), withStatementTimeout()}, options...)...)
 }
 
 func ptr[T any](v T) *T { return &v }
@@ -166,8 +166,8 @@ func wantRace(t testing.TB, err error, cause string) *pgconn.PgError {
 	return failed
 }
 
-// wantRefusal checks a rejection that was returned in the receipt.
-func wantRefusal(t testing.TB, r gen.Receipt, code string) {
+// wantRejection checks a rejection that was returned in the receipt.
+func wantRejection(t testing.TB, r gen.Receipt, code string) {
 	t.Helper()
 	if r.ErrorCode == nil || *r.ErrorCode != code || r.ErrorMessage == nil || r.TaskID != nil || r.Disposition != "" {
 		t.Fatalf("the receipt is %s, want a refusal %s", show(r), code)
@@ -239,20 +239,20 @@ func (e *env) keyHolder(t testing.TB) uuid.UUID {
 	return uuid.MustParse(text)
 }
 
-// answer is the result of an enqueue that ran concurrently with the test.
-type answer struct {
+// enqueueResult is the result of an enqueue that ran concurrently with the test.
+type enqueueResult struct {
 	receipt gen.Receipt
 	err     error
 }
 
-// blocked starts an enqueue and returns once it waits for a lock. The channel receives its result.
-func (e *env) blocked(t testing.TB, conn *pgx.Conn, r request) <-chan answer {
+// startBlockedEnqueue starts an enqueue and returns once it waits for a lock. The channel receives its result.
+func (e *env) startBlockedEnqueue(t testing.TB, conn *pgx.Conn, r request) <-chan enqueueResult {
 	t.Helper()
-	done := make(chan answer, 1)
+	done := make(chan enqueueResult, 1)
 	ctx := t.Context()
 	go func() {
 		receipt, err := gen.EnqueueUnique(ctx, conn, r)
-		done <- answer{receipt, err}
+		done <- enqueueResult{receipt, err}
 	}()
 	pgtest.WaitBlocked(t, e.pool, conn.PgConn().PID())
 	return done
@@ -264,7 +264,7 @@ func wait[T any](t testing.TB, done <-chan T) T {
 	select {
 	case got := <-done:
 		return got
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Fatal("the call does not end")
 		panic("unreachable")
 	}
@@ -276,8 +276,8 @@ func checkInvariants(t testing.TB, db gen.DB) {
 	checkInvariantsIn(t, db, nil)
 }
 
-// checkScope limits check_invariants, whose cost grows with the number of namespaces, to that of a test case.
-func (e *env) checkScope(t testing.TB) {
+// checkNamespace limits check_invariants, whose cost grows with the number of namespaces, to that of a test case.
+func (e *env) checkNamespace(t testing.TB) {
 	t.Helper()
 	checkInvariantsIn(t, e.pool, &e.ns)
 }

@@ -27,14 +27,14 @@ func (e *env) typed(name, payload string) request {
 	return request{TaskName: name, Payload: json.RawMessage(payload), Namespace: &e.ns}
 }
 
-// way is one way to enqueue a task. Rejections are reported as error codes, whether raised or returned.
-type way struct {
+// enqueueMethod is one way to enqueue a task. Rejections are reported as error codes, whether raised or returned.
+type enqueueMethod struct {
 	name string
 	call func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error)
 }
 
-// ways lists every way to enqueue: each database function, called in SQL and through the client.
-func ways() []way {
+// enqueueMethods lists every way to enqueue: each database function, called in SQL and through the client.
+func enqueueMethods() []enqueueMethod {
 	batch := func(more string) func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {
 		return func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {
 			text, err := json.Marshal(batchItem{request: r})
@@ -69,7 +69,7 @@ func ways() []way {
 		}
 		return gen.Receipt{TaskID: &got.TaskID, Disposition: got.Disposition, DuplicateMatch: got.DuplicateMatch}, nil
 	}
-	return []way{
+	return []enqueueMethod{
 		{"enqueue", func(ctx context.Context, pool *pgxpool.Pool, r request) (gen.Receipt, error) {
 			return gen.Enqueue(ctx, pool, gen.EnqueueParams(r))
 		}},

@@ -22,7 +22,7 @@ func (e *env) role(t testing.TB, purpose string) string {
 	name := purpose + "_" + uuid.NewString()[:13]
 	exec(t, e.pool, fmt.Sprintf("create role %s login password '%s'", quoted(name), rolePassword))
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		for _, sql := range []string{"drop owned by %s", "drop role %s"} {
 			if _, err := e.pool.Exec(ctx, fmt.Sprintf(sql, quoted(name))); err != nil {

@@ -71,10 +71,10 @@ func (e *env) inNamespace(call string) string {
 	return "select pgqueue." + strings.Replace(strings.TrimSuffix(call, ")")+", namespace => '"+e.ns+"')", "(, ", "(", 1)
 }
 
-// inScopes runs subtests that share one database, each in its own namespace.
-func (e *env) inScopes(t *testing.T, tests map[string]func(*testing.T, *env)) {
+// runInNamespaces runs subtests that share one database, each in its own namespace.
+func (e *env) runInNamespaces(t *testing.T, tests map[string]func(*testing.T, *env)) {
 	t.Helper()
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) { test(t, e.scope()) })
+		t.Run(name, func(t *testing.T) { test(t, e.newNamespace()) })
 	}
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
-// uiSite is the web UI, served for the test's namespace.
-type uiSite struct {
+// uiEnv is the web UI, served for the test's namespace.
+type uiEnv struct {
 	server *httptest.Server
 	client *http.Client
 }
 
 // ui serves the web UI as pgqueue ui does, with an optional token.
-func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiSite {
+func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiEnv {
 	t.Helper()
 	options.Logger = testLog(t)
 	page := pgqueueui.New(e.client(t), options)
@@ -33,17 +33,17 @@ func (e *env) ui(t *testing.T, options pgqueueui.Options, token ...string) uiSit
 	})
 	client := server.Client()
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return uiSite{server, client}
+	return uiEnv{server, client}
 }
 
-// answered is a response whose body has been read.
-type answered struct {
+// uiResponse is a response whose body has been read.
+type uiResponse struct {
 	*http.Response
 	body string
 }
 
-// leadsTo returns the path to which the response redirects.
-func (a answered) leadsTo(t *testing.T) string {
+// redirectPath returns the path to which the response redirects.
+func (a uiResponse) redirectPath(t *testing.T) string {
 	t.Helper()
 	location, err := a.Location()
 	if err != nil {
@@ -52,8 +52,8 @@ func (a answered) leadsTo(t *testing.T) string {
 	return location.RequestURI()
 }
 
-// ask sends a request. If change is set, it can modify the request first.
-func (s uiSite) ask(t *testing.T, method, path string, form url.Values, change func(*http.Request)) answered {
+// send sends a request. If change is set, it can modify the request first.
+func (s uiEnv) send(t *testing.T, method, path string, form url.Values, change func(*http.Request)) uiResponse {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, s.server.URL+path, strings.NewReader(form.Encode()))
 	if err != nil {
@@ -74,13 +74,13 @@ func (s uiSite) ask(t *testing.T, method, path string, form url.Values, change f
 	if err != nil {
 		t.Fatalf("%s %s: %v", method, path, err)
 	}
-	return answered{response, string(body)}
+	return uiResponse{response, string(body)}
 }
 
 // get fetches a page and checks its status and that it contains the texts.
-func (s uiSite) get(t *testing.T, path string, status int, texts ...string) string {
+func (s uiEnv) get(t *testing.T, path string, status int, texts ...string) string {
 	t.Helper()
-	got := s.ask(t, http.MethodGet, path, nil, nil)
+	got := s.send(t, http.MethodGet, path, nil, nil)
 	if got.StatusCode != status {
 		t.Fatalf("GET %s: %s, want %d\n%s", path, got.Status, status, got.body)
 	}
@@ -92,18 +92,18 @@ func (s uiSite) get(t *testing.T, path string, status int, texts ...string) stri
 	return got.body
 }
 
-// loaded reads a page once its background work has finished. Until then, pages poll every second.
-func (s uiSite) loaded(t *testing.T, path string, texts ...string) (got answered) {
+// getWhenLoaded reads a page once its background work has finished. Until then, pages poll every second.
+func (s uiEnv) getWhenLoaded(t *testing.T, path string, texts ...string) (got uiResponse) {
 	t.Helper()
 	eventually(t, func() bool {
-		got = s.ask(t, http.MethodGet, path, nil, nil)
+		got = s.send(t, http.MethodGet, path, nil, nil)
 		return !strings.Contains(got.body, `hx-trigger="every 1s"`)
 	}, func() string { return path + " does not finish loading:\n" + got.body })
-	got.shows(t, texts...)
+	got.wantText(t, texts...)
 	return got
 }
 
-func (a answered) shows(t *testing.T, texts ...string) {
+func (a uiResponse) wantText(t *testing.T, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if !strings.Contains(a.body, text) {
@@ -112,10 +112,10 @@ func (a answered) shows(t *testing.T, texts ...string) {
 	}
 }
 
-// order posts an action for a task.
-func (s uiSite) order(t *testing.T, do string, id uuid.UUID, change func(*http.Request)) answered {
+// postAction posts an action for a task.
+func (s uiEnv) postAction(t *testing.T, do string, id uuid.UUID, change func(*http.Request)) uiResponse {
 	t.Helper()
-	return s.ask(t, http.MethodPost, "/operate", url.Values{"do": {do}, "id": {id.String()}}, change)
+	return s.send(t, http.MethodPost, "/operate", url.Values{"do": {do}, "id": {id.String()}}, change)
 }
 
 func (e *env) wantStatus(t *testing.T, id uuid.UUID, want gen.TaskStatus) {

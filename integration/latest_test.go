@@ -66,7 +66,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 	e := newEnv(t)
 	for name, stop := range stops {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			first := wantCreated(t, e.enqueue(t, e.latest("k", "1")))
 			wantReplaced(t, e.enqueue(t, e.latest("k", "2")), first)
 			running := e.claim(t, e.pool, e.lease(t, time.Hour), first)
@@ -77,7 +77,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 				t.Errorf("the next task waits for %q", got)
 			}
 			e.wake(t)
-			e.checkScope(t)
+			e.checkNamespace(t)
 			stop(t, e, running, gen.TaskStatusDiscarded)
 			e.endBackoff(t, follower)
 			next := e.claim(t, e.pool, e.lease(t, time.Hour), follower)
@@ -87,7 +87,7 @@ func TestF2_OneRunsOneWaits(t *testing.T) {
 			if status := e.task(t, first).Status; status == gen.TaskStatusReady {
 				t.Errorf("the first task is still %s", status)
 			}
-			e.checkScope(t)
+			e.checkNamespace(t)
 			e.complete(t, e.pool, next)
 			if holder := e.keyHolder(t); holder != uuid.Nil {
 				t.Errorf("the key still points to %s", holder)
@@ -151,7 +151,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 	e := newEnv(t)
 	for name, stop := range stops {
 		t.Run(name, func(t *testing.T) {
-			e := e.scope()
+			e := e.newNamespace()
 			first := e.create(t, e.active("k"))
 			lease := e.lease(t, time.Hour)
 			running := e.claim(t, e.pool, lease, first)
@@ -169,7 +169,7 @@ func TestF5_OpenTransaction(t *testing.T) {
 			e.wake(t)
 			e.endBackoff(t, follower)
 			e.claim(t, e.pool, e.lease(t, time.Hour), follower)
-			e.checkScope(t)
+			e.checkNamespace(t)
 		})
 	}
 }
@@ -309,7 +309,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 		return nil
 	}
 
-	working, stop := context.WithTimeout(t.Context(), patience*time.Duration(*long))
+	working, stop := context.WithTimeout(t.Context(), waitTimeout*time.Duration(*long))
 	defer stop()
 	var all sync.WaitGroup
 	run := func(f func(ctx context.Context) error) {
@@ -374,7 +374,7 @@ func TestF1_LastPayloadRunsLast(t *testing.T) {
 // A Go task type can set Latest.
 func TestF6_FromGo(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
+	h := newClientEnv(t)
 	index := pgqueue.Define("index", pgqueue.TaskOptions[job]{UniqueWhileActive: func(job) string { return "k" }, Latest: true})
 	first, err := index.Enqueue(t.Context(), h.Client, job{1})
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// flow enqueues the items of a JSON array and returns their tasks.
-func (e *env) flow(t testing.TB, items string) []uuid.UUID {
+// enqueueItems enqueues the items of a JSON array and returns their tasks.
+func (e *env) enqueueItems(t testing.TB, items string) []uuid.UUID {
 	t.Helper()
 	var parsed []map[string]any
 	if err := json.Unmarshal([]byte(items), &parsed); err != nil {
@@ -61,8 +61,8 @@ func (e *env) countStatus(t testing.TB, status gen.TaskStatus) int {
 	return value[int](t, e.pool, "select count(*) from pgqueue.task where namespace = $1 and status::text = $2", e.ns, string(status))
 }
 
-// stuck returns what diagnose says about stuck tasks.
-func (e *env) stuck(t testing.TB) string {
+// stuckFindings returns what diagnose says about stuck tasks.
+func (e *env) stuckFindings(t testing.TB) string {
 	t.Helper()
 	return value[string](t, e.pool, `select coalesce(string_agg(description, ' '), '') from pgqueue.diagnose(namespace => $1)
 		where check_name = 'stuck_tasks' and severity <> 'OK'`, e.ns)
@@ -73,7 +73,7 @@ func scenarios(t *testing.T, cases map[string]func(t *testing.T, e *env)) {
 	t.Helper()
 	e := newEnv(t)
 	for name, run := range cases {
-		t.Run(name, func(t *testing.T) { run(t, e.scope()) })
+		t.Run(name, func(t *testing.T) { run(t, e.newNamespace()) })
 	}
 	checkInvariants(t, e.pool)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// stepTask is a running task with the active key "k", in a namespace of its own.
-type stepTask struct {
+// stepEnv is a running task with the active key "k", in a namespace of its own.
+type stepEnv struct {
 	*env
 
 	t       *testing.T
@@ -21,20 +21,20 @@ type stepTask struct {
 	claimed gen.ClaimedTask
 }
 
-func (e *env) newStepTask(t *testing.T) *stepTask {
+func (e *env) newStepEnv(t *testing.T) *stepEnv {
 	t.Helper()
-	s := &stepTask{env: e.scope(), t: t}
+	s := &stepEnv{env: e.newNamespace(), t: t}
 	s.leaseID, s.claimed.ID = s.lease(t, 100*time.Hour), s.create(t, s.active("k"))
 	s.resume()
 	return s
 }
 
-func (s *stepTask) resume() {
+func (s *stepEnv) resume() {
 	s.t.Helper()
 	s.claimed = s.claim(s.t, s.pool, s.leaseID, s.claimed.ID)
 }
 
-func (s *stepTask) wantNotDue() {
+func (s *stepEnv) wantNotDue() {
 	s.t.Helper()
 	if n := value[int](s.t, s.pool, "select count(*) from pgqueue.claim($2, namespace => $1)", s.ns, s.leaseID.String()); n != 0 {
 		s.t.Fatal("the task is due")
@@ -42,29 +42,29 @@ func (s *stepTask) wantNotDue() {
 }
 
 // sql runs a statement in which @ stands for the task's ID and lease number, and $1 for its namespace.
-func (s *stepTask) sql(db gen.DB, statement string) error {
+func (s *stepEnv) sql(db gen.DB, statement string) error {
 	_, err := db.Exec(s.t.Context(), strings.ReplaceAll(statement, "@", fmt.Sprintf("'%s', %d", s.claimed.ID, s.claimed.LeaseNumber)), s.ns)
 	return err
 }
 
-func (s *stepTask) must(db gen.DB, statement string) {
+func (s *stepEnv) must(db gen.DB, statement string) {
 	s.t.Helper()
 	if err := s.sql(db, statement); err != nil {
 		s.t.Fatalf("%s: %v", statement, err)
 	}
 }
 
-func (s *stepTask) suspend(db gen.DB) {
+func (s *stepEnv) suspend(db gen.DB) {
 	s.t.Helper()
 	s.must(db, "select pgqueue.snooze(@, '1 hour', $1)")
 }
 
-func (s *stepTask) sweepSteps() {
+func (s *stepEnv) sweepSteps() {
 	s.t.Helper()
 	s.must(s.pool, "select pgqueue.wake_step($1, 1)")
 }
 
-func (s *stepTask) awaitPaid(db gen.DB, want gen.StepState) {
+func (s *stepEnv) awaitPaid(db gen.DB, want gen.StepState) {
 	s.t.Helper()
 	got, err := gen.AwaitSignal(s.t.Context(), db, gen.AwaitSignalParams{
 		TaskID: s.claimed.ID, LeaseNumber: s.claimed.LeaseNumber, Name: "paid", Timeout: time.Hour, Namespace: &s.ns,
@@ -75,7 +75,7 @@ func (s *stepTask) awaitPaid(db gen.DB, want gen.StepState) {
 }
 
 // sendPaid uses the expected disposition as the value, so that awaitPaid notices if another signal wins.
-func (s *stepTask) sendPaid(db gen.DB, want gen.SignalDisposition) {
+func (s *stepEnv) sendPaid(db gen.DB, want gen.SignalDisposition) {
 	s.t.Helper()
 	got, err := gen.SendSignal(s.t.Context(), db, gen.SendSignalParams{
 		Name: "paid", Value: json.RawMessage(show(want)), TaskName: ptr("send"), ActiveKey: ptr("k"), Namespace: &s.ns,
@@ -85,7 +85,7 @@ func (s *stepTask) sendPaid(db gen.DB, want gen.SignalDisposition) {
 	}
 }
 
-func (s *stepTask) checkpoint() gen.TaskCheckpoint {
+func (s *stepEnv) checkpoint() gen.TaskCheckpoint {
 	s.t.Helper()
 	got, err := gen.GetCheckpoint(s.t.Context(), s.pool, gen.GetCheckpointParams{TaskID: s.claimed.ID, LeaseNumber: s.claimed.LeaseNumber, Namespace: &s.ns})
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *stepTask) checkpoint() gen.TaskCheckpoint {
 	return got
 }
 
-func (s *stepTask) wantSteps(want string) {
+func (s *stepEnv) wantSteps(want string) {
 	s.t.Helper()
 	const list = "select coalesce(string_agg(concat_ws(' ', name, state, result), ', '), '') from pgqueue.list_steps($2, $1)"
 	if got := value[string](s.t, s.pool, list, s.ns, s.claimed.ID.String()); got != want {
@@ -102,7 +102,7 @@ func (s *stepTask) wantSteps(want string) {
 	}
 }
 
-func (s *stepTask) wantNoStepRows() {
+func (s *stepEnv) wantNoStepRows() {
 	s.t.Helper()
 	for _, table := range []string{"step", "signal"} {
 		if n := value[int](s.t, s.pool, "select count(*) from pgqueue."+table+" where namespace = $1::text", s.ns); n != 0 {

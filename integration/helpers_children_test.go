@@ -11,25 +11,25 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// parentTask is a running task whose children each have a queue of their own.
-type parentTask struct {
-	*stepTask
+// parentEnv is a running task whose children each have a queue of their own.
+type parentEnv struct {
+	*stepEnv
 
 	children []uuid.UUID
 }
 
-func (e *env) newParent(t *testing.T) *parentTask {
+func (e *env) newParentEnv(t *testing.T) *parentEnv {
 	t.Helper()
-	return &parentTask{stepTask: e.newStepTask(t)}
+	return &parentEnv{stepEnv: e.newStepEnv(t)}
 }
 
 // sibling starts another parent in the same namespace.
-func (p *parentTask) sibling() *parentTask {
+func (p *parentEnv) sibling() *parentEnv {
 	p.t.Helper()
-	s := &stepTask{env: p.env, t: p.t, leaseID: p.leaseID}
+	s := &stepEnv{env: p.env, t: p.t, leaseID: p.leaseID}
 	s.claimed.ID = p.create(p.t, p.active("sibling"))
 	s.resume()
-	return &parentTask{stepTask: s}
+	return &parentEnv{stepEnv: s}
 }
 
 // childItems returns an item for each argument, which holds further members of its JSON object.
@@ -41,14 +41,14 @@ func childItems(members ...string) string {
 	return "[" + strings.Join(items, ", ") + "]"
 }
 
-func (p *parentTask) trySpawn(db gen.DB, members ...string) ([]gen.Receipt, error) {
+func (p *parentEnv) trySpawn(db gen.DB, members ...string) ([]gen.Receipt, error) {
 	return gen.SpawnChildren(p.t.Context(), db, gen.SpawnChildrenParams{
 		TaskID: p.claimed.ID, LeaseNumber: p.claimed.LeaseNumber, Name: "kids", Items: json.RawMessage(childItems(members...)), Namespace: &p.ns,
 	})
 }
 
 // spawn returns the dispositions.
-func (p *parentTask) spawn(db gen.DB, members ...string) string {
+func (p *parentEnv) spawn(db gen.DB, members ...string) string {
 	p.t.Helper()
 	receipts, err := p.trySpawn(db, members...)
 	if err != nil {
@@ -63,7 +63,7 @@ func (p *parentTask) spawn(db gen.DB, members ...string) string {
 }
 
 // await calls await_children, for a wait that is named after its condition.
-func (p *parentTask) await(db gen.DB, until gen.ChildCondition, want gen.StepState) {
+func (p *parentEnv) await(db gen.DB, until gen.ChildCondition, want gen.StepState) {
 	p.t.Helper()
 	got, err := gen.AwaitChildren(p.t.Context(), db, gen.AwaitChildrenParams{
 		TaskID: p.claimed.ID, LeaseNumber: p.claimed.LeaseNumber, Name: string(until), Children: "kids", Timeout: time.Hour, Until: &until,
@@ -74,32 +74,32 @@ func (p *parentTask) await(db gen.DB, until gen.ChildCondition, want gen.StepSta
 	}
 }
 
-func (p *parentTask) startChild(i int) gen.ClaimedTask {
+func (p *parentEnv) startChild(i int) gen.ClaimedTask {
 	p.t.Helper()
 	return p.claim(p.t, p.pool, p.leaseID, p.children[i], p.task(p.t, p.children[i]).Queue)
 }
 
 // succeed completes a child with 10 times its ordinal.
-func (p *parentTask) succeed(db gen.DB, i int) {
+func (p *parentEnv) succeed(db gen.DB, i int) {
 	p.t.Helper()
 	child := p.startChild(i)
 	exec(p.t, db, "select pgqueue.complete($2, $3, to_jsonb($4::integer), $1)", p.ns, child.ID.String(), child.LeaseNumber, 10*(i+1))
 }
 
-func (p *parentTask) failChild(i int) {
+func (p *parentEnv) failChild(i int) {
 	p.t.Helper()
 	p.fail(p.t, p.pool, p.startChild(i), gen.TaskStatusFailed)
 }
 
 // wantChildren compares list_children as of a wait, or as of now for "".
-func (p *parentTask) wantChildren(asOf, want string) {
+func (p *parentEnv) wantChildren(asOf, want string) {
 	p.t.Helper()
 	p.want(`select coalesce(string_agg(concat_ws(' ', coalesce(status::text, 'deleted'), result, error,
 			case when first then 'first' end, case when result_lost then 'lost' end), ', '), '')
 		from pgqueue.list_children(#, nullif('`+asOf+`', ''), namespace => $1)`, want)
 }
 
-func (p *parentTask) wantNoChildRows() {
+func (p *parentEnv) wantNoChildRows() {
 	p.t.Helper()
 	p.want("select count(*)::text from pgqueue.group_member where namespace = $1::text", "0")
 }

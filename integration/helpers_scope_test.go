@@ -24,8 +24,8 @@ func (e *env) limit(t testing.TB, p gen.DeclareScopeParams) {
 	}
 }
 
-// starts claims all that may start, which must be these tasks in this order.
-func (e *env) starts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.UUID) []gen.ClaimedTask {
+// wantStarts claims all that may start, which must be these tasks in this order.
+func (e *env) wantStarts(t testing.TB, db gen.DB, lease uuid.UUID, want ...uuid.UUID) []gen.ClaimedTask {
 	t.Helper()
 	claimed := e.claimMany(t, db, lease, 100)
 	var got []uuid.UUID
