@@ -37,7 +37,7 @@ type pgqueueQueue struct {
 	kind   requestKind
 	// resourceKey returns a key for each task that load enqueues. It is nil for none.
 	resourceKey func() string
-	// sequenceKey does the same for the task with a number.
+	// sequenceKey returns the sequence key of the nth task that load enqueues. It is nil for none.
 	sequenceKey func(n int) string
 	// grouped makes load enqueue a group, with all tasks but one as its members.
 	grouped bool

@@ -39,9 +39,9 @@ func evaluateTargets(groups []group) []targetResult {
 	return t.bars
 }
 
-// targetList collects bars.
+// targetList collects a run's results against its targets.
 type targetList struct {
-	group group // the group that added bars belong to
+	group group // the group that new targets are added to
 	bars  []targetResult
 }
 

@@ -130,7 +130,7 @@ func (e *env) startAtRate(ctx context.Context) (sample, error) {
 	})
 }
 
-// workOneKey runs workers on tasks that share one resource key. look collects extra figures before the tables are emptied.
+// workOneKey runs workers on tasks that share one resource key. collect gathers extra figures before the tables are emptied.
 func (e *env) workOneKey(
 	ctx context.Context, limits string, tasks int, handle func(), collect func(context.Context, *pgxpool.Pool) (map[string]float64, error),
 ) (s sample, err error) {

@@ -59,8 +59,9 @@ func steadySystems() []steadySystem {
 	}}
 }
 
-// preload fills the empty tables with tasks that finished evenly over about span, up to the moment when it returns, and returns the oldest one's time.
-// A gap before that moment would later pause pruning. So it loads in parts, and spreads the remaining ones up to the time when it expects to be done.
+// preload fills the empty tables with tasks that finished evenly over about span, up to the moment when it returns, and returns the oldest
+// one's time. A gap before that moment would later pause pruning. So it loads in parts, and spreads the remaining ones up to the time when
+// it expects to be done.
 func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
 	const parts = 10
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {
@@ -79,7 +80,7 @@ func (e *env) preload(ctx context.Context, system steadySystem, i *instance, spa
 		if err := e.checkpoint(ctx); err != nil {
 			return err
 		}
-		if err := load(0, time.Now(), time.Now()); err != nil { // only to time it
+		if err := load(0, time.Now(), time.Now()); err != nil { // a trial load, only to measure how long one part takes
 			return err
 		}
 		if err := i.empty(ctx); err != nil {

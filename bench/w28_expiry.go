@@ -16,7 +16,7 @@ import (
 // arrivalInterval is the time between the tasks that W28 enqueues behind the expired ones.
 const arrivalInterval = 20 * time.Millisecond
 
-// liveTask has the time of its enqueue. The expired tasks are of the same type, and have none.
+// liveTask's payload is the time of its enqueue. The expired tasks have the same type, but no such time.
 var liveTask = pgqueue.Define(taskName, pgqueue.TaskOptions[struct{ Sent time.Time }]{})
 
 // W28: workers come back to a queue whose whole backlog has expired, and new tasks arrive behind it.

@@ -78,7 +78,8 @@ func (e *env) moveBacklog(ctx context.Context, _ int) (s sample, err error) {
 	if err == nil {
 		s, err = e.since(ctx, start, moved, elapsed)
 	}
-	for seen := int64(-1); err == nil && working.Err() == nil && seen < distinct.Load(); { // a lost task ends the progress
+	// Wait for as long as tasks keep starting, so that a lost task cannot hang the run.
+	for seen := int64(-1); err == nil && working.Err() == nil && seen < distinct.Load(); {
 		seen = distinct.Load()
 		select {
 		case <-working.Done():

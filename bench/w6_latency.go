@@ -30,7 +30,7 @@ func workload6() workload {
 				return e.latency(ctx, s, func(took time.Duration) time.Duration { return 20*time.Millisecond - took })
 			}})
 		}
-		// Commit latency drifts by more between rounds than the systems differ, so this cell exposes both to the same seconds.
+		// Commit latency varies more between rounds than between the systems, so this cell alternates between them within one round.
 		paired := variant{Name: pgqueueName, run: func(ctx context.Context, round int) (sample, error) {
 			random := rand.New(rand.NewPCG(6, uint64(round)))
 			return e.latencyOf(ctx, func(time.Duration) time.Duration { return time.Duration(10+random.IntN(20)) * time.Millisecond }, pgqueueSystem(), riverTunedSystem())

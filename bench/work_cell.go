@@ -101,7 +101,7 @@ func (e *env) readyWorker(ctx context.Context, i *instance, q queue, c workCell)
 		return before, nil, err
 	}
 	if c.backlog > 0 {
-		// The warm-up takes from the backlog too.
+		// The warm-up consumes tasks of the backlog too.
 		if before.pending == 0 {
 			if err := e.load(ctx, q, c.backlog, true); err != nil {
 				return before, nil, err

@@ -48,7 +48,7 @@ func (c *Client) arrays(requests []Request) gen.EnqueueArraysParams {
 	return a.arrays
 }
 
-// item is the request as an item of enqueue_many. Items have no GroupID and NoWait: the caller must pass these on or reject them.
+// item encodes the request as an item of enqueue_many. Items have no GroupID and NoWait: the caller must pass these on or reject them.
 func (r Request) item() (map[string]any, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
@@ -193,8 +193,9 @@ func interval(d time.Duration) string {
 	return fmt.Sprintf("%d minutes %d microseconds", d/time.Minute, (d % time.Minute).Microseconds())
 }
 
-// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a time
-// that it receives as text in a batch, so the same request would have different window key fingerprints in a batch and in a single call.
+// truncateTime truncates a time to the database's resolution of microseconds, and returns nil for the zero time. The server would round a
+// time that it receives as text in a batch, so the same request would have different window key fingerprints in a batch and in a single
+// call.
 func truncateTime(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil

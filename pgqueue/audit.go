@@ -18,7 +18,7 @@ type Audit struct {
 	Reason string
 }
 
-// auditContext is what WithAudit and WithBulkAction store.
+// auditContext is the context value that WithAudit and WithBulkAction store.
 type auditContext struct {
 	Audit
 
@@ -52,7 +52,8 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 	return context.WithValue(ctx, auditKey{}, a)
 }
 
-// withSharedAuditEntry makes the batches of a method one audit entry, if ctx is from WithAudit. Other callers need no privilege on set_audit_context.
+// withSharedAuditEntry makes all calls with the returned context share one audit log entry, for a method that commits in batches. It
+// changes only a context from WithAudit, so that other callers need no privilege on set_audit_context.
 func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")
@@ -60,7 +61,7 @@ func withSharedAuditEntry(ctx context.Context) context.Context {
 	return ctx
 }
 
-// set passes the context to the transaction of db.
+// set stores the audit context in db's current transaction, where the functions that write the audit log read it.
 func (a auditContext) set(ctx context.Context, db gen.DB) error {
 	if a.Actor != cleanText(a.Actor) || a.Reason != cleanText(a.Reason) {
 		return invalidArgument("the audit's actor and reason must be valid UTF-8 without NUL")
@@ -70,7 +71,7 @@ func (a auditContext) set(ctx context.Context, db gen.DB) error {
 	})
 }
 
-// auditedCall is call for functions that write to the audit log.
+// auditedCall is like call, for SQL functions that write to the audit log. It sends ctx's audit context, if any, in the same transaction.
 func auditedCall[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (T, error) {
 	a := auditOf(ctx)
 	if a == (auditContext{}) {

@@ -74,7 +74,7 @@ type awaiter struct {
 	mu      sync.Mutex
 	waiting map[TaskID][]chan awaited
 	running bool
-	warned  sync.Map // the task types whose handlers have called Await
+	warned  sync.Map // task types whose handlers have been warned about calling Await
 }
 
 func (a *awaiter) await(ctx context.Context, id TaskID) (*SettledTask, error) {

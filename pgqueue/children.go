@@ -15,7 +15,7 @@ import (
 
 const (
 	maxChildren = 10_000
-	// maxChildrenNameBytes leaves room for what the names of the waits add.
+	// maxChildrenNameBytes is less than maxStepNameBytes, because waitName builds longer step names from it.
 	maxChildrenNameBytes = 175
 )
 
@@ -39,10 +39,10 @@ type Children[R any] struct {
 	all, first, firstSuccess childWaits
 }
 
-// childWaits are the calls of one method of Children.
+// childWaits tracks the calls of one wait method of Children. Each call is numbered, so that it has its own step name.
 type childWaits struct {
 	calls    atomic.Int32
-	returned atomic.Bool // a first child
+	returned atomic.Bool // the method has returned its child, and a further call would return the same one
 }
 
 // Child is the outcome of a child when a wait ended.
@@ -85,7 +85,8 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 	return &Children[R]{IDs: ids, steps: steps, name: name}, nil
 }
 
-// spawn returns the children's IDs. It returns a failure only if nothing was enqueued, because the handler may then take another branch.
+// spawn enqueues the children and returns their IDs as JSON. It returns a failure only if nothing was enqueued, because the handler may
+// then take another branch. If children may have been stored, the error is returned as err, which ends the attempt.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil
@@ -121,7 +122,7 @@ func (s *runSteps) spawn(ctx context.Context, client *Client, name string, reque
 	return text, nil, err
 }
 
-// rejectedRequest reports whether an enqueue failed because of what it asked for.
+// rejectedRequest reports whether an enqueue was rejected because of the request itself, which means that nothing was stored.
 func rejectedRequest(err error) bool {
 	var rejected *Error
 	return unstorable(err) || errors.As(wrap(err), &rejected) && rejected.Code >= "PQ001" && rejected.Code <= "PQ007"
@@ -205,7 +206,7 @@ func (c *Children[R]) waitName(condition string, waits *childWaits) string {
 	return condition + " of " + c.name
 }
 
-// await returns the children as they were when the wait ended.
+// await suspends the task until the children meet the condition or the timeout passes, and returns their states as of that moment.
 func (c *Children[R]) await(
 	ctx context.Context, name string, until gen.ChildCondition, timeout time.Duration,
 ) (rows []ChildInfo, timedOut bool, err error) {

@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// streamGap is the longest gap between tasks that counts as a flow: a steady stream that the worker polls for instead of being notified.
-	// Notifications find less frequent tasks sooner.
+	// streamGap is the longest gap between tasks that counts as a stream. During a stream, the worker polls instead of being notified. Less
+	// frequent tasks are found sooner by notifications.
 	streamGap = 10 * time.Millisecond
-	// streamPollInterval is the polling interval during a flow. Polling is cheaper then, because a claim, its outcomes and a notification cost
-	// nearly the same for one task as for many, and PostgreSQL serializes commits that notify.
+	// streamPollInterval is the polling interval during a stream. Polling is cheaper then, because a claim, its outcomes and a notification
+	// cost nearly the same for one task as for many, and PostgreSQL serializes commits that notify.
 	streamPollInterval = 5 * time.Millisecond
 	// A wake-up is futile if the claim after it finds no task. When futile wake-ups in quick succession outnumber useful ones by
-	// maxFutileWakes, the worker polls for pollingPeriod, as in a flow. The new tasks are then rate-limited, delayed or of other types, so
-	// notifications would serialize their producers' commits for nothing.
+	// maxFutileWakes, the worker polls for pollingPeriod, as during a stream. The new tasks are then rate-limited, delayed or of other
+	// types, so notifications would serialize their producers' commits for nothing.
 	maxFutileWakes = 8
 	// maxFutileTime also starts polling, once futile wake-ups have lasted this long. Counting them is not enough, because claims are slow
 	// when they wait behind the producers' commits.
@@ -22,8 +22,8 @@ const (
 	pollingPeriod = 2 * time.Second
 )
 
-// claimPacer decides when the worker claims next. An idle worker registers as waiting, so that enqueues notify it. During a flow of tasks it
-// polls every few milliseconds instead, and enqueues need not notify.
+// claimPacer decides when the worker claims next. An idle worker registers as waiting, so that enqueues notify it. During a steady stream
+// of tasks it polls every few milliseconds instead, and enqueues need not notify.
 type claimPacer struct {
 	wake     signal
 	poll     time.Duration
@@ -61,8 +61,8 @@ func (p *claimPacer) countWake(tasks int) {
 	p.wokenSoon = false
 }
 
-// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0 during a flow,
-// and nil if the worker does not listen.
+// waitFor returns the next claim's wait_for argument: how long to register the worker as waiting for notifications. It is 0 during a
+// stream, and nil if the worker does not listen.
 func (p *claimPacer) waitFor() *time.Duration {
 	var wait time.Duration
 	switch {
@@ -74,7 +74,7 @@ func (p *claimPacer) waitFor() *time.Duration {
 	return &wait
 }
 
-// next waits until the next claim is due. The last claim began at begun and returned the given number of tasks, fewer than there were free
+// next waits until the next claim is due. The last claim began at start and returned the given number of tasks, fewer than there were free
 // slots.
 func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 	gap := time.Since(p.found)
@@ -89,7 +89,7 @@ func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 		p.wake.wait(ctx, streamPollInterval)
 		return
 	case wasStreaming:
-		// Tasks enqueued during the flow sent no notification, and some are committed only now. So poll again soon, then with longer and
+		// Tasks enqueued during the stream sent no notification, and some are committed only now. So poll again soon, then with longer and
 		// longer pauses.
 		p.registeredUntil, p.pause = time.Time{}, streamPollInterval
 		return

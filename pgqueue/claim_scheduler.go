@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// After an empty claim, a busy worker skips a batch type for emptyClaimSkipFactor times as long as that claim took, and at most for maxEmptyClaimSkip.
-	// The claim has counted the tasks of a partial batch, which is too expensive to repeat every few milliseconds.
+	// After an empty claim, a busy worker skips a batch type for emptyClaimSkipFactor times as long as that claim took, up to
+	// maxEmptyClaimSkip. Such a claim counts the tasks of a partial batch, which is too expensive to repeat every few milliseconds.
 	emptyClaimSkipFactor = 10
 	maxEmptyClaimSkip    = 100 * time.Millisecond
 )
@@ -21,7 +21,7 @@ type claimSource struct {
 	batch     *batchType // nil for the plain handlers
 	lastTurn  int
 	skipUntil time.Time
-	maxTasks  int // for the next batch; 0 for its Size
+	maxTasks  int // size of the next batch claim; 0 for BatchConfig.Size
 	rank      int
 }
 
@@ -32,10 +32,10 @@ type claimScheduler struct {
 	turn    int
 
 	prefetcher prefetcher
-	backlog    bool // the last plain claim got all that it asked for, and only tasks of a kind that can be prefetched
+	backlog    bool // the last plain claim returned as many tasks as requested, and all could be prefetched
 }
 
-// claimSummary describes one claim from each source, or from those that found a free slot.
+// claimSummary adds up one round of claims, with at most one claim per source.
 type claimSummary struct {
 	tasks      int
 	more       bool // more tasks may be due
@@ -53,7 +53,8 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 	return t
 }
 
-// claim gives each source a turn while slots are free and ctx lasts. The claims themselves end only with claiming.
+// claim claims once from each source, until no slot is free or ctx ends. The database calls use claiming, which outlasts ctx, because a
+// cancelled claim may still commit.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
 	for _, s := range t.sources {
@@ -79,8 +80,8 @@ func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c 
 	return c, err
 }
 
-// prioritize puts those sources first that have less than an equal share of the slots, starting with the one whose turn was longest ago.
-// Turns alone would leave a source of slow handlers with nearly all slots.
+// prioritize sorts the sources for the next round. Those with less than an equal share of the slots come first, least recently claimed
+// first. With round-robin alone, a source with slow handlers would end up with nearly all slots.
 func (t *claimScheduler) prioritize() {
 	if len(t.sources) == 1 {
 		return
@@ -140,7 +141,7 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))
 		return err
 	}
-	// The database has to claim and return the tasks that exceed MaxBytes, so do not ask for many more than have fitted.
+	// The database has to claim and then return the tasks that exceed MaxBytes, so ask for at most twice as many as fitted this time.
 	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}

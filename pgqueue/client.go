@@ -45,9 +45,8 @@ type Client struct {
 	log        *slog.Logger
 	middleware []Middleware
 	hooks      Hooks
-	// coalescer is nil if Config.NoCoalescing is set.
-	coalescer *coalescer
-	awaiter   *awaiter
+	coalescer  *coalescer
+	awaiter    *awaiter
 }
 
 // NewClient creates a client. The caller remains responsible for closing the pool. It returns ErrStandby for a

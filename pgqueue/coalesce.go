@@ -23,8 +23,8 @@ const (
 	minParallelBatch = 16
 	// batchOverlapAfter is how long a batch in flight can delay the next one. It keeps one slow call from blocking all other enqueues.
 	batchOverlapAfter = 20 * time.Millisecond
-	// batchLinger is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they have
-	// their results, and waiting for them keeps batches large.
+	// batchLinger is how long the next batch waits for the callers of the previous one. Callers in a loop enqueue again as soon as they
+	// have their results, and waiting for them keeps batches large.
 	batchLinger = 100 * time.Microsecond
 	// Every caller waits for the whole batch, so these limits on its enqueues and bytes bound their latency.
 	maxCoalesced      = 500
@@ -52,12 +52,13 @@ type coalesced struct {
 	request Request
 	done    chan struct{}
 
-	// Set before done is closed. alone means that the batch gave no result for this request, so the caller must send it individually.
+	// Set before done is closed. sendUnbatched means that the batch gave no result for this request, so the caller must send it
+	// individually.
 	receipt       gen.Receipt
 	err           error
 	sendUnbatched bool
 
-	// Guarded by coalescer.mu. left means that the caller's context has ended.
+	// Guarded by coalescer.mu. withdrawn means that the caller's context has ended.
 	withdrawn bool
 	batch     *coalescedBatch
 }
@@ -112,7 +113,7 @@ func (q *coalescer) startBatch() {
 	}
 }
 
-// sendBatch sends one batch from the queue. When that returns, or after patience, it starts a goroutine for the next batch.
+// sendBatch sends one batch from the queue. When that returns, or after batchOverlapAfter, it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
 	for q.shouldLinger() {
 		runtime.Gosched()
@@ -138,7 +139,8 @@ func (q *coalescer) sendBatch() {
 	}
 }
 
-// batchSize returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to split.
+// batchSize returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to
+// split.
 func batchSize(enqueues int) int {
 	if enqueues < maxBatches*minParallelBatch {
 		return enqueues

@@ -16,7 +16,7 @@ const (
 	// slowDrainAfter is how long a drain may claim nothing before it logs that and slows its polling to slowDrainPause.
 	slowDrainAfter = 5 * time.Second
 	slowDrainPause = 250 * time.Millisecond
-	// maxDrainErrors is how often in a row the database may reject a drain's maintenance before the drain fails.
+	// maxDrainErrors is how many consecutive times the database may reject a drain's maintenance before the drain fails.
 	maxDrainErrors = 5
 )
 
@@ -26,7 +26,7 @@ type drainer struct {
 	idleSince time.Time // when its claims began to be empty; zero after a claim that returned tasks
 	slow      bool
 	failures  int // consecutive failed maintenance rounds
-	rejected  int // those failures that were not caused by an outage
+	rejected  int // how many of those failures were not caused by an outage
 }
 
 // start reclaims tasks and runs due schedules before the first claim, so that those tasks run in their normal order. An error is only
@@ -71,7 +71,8 @@ func (d *drainer) finished(ctx context.Context, busy bool) (bool, error) {
 	return false, nil
 }
 
-// timeout returns the timeout for a round of maintenance. It doubles with each failure, up to maintenanceTimeout, in case the server is slow.
+// timeout returns the timeout for a round of maintenance. It doubles with each failure, up to maintenanceTimeout, in case the server is
+// slow.
 func (d *drainer) timeout() time.Duration {
 	return min(max(d.w.callTimeout(), time.Second)<<min(d.failures, 6), maintenanceTimeout)
 }
@@ -95,7 +96,8 @@ func (d *drainer) step(ctx context.Context) (more bool, err error) {
 	})
 }
 
-// reclaimAndSchedule reclaims tasks and runs due schedules, one batch of each. It reports whether either did something.
+// reclaimAndSchedule reclaims one batch of tasks from expired leases, and runs one batch of due schedules. It reports whether either had
+// work.
 func (d *drainer) reclaimAndSchedule(ctx context.Context) (more bool, err error) {
 	afterReaping, reapErr := d.w.reap(ctx)
 	afterSchedules, err := d.w.runSchedules(ctx)

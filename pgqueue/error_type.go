@@ -7,10 +7,12 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// genericErrorType matches error types that do not identify the cause: the unexported types of packages errors and fmt, and this package's wrappers.
+// genericErrorType matches error types that do not identify the cause: the unexported types of packages errors and fmt, and this package's
+// wrappers.
 var genericErrorType = regexp.MustCompile(`^\*?(errors|fmt|pgqueue)\.[a-z]`)
 
-// errorType returns the name of the first specific type in an error's tree, such as *net.OpError, or "" if all of them are vague.
+// errorType returns the name of the first specific type in an error's tree, such as *net.OpError, or "" if all of them match
+// genericErrorType.
 func errorType(err error) string {
 	if err == nil {
 		return ""

@@ -143,7 +143,7 @@ func wrap(err error) error {
 	}
 }
 
-// raceOnCitus reports whether this is how Citus passes on a serialization failure that a node finds at commit.
+// raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit, which has a different SQLSTATE.
 func raceOnCitus(server *pgconn.PgError) bool {
 	return server.Code == "XX000" && strings.HasPrefix(server.Message, "could not commit transaction for shard")
 }
@@ -181,8 +181,8 @@ func isLockTimeout(err error) bool {
 	return server != nil && server.Code == "55P03"
 }
 
-// addRemedy adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL function
-// that grants the privilege for that call.
+// addRemedy adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL
+// function that grants the privilege for that call.
 func addRemedy(err error, role, grant string) error {
 	var server *pgconn.PgError
 	if !errors.As(err, &server) {

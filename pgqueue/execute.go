@@ -35,10 +35,10 @@ type run struct {
 	// handedBack means that the task was prefetched, and returns to the queue without having started.
 	handedBack bool
 
-	// members are set in a run that has no task of its own, but takes a slot for a batch.
+	// members is set only in a placeholder run, which has no task of its own and occupies one slot for a whole batch.
 	members []*run
-	// batched is set if the task was claimed for a batch, and round once that has started. repeat means that it must run again in this
-	// attempt, because of another task in that batch.
+	// batched means that the task was claimed for a batch handler, and round is set once that batch starts. repeat means that another task
+	// interrupted the batch, so this one must run again without using an attempt.
 	batched, repeat bool
 	round           *batchRound
 }
@@ -54,8 +54,9 @@ const (
 // keyed reports whether the task has resource keys, in which case other tasks may be waiting for its outcome.
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
-// mayHaveCrashed reports whether the task may have been in a crash. That costs the tasks of a batch no attempt, so only their lease number
-// shows it. A first claim has the number 1, or after a failover one of eight others; see pgqueue._next_lease_number.
+// mayHaveCrashed reports whether the task may have been running in a worker that crashed. A crash costs the tasks of a batch no attempt, so
+// only their lease number shows it. A task's first claim has lease number 1. After a failover it has firstAfterFailover plus the timeline
+// in the low three bits; see pgqueue._next_lease_number.
 func (r *run) mayHaveCrashed() bool {
 	const firstAfterFailover = 1<<24 + 8
 	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^7 != firstAfterFailover
@@ -86,7 +87,7 @@ func (w *Worker) execute(r *run) {
 	if r.Timeout != nil {
 		start := time.Now()
 		if r.round != nil {
-			start = r.round.start // equal timeouts end together
+			start = r.round.start // so that the tasks of a batch with equal timeouts expire together
 		}
 		timed, cancel := context.WithDeadlineCause(ctx, start.Add(*r.Timeout), ErrTimeout)
 		defer cancel()
@@ -112,7 +113,7 @@ func (w *Worker) execute(r *run) {
 	})
 }
 
-// finish runs after all user code of a run, however that ended.
+// finish decides what to store for a run. It is called after the handler and middleware have returned, panicked or called runtime.Goexit.
 func (w *Worker) finish(r *run) {
 	if !r.phase.CompareAndSwap(phaseRunning, phaseReturned) {
 		w.log.Info("detached handler returned, its outcome is ignored", "task", r.ID, "name", r.Name, "error", r.err)

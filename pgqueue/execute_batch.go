@@ -13,20 +13,21 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Each task of a batch is executed like a plain one, on a goroutine of its own: it has its own timeout, middleware, steps and outcome. Its
-// innermost handler joins the batch, and waits for the result of the call that the tasks share.
+// Each task of a batch is executed like any other, on its own goroutine and with its own timeout, middleware, steps and outcome. Only its
+// innermost handler differs: it joins the batch, and waits for the result of the one handler call that all tasks share.
 
 const (
-	// firstStallTimeout is how long tasks wait for others that do not come out of middleware, and laterStallTimeout how long once that has happened.
-	// Middleware may be waiting for something that those tasks hold, such as a connection.
+	// firstStallTimeout is how long tasks that have joined a batch wait for those that are still in middleware. The wait must be bounded,
+	// because that middleware may need something that the joined tasks hold, such as a connection. Once a type has stalled, its later
+	// batches wait only for laterStallTimeout.
 	firstStallTimeout = time.Second
 	laterStallTimeout = 20 * time.Millisecond
 )
 
-// errRepeat is what middleware sees for a task that runs again because of another task in its batch.
+// errRepeat is the error that middleware sees for a task that must run again because another task interrupted its batch.
 var errRepeat = fmt.Errorf("another task interrupted the batch: %w", Snooze(0))
 
-// errLeftBatch is for a task that was detached, or whose middleware has returned, before the handler was called with it.
+// errLeftBatch is the result for a task that the watchdog detached, or whose middleware returned, before the batch handler was called.
 var errLeftBatch = errors.New("the task's batch has ended without it")
 
 // batchRound is one execution of the tasks of a batch. It usually makes one call of the handler.
@@ -34,17 +35,17 @@ type batchRound struct {
 	w           *Worker
 	batchType   *batchType
 	start       time.Time
-	stackMarker *run // identifies the handler's goroutine in a stack dump
+	stackMarker *run // a dummy run, whose address identifies the handler's goroutine in a stack dump
 
 	joined chan *batchMember
-	left   chan *run     // a task has finished or was detached
-	done   chan struct{} // all have
+	left   chan *run     // receives each task that has finished or was detached
+	done   chan struct{} // closed when all tasks have left
 
 	panicked    atomic.Bool
-	loggedStuck atomic.Bool // as stuck
+	loggedStuck atomic.Bool // the handler has been logged as stuck
 }
 
-// batchMember is a task that has passed its middleware.
+// batchMember is a task whose middleware has called the innermost handler, and which now waits for the batch handler's result.
 type batchMember struct {
 	run  *run
 	ctx  context.Context
@@ -64,7 +65,8 @@ func (w *Worker) executeBatch(runs []*run) {
 	w.executeRounds(kind, runs)
 }
 
-// executeRounds runs tasks until each has an outcome. It ends because a repeat has either lost a task or, after a panic, half of them.
+// executeRounds runs tasks until each has an outcome. The recursion ends because each repeat has fewer tasks: the task that caused an
+// interruption is not repeated, and after a panic the tasks are split in half.
 func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	if len(runs) == 0 {
 		return
@@ -91,7 +93,8 @@ func (w *Worker) executeRounds(kind *batchType, runs []*run) {
 	w.executeRounds(kind, repeats[half:])
 }
 
-// execute starts the tasks, and calls the handler when each has either joined or left. Calls do not overlap, unless one has been detached.
+// execute starts each task's goroutine, and calls the batch handler once every task has either joined or left. Calls of the handler overlap
+// only if the watchdog has detached the earlier one.
 func (b *batchRound) execute(runs []*run) {
 	defer close(b.done)
 	present := make(map[*run]int, len(runs)) // the position of each task that has not left
@@ -153,7 +156,7 @@ func (b *batchRound) leave(r *run) {
 	}
 }
 
-// join is the innermost handler of a task.
+// join is the innermost handler of a batched task. It adds the task to the next call of the batch handler, and returns the task's result.
 func (b *batchRound) join(ctx context.Context, r *run, task any) error {
 	m := &batchMember{run: r, ctx: ctx, task: task, ready: make(chan struct{})}
 	select {
@@ -205,7 +208,7 @@ func (b *batchRound) call(all []*batchMember, returned chan<- struct{}) {
 	exited = false
 }
 
-// sharedContext returns a context that ends with the first of the members' contexts.
+// sharedContext returns the batch handler's context, which ends as soon as any member's context ends.
 func sharedContext(members []*batchMember) (context.Context, context.CancelFunc) {
 	first := members[0].run
 	ctx, cancel := context.WithCancelCause(context.WithValue(context.WithoutCancel(first.ctx), runKey{}, first))
@@ -213,7 +216,8 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	var stops []func() bool
 	for _, m := range members {
 		stops = append(stops, context.AfterFunc(m.ctx, func() {
-			if !errors.Is(m.ctx.Err(), context.DeadlineExceeded) { // that one is left to the deadline, so that Err reports it
+			// Ctx has its own deadline below, so that its Err is DeadlineExceeded too.
+			if !errors.Is(m.ctx.Err(), context.DeadlineExceeded) {
 				cancel(context.Cause(m.ctx))
 			}
 		}))
@@ -234,10 +238,11 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	}
 }
 
-// afterReturn repeats the tasks that have failed in a call that another task interrupted.
+// afterReturn checks whether a task's cancellation or timeout interrupted the call. If so, the other tasks that failed are repeated.
 func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
-		// Deadlines that are nearly equal count as one, or each would cost a call. Middleware sets them for one task after the other.
+		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait for the deadlines that are
+		// nearly due, or each of them would interrupt another call.
 		limit := deadline.Add(took / 20)
 		for _, m := range members {
 			if own, ok := m.ctx.Deadline(); ok && !own.After(limit) && m.err != nil {
@@ -259,7 +264,8 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 	}
 }
 
-// afterPanic fails a task that was alone, and otherwise repeats all. It runs on the stack that panicked.
+// afterPanic fails the task if the call had only one. Otherwise it repeats all, in halves, to isolate the cause. It must run on the stack
+// that panicked, to record the trace.
 func (b *batchRound) afterPanic(members []*batchMember, err error) {
 	trace := string(debug.Stack())
 	for _, m := range members {
@@ -289,7 +295,7 @@ func (b *batchRound) repeat(members []*batchMember) {
 		switch {
 		case committed[m.run]:
 			m.err = nil
-		case err == nil || !m.run.completed: // otherwise it fails, which the database ignores if it was completed
+		case err == nil || !m.run.completed: // a task whose commit could not be checked keeps its error, which is ignored if it did commit
 			m.repeat = true
 		}
 	}

@@ -40,8 +40,8 @@ type Failure struct {
 // A [Step] can have had its effect without that; see [Failure.IdempotencyKey]. A [StepTx] cannot.
 func (f *Failure) Saved(name string) bool { return f.steps[name].State == gen.StepStateDone }
 
-// Step decodes the result of a saved step, or the value of a received signal, into the value that result points to. It reports whether there
-// was one.
+// Step decodes the result of a saved step, or the value of a received signal, into the value that result points to. It reports whether
+// there was one.
 func (f *Failure) Step(name string, result any) (bool, error) {
 	if !f.Saved(name) {
 		return false, nil
@@ -52,8 +52,8 @@ func (f *Failure) Step(name string, result any) (bool, error) {
 	return true, nil
 }
 
-// IdempotencyKey returns the key that the named [Step] of the failed task got, or would have got. Use it to find or undo an effect whose result
-// was lost in a crash or a timeout.
+// IdempotencyKey returns the key that the named [Step] of the failed task got, or would have got. Use it to find or undo an effect whose
+// result was lost in a crash or a timeout.
 func (f *Failure) IdempotencyKey(step string) string {
 	return uuid.NewSHA1(f.generation, []byte(step)).String()
 }
@@ -117,7 +117,7 @@ func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) (links []Failur
 	return links, nil
 }
 
-// failureConflict describes what is wrong with OnFailure, if anything.
+// failureConflict describes why OnFailure is invalid, or returns "".
 func (o *TaskOptions[T]) failureConflict() string {
 	switch next := o.OnFailure.(type) {
 	case nil:

@@ -29,7 +29,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		start := time.Now()
 		claimed, err := turns.claim(ctx, claiming, &p)
 		more = claimed.more
-		// A claim does not tell whether a partial batch has begun to wait.
+		// A claim does not report that a partial batch has started to wait, so with batch waits the next due time is always queried again.
 		if claimed.tasks > 0 || err != nil || p.timer.batchWait > 0 {
 			p.timer.forget()
 		}
@@ -43,7 +43,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errNoLease):
-			// leases.keep opens a new lease, and logs the error if it cannot.
+			// leases.maintain opens a new lease, and logs the error if it cannot.
 			w.claimNow.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
 		case err != nil:
 			failures++

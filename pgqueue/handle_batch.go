@@ -30,11 +30,11 @@ type BatchConfig struct {
 	MaxBytes int
 }
 
-// HandleBatch registers a handler that receives up to config.Size tasks of a type per call. A call uses one of the worker's Concurrency slots.
-// It must be called before Run, which validates config. It cannot be combined with [HandleOther].
+// HandleBatch registers a handler that receives up to config.Size tasks of a type per call. A call uses one of the worker's Concurrency
+// slots. It must be called before Run, which validates config. It cannot be combined with [HandleOther].
 //
-// What f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error fails their attempts,
-// as with [Handle].
+// What f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error fails their
+// attempts, as with [Handle].
 //
 // A task loses no attempt because another one in its batch causes a panic or a crash, is cancelled, or has a shorter timeout. Instead f is
 // called with it again, so f must be idempotent. After a panic or crash the batches get smaller, until the task that causes it fails alone.
@@ -66,8 +66,8 @@ type batchType struct {
 	// call runs the handler, and sets each member's err.
 	call func(ctx context.Context, members []*batchMember)
 
-	slots   atomic.Int32 // how many its batches occupy
-	stalled atomic.Bool  // middleware has held up one of its batches
+	slots   atomic.Int32 // number of slots that its batches occupy
+	stalled atomic.Bool  // middleware has delayed one of its batches for firstStallTimeout
 }
 
 func (w *Worker) checkBatches() error {
@@ -162,7 +162,7 @@ func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
 		if err != nil {
 			return wrap(err)
 		}
-		if len(lost) > 0 { // tx is not a transaction, so the guard has not held
+		if len(lost) > 0 { // tx is not a transaction, so the guard's lock was released and a task has been reclaimed since
 			return ErrLeaseLost
 		}
 	}
@@ -190,7 +190,7 @@ func guardTasks[T any](ctx context.Context, tx DB, tasks []*Task[T]) error {
 	return ErrLeaseLost
 }
 
-// lostRuns guards runs, and returns those whose task is no longer running under their lease number.
+// lostRuns locks the runs' tasks as Guard does, and returns the runs whose task is no longer running under their lease number.
 func (c *Client) lostRuns(ctx context.Context, db gen.DB, runs []*run) (map[*run]bool, error) {
 	p := gen.GuardManyParams{Namespace: &c.namespace}
 	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)

@@ -33,22 +33,22 @@ type lease struct {
 	renewed time.Time
 	lost    bool
 	claimed int // tasks claimed under it
-	// inSync is set if it retired only because of tasksPerLease. The worker then knows all of its tasks, and has none to hand back.
+	// inSync is set if the lease retired only because of tasksPerLease. The worker then knows all of its tasks, and has none to hand back.
 	inSync bool
 }
 
-// leases are those of one worker, and what runs under them. Usually there is one. When the answer to a claim or to an outcome was lost,
-// the database may count tasks to the lease that the worker does not run. The lease then retires: no more claims under it, what is
-// known goes on, and the rest is handed back. A lease also retires after tasksPerLease tasks.
+// leases tracks a worker's leases and the runs under them. Usually there is one lease. If the reply to a claim or an outcome is lost, the
+// database may assign tasks to the lease that the worker is not running. The lease is then retired: it gets no more claims, its known runs
+// continue, and its other tasks return to the queue. A lease is also retired after tasksPerLease tasks.
 type leases struct {
 	w              *Worker
 	instance       string          // stored in each lease's details, so that they are listed as one worker
-	needsAttention signal          // a lease has retired, and there may be no current one
+	needsAttention signal          // wakes maintain to close a retired lease or open a new one
 	failover       context.Context // ends at the next failover
 
 	// claiming is locked during a claim, so that reconcile can wait for its runs.
 	claiming sync.Mutex
-	// heartbeats are those in flight, including the overdue ones.
+	// heartbeats tracks the heartbeats in flight, including those that renew has stopped waiting for.
 	heartbeats sync.WaitGroup
 
 	mu      sync.Mutex
@@ -85,8 +85,8 @@ func (l *leases) open(ctx context.Context) error {
 
 var errNotRenewed = errors.New("no heartbeat succeeded in time")
 
-// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at asked. The server starts
-// counting later, and the last 10% of the lease is reserved for handlers to stop.
+// remaining returns how much longer tasks may run under a lease whose last successful opening or renewal was sent at sentAt. The server
+// starts counting later, and the last 10% of the lease is reserved for handlers to stop.
 func (l *leases) remaining(sentAt time.Time) time.Duration {
 	return l.w.config.Lease - l.w.config.Lease/10 - time.Since(sentAt)
 }
@@ -139,7 +139,8 @@ func (l *leases) maintain(ctx context.Context) {
 	}
 }
 
-// firstRenewal counts from the same moment as the expiry, so that a slow start does not cost the lease.
+// firstRenewal returns when the first heartbeat is due. It counts from the same moment as the expiry, so that a slow start does not cost
+// the lease.
 func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	if held := l.forClaims(); held != nil {
 		return held.requestedAt.Add(interval)
@@ -191,7 +192,8 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// close_lease closes a retired lease if the outcomes of the tasks to keep have just been committed. Nothing is lost.
+		// This retired lease was already closed by close_lease, because the outcomes of all tasks that it was to keep had just been
+		// committed. No task is affected.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
@@ -204,7 +206,7 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 	return true
 }
 
-// extend records a successful heartbeat that was sent at asked, unless a later one has been recorded.
+// extend records a successful heartbeat that was sent at sentAt, unless a later one has been recorded.
 func (l *leases) extend(held *lease, sentAt time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -227,7 +229,8 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 			continue
 		}
 		keep, inSync := l.tasks(held)
-		if inSync && (len(keep) > 0 || l.forClaims() == nil) { // its successor takes the worker's start time from it
+		// Keep it open while it has tasks, and until its successor has copied the worker's start time from it.
+		if inSync && (len(keep) > 0 || l.forClaims() == nil) {
 			continue
 		}
 		if _, err := l.close(limited, held, keep); err != nil {
@@ -243,8 +246,8 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	return true
 }
 
-// retire stops claims under a lease that may hold tasks the worker does not know about. It always wakes keep, which returns those tasks to
-// the queue, even if the lease was already retired.
+// retire stops claims under a lease that may hold tasks the worker does not know about. It always wakes maintain, which returns those tasks
+// to the queue, even if the lease was already retired.
 func (l *leases) retire(held *lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -308,8 +311,9 @@ func (l *leases) endClaim() {
 	l.inUse = nil
 }
 
-// dueForReplacement reports whether the current lease has had its share of tasks and can retire now. The database isolates the tasks
-// of repeated crashes per lease, so the lease stays while it has a task that may be one of them. The caller holds mu.
+// dueForReplacement reports whether the current lease has claimed tasksPerLease tasks and can retire now. The database isolates tasks that
+// crash repeatedly by running them one at a time per lease, so a lease is not replaced while it has a task that may have crashed. It
+// requires l.mu.
 func (l *leases) dueForReplacement() bool {
 	if l.current.claimed < l.w.tasksPerLease || len(l.all) >= maxLeases {
 		return false
@@ -374,7 +378,7 @@ func (l *leases) add(runs ...*run) {
 	}
 }
 
-// replace continues an attempt with a new run.
+// replace swaps a run for a new one of the same attempt, when a batched task is repeated.
 func (l *leases) replace(old, next *run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -401,7 +405,7 @@ func (l *leases) busy() bool {
 	return len(l.runs) > 0 || len(l.all) > 1
 }
 
-// cancel cancels the contexts of the runs that which selects.
+// cancel cancels the context of each run for which the function which returns true.
 func (l *leases) cancel(cause error, which func(r *run) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

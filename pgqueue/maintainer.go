@@ -29,7 +29,7 @@ type Maintainer struct {
 	worker *Worker // only its maintenance jobs run
 
 	mu sync.Mutex
-	// failing has the jobs whose last run failed. It is nil unless Run has started the jobs.
+	// failing holds the error of each job whose last run failed. It is nil until Run has started the jobs.
 	failing map[string]error
 }
 

@@ -9,7 +9,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// maintenanceJob is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job concurrently.
+// maintenanceJob is a periodic maintenance job that every worker runs for its whole namespace. Several workers may run the same job
+// concurrently.
 type maintenanceJob struct {
 	name     string
 	interval time.Duration
@@ -37,9 +38,9 @@ const (
 	wakeInterval       = time.Second
 )
 
-// runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is the job's
-// interval, but from one second to maintenanceTimeout. A run that times out is rolled back, so the next gets twice as long, in case the server is
-// slow.
+// runPeriodically runs a maintenance job until ctx ends. Each job has its own goroutine, so a slow one delays no other. A run's timeout is
+// the job's interval, clamped between one second and maintenanceTimeout. A run that times out is rolled back, so the next gets twice as
+// long, in case the server is slow.
 //
 // The first run starts at a random point in the interval. Otherwise workers for many namespaces, which start together and share a pool,
 // would all need a connection at the same time.
@@ -121,7 +122,8 @@ func (w *Worker) prune(ctx context.Context) (time.Duration, error) {
 	return nextDelay(pruned.Tasks+pruned.Windows > 0, pruneInterval), err
 }
 
-// unhandledTasksJob returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no handler in it.
+// unhandledTasksJob returns a job that warns, once per task type and queue, about tasks that wait in the worker's queues but have no
+// handler in it.
 func (w *Worker) unhandledTasksJob() func(ctx context.Context) (time.Duration, error) {
 	said := make(map[gen.UnhandledType]bool)
 	return func(ctx context.Context) (time.Duration, error) {

@@ -15,7 +15,7 @@ type failedCall struct {
 }
 
 // outageMonitor logs failed calls. One failure does not prove an outage: the call may have waited for a lock, lost its connection or hit a
-// connection limit. So trouble pings the server, and logs an outage only if that fails too.
+// connection limit. So the monitor pings the server, and logs an outage only if that fails too.
 type outageMonitor struct {
 	w      *Worker
 	failed chan failedCall

@@ -47,7 +47,7 @@ func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 func (o *outcomeWriter) handBack(ctx context.Context, runs []*run) (lost []uuid.UUID, err error) {
 	p := gen.HandBackParams{Wait: new(false), Namespace: &o.w.client.namespace}
 	p.TaskIDs, p.LeaseNumbers = taskRefs(runs)
-	// A task that never started and was reclaimed has lost no outcome.
+	// Ignore the tasks that were already reclaimed: they never started, so no outcome is lost.
 	_, err = workerCall(ctx, o.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) })
 	return nil, err
 }
@@ -98,7 +98,8 @@ func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	return nil
 }
 
-// warnOfUnrelatedKey warns, once per task type, that closing a key does not hold back tasks like the one that closes it.
+// warnOfUnrelatedKey warns, once per task type, if a handler closes a resource key that its task does not have. Closing it does not hold
+// back further tasks of that kind, which the handler probably intended.
 func (o *outcomeWriter) warnOfUnrelatedKey(r *run, key string) {
 	class, isClass := strings.CutSuffix(key, "*")
 	if slices.ContainsFunc(r.ResourceKeys, func(own string) bool { return own == key || isClass && strings.HasPrefix(own, class) }) {

@@ -3,16 +3,16 @@ package pgqueue
 import "time"
 
 const (
-	// prefetchTarget is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the prefetch
-	// size is halved. It bounds how long a task waits in one worker while another worker is idle.
+	// prefetchTarget is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the
+	// prefetch size is halved. It bounds how long a task waits in one worker while another worker is idle.
 	prefetchTarget = 20 * time.Millisecond
 	// maxPrefetch is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
 	maxPrefetch = 1600
 	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
 	// tasks' sizes.
 	maxPrefetchBytes = 4 << 20
-	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. That happens when the running tasks are
-	// slower than the earlier ones that the prefetch size was based on.
+	// prefetchTimeout is how long prefetched tasks wait for a slot before they are returned to the queue. That happens when the running
+	// tasks are slower than the earlier ones that the prefetch size was based on.
 	prefetchTimeout = 100 * time.Millisecond
 )
 
@@ -21,27 +21,28 @@ const (
 type prefetcher struct {
 	size       int
 	claimStart time.Time // when the last claim began
-	returned   time.Time // when it returned
+	returned   time.Time // when the last claim returned
 	slotFreed  time.Time // when a slot was next found free; zero until then
-	taskBytes  int       // the average size of its tasks
+	taskBytes  int       // average size of the last claim's tasks
 }
 
-// recordClaim records a claim that has just returned.
+// recordClaim notes the time and size of a claim that has just returned, for the next call of nextSize.
 func (a *prefetcher) recordClaim(result claimResult) {
 	a.returned, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
 }
 
-// sawFreeSlot records that the tasks of the last claim have all started. The time that the worker then spends on batches says nothing about
-// how long those tasks take.
+// sawFreeSlot records that all tasks of the last claim have started. Only the first call counts, so that time which the worker then spends
+// on batch handlers is not mistaken for the duration of those tasks.
 func (a *prefetcher) sawFreeSlot() {
 	if a.slotFreed.IsZero() {
 		a.slotFreed = time.Now()
 	}
 }
 
-// nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked for.
+// nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked
+// for.
 func (a *prefetcher) nextSize(more bool) int {
-	// A slow claim gains most from a larger batch, so it has a wider limit than the handlers.
+	// A slow claim gains most from a larger prefetch, so claims may take up to prefetchTimeout, while handlers must meet prefetchTarget.
 	a.sawFreeSlot()
 	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
 	a.claimStart = time.Now()
@@ -51,7 +52,6 @@ func (a *prefetcher) nextSize(more bool) int {
 	case took > prefetchTarget || claiming > prefetchTimeout:
 		a.size /= 2
 	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
-		// Start at 50 tasks, then double.
 		a.size = min(max(2*a.size, 50), maxPrefetch)
 	}
 	// Stay well below the limit: the database has to claim and return the tasks that exceed it.

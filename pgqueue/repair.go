@@ -131,7 +131,7 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 	if err := errors.Join(checkJSON("Payload", o.Payload), checkJSON("Patch", o.Patch), checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err
 	}
-	// The function does not wait for keys, because it holds the original's lock.
+	// copy_task holds the original's lock, so it returns ErrRace instead of waiting for a busy key. Retry here, where no lock is held.
 	for pause := 5 * time.Millisecond; ; pause *= 2 {
 		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 			return gen.CopyTask(ctx, db, gen.CopyTaskParams{

@@ -40,7 +40,7 @@ func (t *TaskType[T]) Schedule(o ScheduleOptions, args T, options ...EnqueueOpti
 // Schedule creates a schedule for this request.
 func (r Request) Schedule(o ScheduleOptions) Schedule { return Schedule{options: o, task: r} }
 
-// item is the schedule's task as JSON. NoWait needs no member, because a scheduled enqueue never waits for a key.
+// item encodes the schedule's task as an enqueue item. It omits NoWait, because a scheduled enqueue never waits for a key.
 func (s Schedule) item() (json.RawMessage, error) {
 	if s.task.GroupID != (TaskID{}) {
 		return nil, invalidArgument("schedule %q: GroupID (WithGroup) is set, but a scheduled task cannot join a group", s.options.Name)
@@ -50,7 +50,7 @@ func (s Schedule) item() (json.RawMessage, error) {
 	if !ok {
 		return item, err
 	}
-	// Name the schedule as the database does.
+	// Put the schedule's name in Detail, as the database's own errors do.
 	detail, err := json.Marshal(map[string]string{"schedule": s.options.Name})
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (c *Client) ScheduleTx(ctx context.Context, tx DB, s Schedule) (next time.T
 	if next, err = gen.DeclareSchedule(ctx, tx, p); err != nil || p.Cron == nil && p.Zone == nil {
 		return next, c.txError(ctx, err)
 	}
-	// In the transaction, because it may hold the pool's last connection.
+	// Query through tx rather than the pool, because tx may hold the pool's last connection.
 	warning, err := gen.CronWarning(ctx, tx, gen.CronWarningParams{Cron: p.Cron, Zone: p.Zone})
 	if err != nil {
 		return time.Time{}, c.txError(ctx, err)

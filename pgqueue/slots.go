@@ -14,7 +14,7 @@ type slots struct {
 	capacity   int
 	free       int    // negative while prefetched tasks wait for a slot
 	wanted     int    // how many free slots await is waiting for
-	ready      signal // rung when that many are free
+	ready      signal // notified when that many are free
 	runs       []*run // claimed, but not started yet
 	spawning   bool   // a goroutine has been started and will take the next run
 	goroutines int    // number of goroutines that execute runs
@@ -42,7 +42,7 @@ func (s *slots) await(ctx context.Context, n int) bool {
 	}
 }
 
-// take reserves all free slots, plus ahead more for prefetching, and returns the total.
+// take reserves all free slots, plus prefetch more, and returns the total.
 func (s *slots) take(prefetch int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +51,7 @@ func (s *slots) take(prefetch int) int {
 	return n
 }
 
-// takeOne takes a slot, which must be free.
+// takeOne reserves one slot, which must be free.
 func (s *slots) takeOne() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,8 +100,8 @@ func (s *slots) start(runs []*run) {
 	s.spawn()
 }
 
-// spawn starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short runs
-// share a few goroutines and long ones get one each. It requires s.mu.
+// spawn starts a goroutine if runs are waiting and none is about to take them. Each goroutine calls it before executing a run, so short
+// runs share a few goroutines and long ones get one each. It requires s.mu.
 func (s *slots) spawn() {
 	if len(s.runs) > 0 && !s.spawning && s.goroutines < s.capacity {
 		s.spawning = true

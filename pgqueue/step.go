@@ -59,7 +59,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 			}
 			return encodeValue("result", result)
 		})
-		// A commit can be rejected because of f's writes, as by a deferred constraint.
+		// Treat a rejected commit as the step's own failure too, because f's writes can cause it, for example through a deferred
+		// constraint.
 		if failure != nil || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
 			return text, err, nil
 		}
@@ -67,8 +68,8 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 	})
 }
 
-// step decodes even a new result, so that every attempt sees the same value. execute returns the step's own error as failure, and as err
-// the reason why its outcome was not stored.
+// step returns a step's stored result, and calls execute if there is none. Even a new result is decoded from JSON, so that every attempt
+// sees the same value. execute returns the step's own error as failure, and a failure to store its outcome as err.
 func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {

@@ -19,7 +19,7 @@ type stepError struct {
 	errcopy.Recorder
 
 	name     string
-	replayed bool // Err is a copy from an earlier run
+	replayed bool // Err is a copy that an earlier run stored
 	stored   bool // guarded by runSteps.mu
 }
 
@@ -52,7 +52,8 @@ func (s *runSteps) replay(name string, text json.RawMessage) error {
 	return failure
 }
 
-// saveFailures stores an error again if its goroutine was still inspecting it when another one stored it. It requires s.mu.
+// saveFailures stores the errors of this run's failed steps. An error is stored again if errors.Is or errors.As has recorded more about it
+// since, which happens when another goroutine was still inspecting it. It requires s.mu.
 func (s *runSteps) saveFailures(ctx context.Context) error {
 	for _, failure := range s.failures {
 		if failure.replayed {
@@ -85,7 +86,8 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	if s.progressErr != nil {
 		return s.progressErr
 	}
-	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil { // the handler may be on the wrong branch, so err means nothing
+	// The handler may have taken the wrong branch, so ignore its result.
+	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil {
 		s.warn("failed steps run again", "reason", *unrestored)
 		return cmp.Or(s.deleteFailures(ctx, nil), Snooze(0))
 	}
@@ -107,7 +109,8 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	return s.afterError(ctx, err)
 }
 
-// afterError deletes the stored errors that the handler did not handle after all. It requires s.mu.
+// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. It requires
+// s.mu.
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
@@ -115,7 +118,7 @@ func (s *runSteps) afterError(ctx context.Context, err error) error {
 			names = append(names, failure.name)
 		}
 	}
-	// An error of the handler's own, such as "3 of 10 uploads failed", may stand for any of the failures.
+	// An error that mentions no step, such as "3 of 10 uploads failed", may have been caused by any of the failed steps.
 	unexplained := ctx.Err() == nil && !slices.ContainsFunc(s.returned, func(cause error) bool { return wrapsOrMentions(err, cause) })
 	if names != nil || unexplained && s.hasStoredFailures() {
 		if failed := s.deleteFailures(ctx, names); failed != nil {
@@ -148,7 +151,7 @@ func wrapsOrMentions(err, cause error) bool {
 }
 
 // onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then
-// repeated without using an attempt. Each such run deletes an error and stores none, so they cannot go on forever. It requires s.mu.
+// repeated without using an attempt. Each such run deletes an error and stores none, so they cannot repeat forever. It requires s.mu.
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&

@@ -29,7 +29,8 @@ type runSteps struct {
 	run   *run
 	store checkpoint.Store
 
-	// unrestored says why a stored error could not be given the type that errors.As asked for. That call may come while mu is held.
+	// unrestored is set if errors.As asked a stored error for a type that could not be restored. It is atomic because that call can happen
+	// while mu is held.
 	unrestored atomic.Pointer[error]
 
 	mu          sync.Mutex
@@ -43,8 +44,8 @@ type runSteps struct {
 	stopped     error   // why no further step may run: the outcome of one is not known or not stored
 	progressErr error   // why Progress could not load the stored value
 
-	// failedWaits are the waits for children that have returned an error since the last step began. The handler has not acted
-	// on them, so they can be decided again if it ends with their errors or one of its own.
+	// failedWaits are the waits for children that have returned an error since the last step began. No step depends on them yet, so if the
+	// handler fails with one of their errors or with its own, they are deleted and the next run checks the children again.
 	failedWaits []failedWait
 }
 
@@ -81,7 +82,7 @@ func (s *runSteps) warn(message string, args ...any) {
 	log.Warn(message, args...)
 }
 
-// load requires s.mu.
+// load reads the stored steps on first use. It requires s.mu.
 func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
 	if s.saved != nil {
 		return nil
@@ -94,12 +95,14 @@ func (s *runSteps) load(ctx context.Context, store checkpoint.Store) error {
 	return nil
 }
 
-// storedProgress cannot return an error, so it ends the attempt with it.
+// storedProgress returns the progress that an earlier run stored. Task.Progress cannot return an error, so a failure to load it cancels the
+// run instead.
 func (s *runSteps) storedProgress(r *run) json.RawMessage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	store := s.store
-	if w := r.worker; w != nil { // the handler may hold a connection of the client's pool, and does not expect Progress to need one
+	// Use the worker's own pool: the handler may hold the client pool's last connection, and does not expect Progress to need one.
+	if w := r.worker; w != nil {
 		store = stepStore{w.client, r, conn.Worker}
 	}
 	if err := s.load(r.ctx, store); err != nil {
@@ -125,7 +128,7 @@ func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	permanent := errors.As(err, new(discard))
-	if permanent { // the handler did not ask for this discard, which is otherwise logged only as information
+	if permanent { // warn, because discards are normally logged as information, but the handler did not ask for this one
 		s.warn("step result rejected, discarding the task", "error", err)
 	}
 	if s.stopped == nil || permanent {
@@ -162,7 +165,7 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	saved, known := s.saved.Steps[w.Name]
 	if saved.State == gen.StepStateFailed && hasEffect(w.Kind) { // errors are stored without the kind of their step
 		saved.Kind = w.Kind
-	} else if saved.State == gen.StepStateFailed { // new code uses the name for a wait, which replaces the error
+	} else if saved.State == gen.StepStateFailed { // the code has changed and now uses the name for a wait, so ignore the stored error
 		saved = checkpoint.Step{Kind: w.Kind, Signals: w.Signals}
 	}
 	switch {
@@ -207,7 +210,7 @@ func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.Sign
 	return result, nil
 }
 
-// hasEffect reports whether a kind of step does something, and does not just wait.
+// hasEffect reports whether a kind of step has side effects, unlike a sleep or wait.
 func hasEffect(kind gen.StepKind) bool {
 	return kind == gen.StepKindStep || kind == gen.StepKindChildren
 }

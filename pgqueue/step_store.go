@@ -14,7 +14,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// maxStepTries bounds the repeats of a StepTx after serialization failures.
+// maxStepTries limits how often a StepTx is tried when it has serialization failures.
 const maxStepTries = 10
 
 var errAlreadySaved = errors.New("the step is already saved")
@@ -110,7 +110,8 @@ func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait,
 	})
 }
 
-// Spawn waits for busy keys between calls, because a call may be using one of the worker's connections.
+// Spawn retries busy keys from the client instead of waiting in the database, because the call may occupy one of the worker's own
+// connections.
 func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
 	p := gen.SpawnChildrenParams{
 		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
@@ -128,8 +129,8 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 	return retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
 }
 
-// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the repeats but not a call,
-// so a step that has had its effect is saved even after a timeout or during shutdown.
+// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the
+// repeats but not a call, so a step that has had its effect is saved even after a timeout or during shutdown.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, start := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {
@@ -140,8 +141,8 @@ func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(conte
 	}
 }
 
-// onAnyPool prefers the client's pool, whose size the application controls. Handlers may hold all of its connections, so a call that gets none
-// in time takes its turn on one of the worker's.
+// onAnyPool runs f on the client's pool, whose size the application controls. Handlers may hold all of its connections, so if none is
+// available in time, f runs on the worker's own pool, one such call at a time.
 func onAnyPool[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, started := s.run.worker, false
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())

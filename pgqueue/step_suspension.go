@@ -23,7 +23,8 @@ var (
 	goroutineParent = regexp.MustCompile(`\ncreated by .* in goroutine (\d+)\n`)
 )
 
-// currentGoroutine reads a stack trace. If that had another format, all goroutines would count as one, and would wait one after the other.
+// currentGoroutine parses the IDs from a stack trace. If Go changes that format, all goroutines count as one, so their waits would run
+// sequentially.
 func currentGoroutine() (g goroutine) {
 	stack := debug.Stack()
 	if id, parent := goroutineID.FindSubmatch(stack), goroutineParent.FindSubmatch(stack); id != nil && parent != nil {
@@ -40,9 +41,9 @@ func (s *runSteps) suspend(name string, delay time.Duration) error {
 	return suspended.err
 }
 
-// checkSuspended keeps a handler that drops a suspension, or mistakes it for a failure, from running the code after it. A suspended goroutine can
-// do nothing more. Its parent and children may have been told of the suspension, so they start no new step. Other goroutines are independent.
-// It requires s.mu.
+// checkSuspended returns the suspension's error if a handler continues after a sleep or wait, because it dropped that error or mistook it
+// for a failure. The suspended goroutine may start no further step or wait. Its parent and children may have received the error, so they
+// may start no new step. Other goroutines are unaffected. It requires s.mu.
 func (s *runSteps) checkSuspended(w checkpoint.Wait) error {
 	if len(s.suspensions) == 0 {
 		return nil

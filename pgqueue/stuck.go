@@ -154,10 +154,10 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
-	// If two runs of one task are stuck, a task ID in the result refers to the older run: the newer one was claimed after that had been
-	// ended.
+	// Sort oldest first: if two runs of one task are stuck, its ID in the result refers to the older run, because the newer one was claimed
+	// only after an operator had ended that.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
-	stuck = stuck[:min(len(stuck), maxConcurrency)] // the database's limit, which batches can exceed
+	stuck = stuck[:min(len(stuck), maxConcurrency)] // report_stuck's limit, which the tasks of batch handlers can exceed
 	p.TaskIDs, p.LeaseNumbers = taskRefs(stuck)
 	forced, err := workerCall(ctx, w, func(db gen.DB) ([]uuid.UUID, error) { return gen.ReportStuck(ctx, db, p) })
 	if err != nil {
@@ -183,7 +183,7 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 // force fails the attempt of a stuck handler. It bypasses the outcome writer, because the slot must stay taken until the attempt has ended.
 func (d *watchdog) force(ctx context.Context, r *run) error {
 	w, o := d.w, d.overdue[r]
-	// The handler's goroutine can still write to r, and drops the payload if there is no observer.
+	// Copy only the needed fields: without an observer, the handler's goroutine may still clear r's payload concurrently.
 	task := gen.ClaimedTask{ID: r.ID, Name: r.Name, Attempt: r.Attempt, MaxAttempts: r.MaxAttempts}
 	if w.observer != nil {
 		task = r.ClaimedTask

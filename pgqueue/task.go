@@ -135,7 +135,7 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 		t.currentRun().completed = true
 		return nil
 	}
-	if len(t.run.ResourceKeys) > 0 { // a LOST task may still complete, but other tasks may have its resource keys' slots
+	if len(t.run.ResourceKeys) > 0 { // a LOST task may normally still complete, but its resource keys may be in use by others
 		if err := t.Guard(ctx, tx); err != nil {
 			return err
 		}
@@ -190,8 +190,8 @@ func snoozeIn(err error) (snooze, bool) {
 	return s, ok && (!s.suspension || !joinsFailure(err))
 }
 
-// joinsFailure reports whether an error that contains a snooze also has a branch without one. The other operands of a fmt.Errorf with
-// several %w only describe the snooze, unless they come from a step or from Discard.
+// joinsFailure reports whether an error that contains a snooze also joins a real failure. With errors.Join, any other error counts. With
+// several %w in fmt.Errorf, the others count only if they come from a step or from Discard, and otherwise just describe the snooze.
 func joinsFailure(err error) bool {
 	_, joined := err.(interface{ Unwrap() []error })
 	formatted := joined && fmt.Sprintf("%T", err) == "*fmt.wrapErrors"
@@ -237,7 +237,7 @@ func RetryAfter(delay time.Duration, err error, closed ...string) error {
 	return withClosedKeys(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
 
-// closeKeysError is an error that closes resource keys for a time.
+// closeKeysError wraps a handler's error, and asks the worker to close resource keys for a time.
 type closeKeysError struct {
 	error
 

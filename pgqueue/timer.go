@@ -23,7 +23,8 @@ type dueTimer struct {
 	// query returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
 	query func(ctx context.Context, since time.Duration) time.Duration
 	at    time.Time // zero if unknown
-	// batchWait is the shortest BatchConfig.Wait, or 0. The timer must be set before that has passed.
+	// batchWait is the shortest BatchConfig.Wait, or 0. The worker must query the next due time sooner than that, or a partial batch starts
+	// late.
 	batchWait time.Duration
 }
 
@@ -47,8 +48,8 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, lim
 	return woken
 }
 
-// dueAt asks when the next task is due. The server counts back from its own clock, so a query that is slower than the margin can miss a
-// task that became due just after the claim. It is then repeated with a wider margin.
+// dueAt queries when the next task is due. The query covers the time since the last claim plus a margin, counted back from the server's
+// clock. If it takes longer than the margin, it can miss a task that became due just after the claim, so it is repeated with a wider one.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		sentAt := time.Now()
@@ -61,7 +62,7 @@ func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	}
 }
 
-// nextDue asks when the worker's next task or partial batch is due.
+// nextDue returns the time until the worker's next task or partial batch is due.
 func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration {
 	start := time.Now()
 	left := w.queryNextDue(ctx, gen.NextDueParams{Since: &since})
@@ -75,7 +76,7 @@ func (w *Worker) nextDue(ctx context.Context, since time.Duration) time.Duration
 	return left
 }
 
-// queryNextDue falls back to the next poll if it gets no answer.
+// queryNextDue calls next_due. If that fails, it returns PollInterval, so the worker falls back to polling.
 func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Duration {
 	held := w.leases.forClaims()
 	if held == nil {
@@ -94,8 +95,9 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 	return left
 }
 
-// affectsClaims reports whether the worker should claim again after writing this run's outcome: it frees resource keys, returns the task to
-// the queue, or may be the retry after a crash that others wait for.
+// affectsClaims reports whether the worker should claim again after writing this run's outcome. That is so if the outcome frees resource
+// keys or returns the task to the queue, or if other tasks may be waiting for this one, because tasks that crashed together are retried one
+// at a time.
 func (r *run) affectsClaims() bool {
 	return r.keyed() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

@@ -26,7 +26,7 @@ func (s signal) reset() {
 	}
 }
 
-// wait blocks until the signal arrives, most has passed or ctx ends, and reports whether the signal arrived.
+// wait blocks until the signal arrives, limit has passed or ctx ends, and reports whether the signal arrived.
 func (s signal) wait(ctx context.Context, limit time.Duration) bool {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()

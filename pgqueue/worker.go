@@ -69,8 +69,8 @@ const (
 	defaultQueue   = "default"
 	everyQueue     = "*"
 	maxConcurrency = 10000
-	// After DrainTimeout, a shutdown gives this long to cancelled handlers, to the last outcomes and to closing the leases. With a second
-	// each for closing the listener and the pools, that stays within the documented 15 s.
+	// After DrainTimeout, a shutdown waits this long for cancelled handlers, for the last outcomes to be written and for the leases to
+	// close. With a second each for closing the listener and the pools, that stays within the documented 15 s.
 	abandonTimeout = 5 * time.Second
 	flushTimeout   = 3 * time.Second
 	closeTimeout   = 4 * time.Second // plus the time that the other two did not use
@@ -88,7 +88,7 @@ type Worker struct {
 	resolveOnce sync.Once
 
 	taskNames     []string // the types it has handlers for; nil for all
-	batchNames    []string // those of them that have a batch handler
+	batchNames    []string // the types that have a batch handler
 	shuffleQueues bool     // no queue has priority, so each claim shuffles them
 
 	abandoned context.Context // ended by Abandon
@@ -105,11 +105,11 @@ type Worker struct {
 	tasksPerLease int                                // lowered in tests
 
 	ran, failed          atomic.Int64 // task counts, for the log
-	warnedOfUnrelatedKey sync.Map     // task types that have closed a resource key of other tasks
+	warnedOfUnrelatedKey sync.Map     // task types that have closed a resource key that their task does not have
 	health               healthState
 	observer             observe.Observer // nil outside pgqueuetest
 
-	// handlerConn makes handlers take turns on one of the worker's own connections.
+	// handlerConn serializes handlers' calls on the worker's own pool, so that they use at most one of its connections.
 	handlerConn sync.Mutex
 	// maintaining is held shared by periodic maintenance jobs. A drain takes it exclusively, so that it misses nothing that they are about
 	// to commit.
@@ -263,7 +263,8 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	stopDraining()
 	stop()
 	helpers.Wait()
-	// On an overloaded server, connecting and compiling close_lease can take longer than closeTimeout.
+	// Closing also gets the time that the earlier phases did not use, because on an overloaded server, connecting and compiling close_lease
+	// can take longer than closeTimeout.
 	closing, stopClosing := context.WithDeadline(context.WithoutCancel(ctx), (<-drainEnded).Add(abandonTimeout+flushTimeout+closeTimeout))
 	defer stopClosing()
 	handedBack, closeErr := w.leases.closeAll(closing)

@@ -21,8 +21,8 @@ const (
 	lockWarning = 5 * time.Second
 )
 
-// outcomeWriter writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a lock
-// are set aside and retried between batches, so they delay no others.
+// outcomeWriter writes the outcomes of runs in batches: all that ended during the previous write. Outcomes that would have to wait for a
+// lock are set aside and retried between batches, so they delay no others.
 type outcomeWriter struct {
 	w       *Worker
 	delayed []*outcomeBatch // used only by write
@@ -30,8 +30,8 @@ type outcomeWriter struct {
 
 	mu       sync.Mutex
 	pending  []*run
-	notFull  *sync.Cond // signals that pending was taken
-	signal   signal     // rung for the first pending outcome, at maxOutcomes, and by flush
+	notFull  *sync.Cond // broadcast when the writer has taken the pending outcomes
+	signal   signal     // notified for the first pending outcome, at maxOutcomes, and by flush
 	flushing bool       // set by flush: outcomes of handlers that outlive the shutdown are ignored
 }
 
@@ -148,7 +148,8 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 		switch {
 		case err == nil:
 		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
-			// The cause is another row, such as a resource key's, or one bad outcome. Halving the batch isolates it.
+			// No task is locked, so the cause is a lock on another row, such as a resource key's, or one invalid outcome. Halving the batch
+			// isolates it.
 			half := len(b.runs) / 2
 			o.delay(b, b.runs[:half], false)
 			o.delay(b, b.runs[half:], false)

@@ -29,7 +29,7 @@ func ternFiles(loaded []migration) (map[string]string, error) {
 	}
 	files := map[string]string{"tern.conf": config}
 	for i, m := range loaded {
-		// Any file can be the first pending one.
+		// Render each file as a complete upgrade from the version before it, because tern can start at any of them.
 		text, err := plan{loaded: loaded, from: i}.script("tern.sql", i+1)
 		if err != nil {
 			return nil, err

@@ -56,7 +56,7 @@ func readState(ctx context.Context, conn *pgx.Conn, newest int) (s state, err er
 
 func (s *state) readRows(ctx context.Context, tx pgx.Tx) error {
 	var tables []string
-	// Reading waits for an upgrade that is in progress, however long it takes.
+	// Turn lock_timeout off, so that reading the version waits for an upgrade in progress, however long it takes.
 	err := tx.QueryRow(ctx, `select set_config('lock_timeout', '0', true), array(
 		select c.relname::text from pg_class c
 		where c.relnamespace = to_regnamespace('pgqueue') and c.relname in ('schema_migration', 'schema_compatibility') and c.relkind = 'r'
@@ -82,7 +82,8 @@ func (s state) needsWork(newest int) bool {
 	return s.version < newest || s.version == newest && (s.unfinished || s.retired || !s.consistent())
 }
 
-// note explains a version row that did not belong to the tables. A missing or repeated row needs no explanation.
+// note returns a warning if the version table disagreed with the actual tables, as after restoring data from another version. A missing or
+// repeated row needs no warning.
 func (s state) note() string {
 	switch {
 	case s.version == 0 || len(s.recorded) == 0:

@@ -70,7 +70,7 @@ this command line is the operating system's user. ACTION is the SQL function.`,
 	return cmd
 }
 
-// actionOut is the JSON form of what an entry of the audit log says about all its tasks.
+// actionOut is the JSON form of the fields of an audit log entry that apply to all of its tasks.
 type actionOut struct {
 	ID        uuid.UUID       `json:"id"`
 	At        time.Time       `json:"at"`
@@ -98,7 +98,7 @@ func entryOf(e pgqueue.AuditEntry) entryOut {
 	}
 }
 
-// by names the actor and the database role.
+// by formats who performed the action: the actor and the database role.
 func (o actionOut) by() string {
 	role := "role " + o.Role
 	if o.Login != o.Role {
@@ -110,7 +110,7 @@ func (o actionOut) by() string {
 	return *o.Actor + " (" + role + ")"
 }
 
-// details returns the arguments, the selection and the reason, as far as there are any.
+// details formats the action's arguments, selection and reason, omitting empty ones.
 func (o actionOut) details() (parts []string) {
 	if arguments := describeFields(o.Arguments, func(_ string, v json.RawMessage) string { return unquoted(v) }); arguments != "" {
 		parts = append(parts, arguments)

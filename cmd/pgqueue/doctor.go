@@ -154,7 +154,7 @@ const simpleName = `([\w.:-]+)`
 // resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
 const resourceKey = `('[\w.:*-]+')`
 
-// The start and end of the remedy that moves tasks.
+// Patterns for the two parts of the remedy that moves tasks to another queue.
 const (
 	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simpleName + "', "
 	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simpleName + "'[^`]*`"
@@ -163,8 +163,8 @@ const (
 // remedyMentions maps the SQL functions that a remedy names in prose to their commands.
 var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// remedyCommands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come directly
-// after the command, where dashedArgument expects it.
+// remedyCommands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come
+// directly after the command, where dashedArgument expects it.
 var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string
@@ -214,7 +214,7 @@ var (
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 
-// escapeUnsafeInSQL is reveal for a string literal from quote_literal. The literal keeps its value.
+// escapeUnsafeInSQL is escapeUnsafe for a string literal from quote_literal. The literal keeps its value.
 func escapeUnsafeInSQL(literal string) string {
 	if !unsafeRunes.MatchString(literal) {
 		return literal

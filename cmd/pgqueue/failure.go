@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// warnOfRetry points out the tasks for which a retry does more, or less, than run them again.
+// warnOfRetry warns before a retry that would run an outdated payload, discard a failure task, or be rejected.
 func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	if w.Superseded > 0 {
 		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))
@@ -36,7 +36,7 @@ func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
 	}
 }
 
-// printFailureLinks names a task's failure task, and the task that it is the failure task of.
+// printFailureLinks prints the failure task that a task has enqueued, and for a failure task, the task that failed.
 func (a *app) printFailureLinks(t taskOut) {
 	if t.FailureTaskID != nil {
 		status := "pruned"

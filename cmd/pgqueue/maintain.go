@@ -94,7 +94,7 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 	return nil
 }
 
-// fixCutoff extends a retention by the time since begun. That fixes the cutoff, so that no task is deleted that the user did not confirm.
+// fixCutoff extends a retention by the time since start. That fixes the cutoff, so that no task is deleted that the user did not confirm.
 func fixCutoff(start time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil

@@ -70,7 +70,7 @@ func (a *app) maintain(ctx context.Context, address string, config maintenance.C
 	routes.Handle("GET /metrics", pgqueueprom.Handler(a.pool, pgqueueprom.Config{Timeout: timeout, Logger: a.log}))
 	a.log.Info("serving /healthz and /metrics", "address", listener.Addr().String())
 
-	// If either ends, so does the other.
+	// Stop the maintenance if the HTTP server fails, and the HTTP server when the maintenance ends.
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	served := make(chan error, 1)

@@ -17,7 +17,7 @@ import (
 // operation describes a command that applies a bulk action to tasks, given by ID or by a filter.
 type operation struct {
 	name string
-	// verb replaces name in sentences.
+	// verb is used instead of name in messages, such as the confirmation prompt.
 	verb string
 	// done is printed for a changed task.
 	done string
@@ -28,8 +28,8 @@ type operation struct {
 	// action validates the command's own flags and its operand.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
 
-	// The hooks are optional. warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched
-	// sees the filter before the action narrows it.
+	// Optional hooks: warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched is called
+	// with the user's filter before the action narrows it.
 	warn     func(w bulk.Warnings, tasks int)
 	describe func(*operationResult)
 	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error
@@ -96,7 +96,7 @@ func (s *selection) addFlags(cmd *cobra.Command) {
 
 var errYesAndDryRun = usagef("--yes and --dry-run are mutually exclusive")
 
-// check rejects ambiguous flags.
+// check rejects flags that contradict each other or the action.
 func (s *selection) check(action bulk.Action, byID bool) error {
 	filtered := s.filter.given() || s.all || s.filter.limit != 0
 	switch {
@@ -190,7 +190,7 @@ func describeDefault(action bulk.Action) string {
 	return joinWithOr(action.Default) + " tasks"
 }
 
-// previewAndConfirm prints the preview and the warnings as far as the flags call for them, and with ask prompts for confirmation.
+// previewAndConfirm prints the warnings, preceded by a preview if ask or --dry-run is set. With ask, it then prompts for confirmation.
 func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
@@ -213,7 +213,7 @@ func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, task
 func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 	totals, err := plan.Apply(ctx, bulk.Options{OnResult: func(r bulk.Result) error {
 		if r.Err != nil {
-			r.Outcome = bulk.Rejected // the user expected this very task to be eligible
+			r.Outcome = bulk.Rejected // a task that the user named by ID is reported as an error, not as skipped
 		}
 		switch o := s.output(r); {
 		case s.app.json:
@@ -256,7 +256,7 @@ func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total in
 	case err != nil:
 		return err
 	case totals.Rejected > 0 && s.app.json:
-		return errSilent // each has its line
+		return errSilent // each rejection was already printed as a line of JSON
 	case totals.Rejected > 0:
 		return fmt.Errorf("%d of %s failed", totals.Rejected, plural(int64(total), "task"))
 	case totals.Changed == 0:

@@ -85,7 +85,7 @@ func pausables(queues, names, keys []string) (all []pausable, err error) {
 	case len(all) == 0 || slices.Contains(all, pausable{}):
 		return nil, usagef("expected at least one queue name, --name TYPE or --fairness-key KEY")
 	case len(all) != max(len(queues), len(names), len(keys)):
-		// Together they would read as an intersection, but would pause much more.
+		// A combination looks like a filter that narrows the pause, but each of them would be paused in full.
 		return nil, usagef("pass queues, --name or --fairness-key, not several of them: a task type or fairness key is paused in all queues")
 	}
 	return all, nil

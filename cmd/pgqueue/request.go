@@ -68,7 +68,7 @@ var requestFields = []requestField{
 
 func (m requestField) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
 
-// fromSQL translates a field of an enqueue_many item to a member. Other fields pass unchanged.
+// fromSQL translates a field of an enqueue_many item to a requestField. Other fields pass unchanged.
 func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error) {
 	switch name {
 	case "task_name":
@@ -151,7 +151,7 @@ func syntaxError(text []byte) error {
 func (r request) withDefaults(defaults request) request {
 	merged := maps.Clone(defaults)
 	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
-		if r[pair[0]] != nil || r[pair[1]] != nil { // they exclude each other, so a line replaces both
+		if r[pair[0]] != nil || r[pair[1]] != nil { // mutually exclusive, so either one in a line overrides both defaults
 			delete(merged, pair[0])
 			delete(merged, pair[1])
 		}

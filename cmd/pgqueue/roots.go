@@ -1,4 +1,4 @@
 package main
 
-// The container image has no CA certificates. These are used only on a system that has none.
+// Embed CA certificates, because the container image has none. They are used only if the system has none.
 import _ "golang.org/x/crypto/x509roots/fallback"

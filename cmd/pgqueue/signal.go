@@ -71,7 +71,7 @@ without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
 			}
 			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
 			if oneTask && byKey && !options.Replace {
-				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // the key's holder, whether or not it waits yet
+				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // select the key's holder even if it is not waiting yet
 			}
 			return s.run(cmd, bulk.Signal(signal.Name, value, options), ids)
 		},

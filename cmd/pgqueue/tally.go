@@ -14,7 +14,7 @@ type tally struct {
 	outcomes     map[string]int
 }
 
-// idOrTime matches the IDs and times that would give each task a line of its own.
+// idOrTime matches task IDs and timestamps. They are removed from messages, so that equal outcomes are counted together.
 var idOrTime = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?[+-]\d\d(:\d\d)?`)
 
 func (t *tally) add(o operationResult) {

@@ -28,7 +28,8 @@ func readRepairs(ctx context.Context, c *pgqueue.Client, t *taskOut) error {
 	return err
 }
 
-// describePauses returns a text for each pause that applies to a READY task. The task itself records one only once a claim has reached it.
+// describePauses returns a text for each pause that applies to a READY task. It reads the list of pauses, because the task's waits_for
+// names a pause only after a claim has skipped the task.
 func describePauses(ctx context.Context, c *pgqueue.Client, t taskOut) (texts []string, err error) {
 	pauses, err := c.Pauses(ctx)
 	for _, p := range pauses {

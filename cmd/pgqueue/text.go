@@ -12,7 +12,7 @@ import (
 // reorder the displayed text.
 var unsafeRunes = regexp.MustCompile("[\x7f\u0080-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 
-// escapeUnsafe replaces the characters that disguises matches with JSON escapes.
+// escapeUnsafe replaces the characters that unsafeRunes matches with JSON escapes.
 func escapeUnsafe(text string) string {
 	return unsafeRunes.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
 }

@@ -14,7 +14,7 @@ import (
 type counts struct {
 	offered, created, reused, refused   int
 	active, window, both                int // breakdown of reused
-	conflicts, composition              int // breakdown of refused
+	conflicts, composition              int // breakdown of the rejections
 	unanswered, maybe, races, recovered int
 }
 

@@ -19,7 +19,8 @@ var (
 	errOutOfStock = errors.New("out of stock")
 )
 
-// shop stands in for a payment provider, whose writes commit by themselves and are deduplicated by key. Shipments and refunds are not.
+// shop simulates a payment provider. Its charges commit independently of the task and are deduplicated by idempotency key. Shipments and
+// refunds are not deduplicated, so a repeat would show.
 type shop struct{ pool *pgxpool.Pool }
 
 const outOfStockEvery = 10
@@ -43,7 +44,7 @@ func (s shop) refund(ctx context.Context, t *pgqueue.Task[int]) error {
 	if err != nil || failure.Saved("ship") {
 		return err
 	}
-	// The charge may have happened without being saved, or be on its way. Voiding its key covers both.
+	// The charge may have succeeded without its step being saved, or may still be in flight. Voiding its idempotency key handles both.
 	charged, err := pgqueue.Step(ctx, t, "void", func(ctx context.Context, _ string) (charged bool, err error) {
 		err = s.pool.QueryRow(ctx, `insert into chaos.payment as p values ($1, $2, false)
 			on conflict (key) do update set charged = p.charged returning charged`, failure.IdempotencyKey("charge"), t.Args).Scan(&charged)

@@ -178,7 +178,7 @@ func (c *orchestrator) failOver(ctx context.Context) error {
 	return nil
 }
 
-// drain waits until no task is pending. It gives up after patience without progress.
+// drain waits until no task is pending. It gives up after progressTimeout without progress.
 func (c *orchestrator) drain(ctx context.Context) error {
 	last, moved := -1, time.Now()
 	for quiet := 0; quiet < 3; {

@@ -19,7 +19,7 @@ type slot struct {
 	name string
 	url  string
 	dir  string
-	// orders is as in workerSpec.
+	// orders is passed to the worker as workerSpec.Orders.
 	orders bool
 	// onUnexpectedExit is called if a process exits unexpectedly.
 	onUnexpectedExit func(error)

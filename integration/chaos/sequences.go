@@ -13,7 +13,8 @@ import (
 // sequencedType's argument is the number of its sequence.
 var sequencedType = pgqueue.Define("sequenced", pgqueue.TaskOptions[int]{})
 
-// handleSequenced fails 5% of its attempts. The others record, under guard, their order and whether they were alone in their sequence.
+// handleSequenced fails 5% of its attempts. The others record the order in which they ran, and whether another task of their sequence was
+// running, in a guarded transaction.
 func handleSequenced(ctx context.Context, t *pgqueue.Task[int], pool *pgxpool.Pool) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if err := t.Guard(ctx, tx); err != nil {

@@ -41,7 +41,8 @@ func failingStep(ctx context.Context, t *task, step, message string) error {
 	return err
 }
 
-// order uses each kind of step and wait. It mistakes the suspension of its sleep for a failure.
+// order uses each kind of step and wait. It deliberately treats the suspension of its sleep as a failure, to test that the refund step does
+// not run.
 func order(ctx context.Context, t *task) error {
 	if err := reserve(ctx, t, nil); err != nil {
 		return err

@@ -2,7 +2,7 @@ package mutation
 
 import "slices"
 
-// All slips, each of which somebody could make in one line of a function.
+// All lists every mutation. Each is a mistake that a maintainer could make in one line of a function.
 var All = append([]Mutation{
 	{
 		Name: "takeover without a look at the holder's status",

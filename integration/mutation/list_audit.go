@@ -1,6 +1,6 @@
 package mutation
 
-// auditLog are the faults in the audit log.
+// auditLog lists mutations of the audit log.
 var auditLog = []Mutation{
 	{
 		Name:  "audit entry shared between roles",

@@ -1,6 +1,6 @@
 package mutation
 
-// batchHandlers are the faults in claiming and reclaiming batches.
+// batchHandlers lists mutations of claiming and reclaiming batches.
 var batchHandlers = []Mutation{
 	{
 		Name:  "partial batch that does not wait",

@@ -1,6 +1,6 @@
 package mutation
 
-// combined are the faults where features meet, and in crash recovery.
+// combined lists mutations of crash recovery and of the interactions between features.
 var combined = []Mutation{
 	{
 		Name:  "replacement that drops the request's group",

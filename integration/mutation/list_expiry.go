@@ -1,6 +1,6 @@
 package mutation
 
-// expiry holds the faults in enforcing a task's expiry.
+// expiry lists mutations of the enforcement of a task's expiry.
 var expiry = []Mutation{
 	{
 		Name:  "start at the instant of expiry",

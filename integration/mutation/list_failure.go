@@ -1,6 +1,6 @@
 package mutation
 
-// failureTasks are the faults in failure tasks and in the failures of superseded tasks.
+// failureTasks lists mutations of failure tasks and of how superseded tasks fail.
 var failureTasks = []Mutation{
 	{
 		Name:  "late success after a failure task",

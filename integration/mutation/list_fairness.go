@@ -1,6 +1,6 @@
 package mutation
 
-// fairness lists the faults in fair scheduling.
+// fairness lists mutations of fair scheduling.
 var fairness = []Mutation{
 	{
 		Name:  "turn that is forgotten between claims",

@@ -1,6 +1,6 @@
 package mutation
 
-// repairs are the faults in operators' repairs and pauses.
+// repairs lists mutations of operators' repairs and pauses.
 var repairs = []Mutation{
 	{
 		Name:  "moved task hidden from claim positions",

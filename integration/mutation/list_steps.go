@@ -1,6 +1,6 @@
 package mutation
 
-// steps are the faults in steps and signals.
+// steps lists mutations of steps and signals.
 var steps = []Mutation{
 	{
 		Name:  "step saved by a stale attempt",

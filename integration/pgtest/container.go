@@ -112,7 +112,7 @@ func startContainer(ctx context.Context, image string) (_ server, err error) {
 				return err
 			},
 		}}),
-		// By TCP, because the image first starts a server that has only a socket.
+		// Check readiness over TCP, because the image first starts a temporary server that listens only on a socket.
 		testcontainers.WithWaitStrategyAndDeadline(WaitTimeout,
 			wait.ForExec([]string{"pg_isready", "-h", "127.0.0.1"}).WithStartupTimeout(WaitTimeout)),
 	)
@@ -161,7 +161,7 @@ func publishedAt(ctx context.Context) (host string, binding network.PortBinding,
 func (d docker) tether(ctx context.Context, id string) (client.ExecAttachResult, error) {
 	watchdog, err := d.ExecCreate(ctx, id, client.ExecCreateOptions{
 		AttachStdin: true, AttachStdout: true,
-		// Process 1 ignores the signal until the entry point has become the server.
+		// Repeat the signal, because process 1 ignores it until the entry point has started the server.
 		Cmd: []string{"sh", "-c", "cat; while kill -QUIT 1; do sleep 1; done"},
 	})
 	if err != nil {

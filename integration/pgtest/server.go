@@ -54,7 +54,7 @@ func chooseServer(ctx context.Context) (server, error) {
 	if os.Getenv("PGBIN") != "" {
 		return local, nil
 	}
-	// The same major version, because pg_dump rejects a newer server, and an older server rejects some of its output.
+	// Use the local binaries' major version, because pg_dump rejects a newer server, and an older server rejects some of its output.
 	s, err := startIfPresent(ctx, fmt.Sprintf("postgres:%d", programs.Major))
 	if err != nil {
 		s = local

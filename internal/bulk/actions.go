@@ -19,12 +19,12 @@ const (
 
 func statuses(all ...pgqueue.TaskStatus) []pgqueue.TaskStatus { return all }
 
-// failingStates are the states of tasks whose last attempt went wrong.
+// failingStates returns the states of tasks whose last attempt was unsuccessful.
 func failingStates() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Failed, pgqueue.Lost, states.Retrying)
 }
 
-// idleStatuses are the statuses of tasks that are not running, but still can.
+// idleStatuses returns the statuses of tasks that are not running, but can still run.
 func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }
@@ -145,7 +145,8 @@ func Change(change pgqueue.TaskChange) Action {
 	})
 }
 
-// repair is the action for a set-based repair function, which must validate its arguments even without tasks.
+// repair builds the action for a set-based repair function. do must validate its arguments even for an empty list of tasks, which is how
+// Check calls it.
 func repair(from []pgqueue.TaskStatus, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error)) Action {
 	return Action{
 		From: from, Default: statuses(pgqueue.Ready),

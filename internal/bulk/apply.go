@@ -38,7 +38,7 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	}
 	r := &run{plan: p, options: o}
 	for _, round := range p.rounds {
-		// A lock is usually a claim's, and is gone by the end of the round.
+		// Retry locked tasks once at the end of the round: the lock usually belongs to a claim, and is gone by then.
 		locked := r.pass(ctx, calls, round, true)
 		r.pass(ctx, calls, locked, false)
 	}
@@ -52,11 +52,11 @@ type run struct {
 
 	mu     sync.Mutex
 	totals Totals
-	err    error // the first; no call starts after it
+	err    error // the first error, after which no further call starts
 }
 
-// pass processes tasks until ctx ends, making its calls with the context calls. With deferLocked, it returns the locked tasks instead of
-// reporting them.
+// pass processes tasks until ctx ends. The database calls use the context calls, which outlasts ctx by interruptGrace. With deferLocked, it
+// returns the locked tasks instead of reporting them.
 func (r *run) pass(ctx, calls context.Context, ids []pgqueue.TaskID, deferLocked bool) (locked []pgqueue.TaskID) {
 	slots := make(chan struct{}, max(r.options.Concurrency, 1))
 	var running sync.WaitGroup
@@ -91,7 +91,7 @@ func (r *run) stopped(ctx context.Context) bool {
 	return r.err != nil
 }
 
-// report needs the lock.
+// report counts a result and passes it to OnResult. It requires r.mu.
 func (r *run) report(result Result) {
 	r.totals.Add(result)
 	if r.options.OnResult != nil {
@@ -114,8 +114,8 @@ func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	}
 }
 
-// inChunks makes the plan pass the tasks to a set-based call, oldest first. One call runs at a time, which leaves the server's other cores to
-// the workers.
+// inChunks makes the plan pass the tasks to a set-based call, oldest first. One call runs at a time, which leaves the server's other cores
+// to the workers.
 func (p *Plan) inChunks(size int, do func(context.Context, []pgqueue.TaskID) ([]Result, error)) {
 	p.rounds, p.chunkSize, p.ordered, p.do = [][]pgqueue.TaskID{oldestFirst(p.ids)}, size, true, do
 }

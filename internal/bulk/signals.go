@@ -112,8 +112,8 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 	}}
 }
 
-// resume retries a task that is FAILED or LOST, or ends its backoff, and adds that to the result of the change that is described by done.
-// It leaves other tasks alone, so that none sleeps or is delayed for less time than it asked for.
+// resume retries a task that is FAILED or LOST, or ends its backoff, and records that in r. done describes the change that was already
+// made, for the error message. Other tasks are left unchanged, so that no sleep or delay is cut short.
 func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result, done string) (Result, error) {
 	tasks, err := c.ListTasks(ctx, []pgqueue.TaskID{id})
 	if err != nil || len(tasks) == 0 {
@@ -133,7 +133,7 @@ func resume(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID, r Result,
 		r.Status = pgqueue.Ready
 	}
 	if wrongStatus(err) != "" {
-		return r, nil // another operator was faster
+		return r, nil // the task's status has changed meanwhile, so there is nothing to resume
 	}
 	if rejection, ok := errors.AsType[*pgqueue.Error](err); ok {
 		explained := *rejection

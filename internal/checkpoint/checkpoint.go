@@ -46,7 +46,8 @@ type Store interface {
 	Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error)
 	SaveTx(ctx context.Context, name string, f func(pgx.Tx) (json.RawMessage, error)) (json.RawMessage, error)
 	SaveError(ctx context.Context, name string, failure json.RawMessage) error
-	// DeleteErrors deletes all errors if names is nil. It reopens the waits for children among names.
+	// DeleteErrors deletes the named steps' errors, or all if names is nil. A wait for children among names is reopened, so that it checks
+	// the children again.
 	DeleteErrors(ctx context.Context, names []string) error
 	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
 	Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error)

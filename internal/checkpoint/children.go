@@ -57,7 +57,7 @@ func (m *Memory) Spawned(name string) ([]*Child, bool) {
 	return slices.Clone(children), found
 }
 
-// Finish ends a child, and returns false if it has succeeded before. Ending an unsuccessful child again stands for its retry.
+// Finish ends a child, and returns false if it has already succeeded. Ending an unsuccessful child again simulates its retry.
 func (m *Memory) Finish(child *Child, status gen.TaskStatus, result json.RawMessage, err *string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -39,8 +39,8 @@ type Memory struct {
 	signals    map[string]json.RawMessage
 	sent       []string // the signals' names, in order
 	children   map[string][]*Child
-	outcomes   map[string][]gen.ChildTask // by wait
-	ended      int                        // children
+	outcomes   map[string][]gen.ChildTask // the children's outcomes, by the name of the wait that saw them
+	ended      int                        // number of times that a child has ended
 }
 
 // NewMemory returns an empty store.
@@ -144,7 +144,8 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
 	if _, start := m.deadlines[wait.Name]; !start {
-		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait { // unless it was reopened
+		// A reopened wait is already listed.
+		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait {
 			m.names = append(m.names, wait.Name)
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// autonomous runs each SELECT in a READ COMMITTED transaction of its own, during which the server never waits for the client while it holds a lock.
-// So a process that freezes or is cut off at any point of a call blocks no other session.
+// autonomous runs each SELECT in a READ COMMITTED transaction of its own, during which the server never waits for the client while it holds
+// a lock. So a process that freezes or is cut off at any point of a call blocks no other session.
 //
-// An ordinary statement keeps its locks until the server has sent all rows and received the next message, and no server timeout covers either wait.
-// A cursor WITH HOLD instead executes its query within COMMIT, and its rows are sent afterwards. All of it is one round trip with one Sync message,
-// so a transaction pooler keeps it on one session.
+// An ordinary statement keeps its locks until the server has sent all rows and received the next message, and no server timeout covers
+// either wait. A cursor WITH HOLD instead executes its query within COMMIT, and its rows are sent afterwards. All of it is one round trip
+// with one Sync message, so a transaction pooler keeps it on one session.
 type autonomous struct{ conn *pgx.Conn }
 
 const (
@@ -113,7 +113,8 @@ func stateOf(conn *pgx.Conn) *callState {
 	return state
 }
 
-// shouldPrepare counts a use of sql. Preparing takes extra round trips, which a heartbeat on a new connection may not have time for.
+// shouldPrepare counts a use of sql, and reports whether it has been used often enough to prepare it. Preparing takes extra round trips,
+// which a heartbeat on a new connection may not have time for.
 func (s *callState) shouldPrepare(sql string) bool {
 	const unprepared = 5
 	s.uses[sql] = min(s.uses[sql], unprepared) + 1

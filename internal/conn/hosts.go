@@ -41,7 +41,7 @@ func LimitHosts(config *pgx.ConnConfig) {
 	}
 }
 
-// configure makes a pool skip silent hosts, and tracks all its connections. Existing hooks keep running.
+// configure makes a pool skip unresponsive hosts, and tracks all its connections. Existing hooks keep running.
 func (t *tracker) configure(config *pgxpool.Config) {
 	LimitHosts(config.ConnConfig)
 	before, after := config.BeforeConnect, config.AfterConnect
@@ -68,7 +68,7 @@ func (t *tracker) configure(config *pgxpool.Config) {
 	}
 }
 
-// preferLastHost starts with the host that was reached last, so that only one connection pays for a silent host.
+// preferLastHost tries the most recently reached host first, so that only one connection attempt waits for an unresponsive host.
 func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	if c.ValidateConnect == nil {
 		return // without target_session_attrs, that host could be a standby
@@ -102,8 +102,8 @@ func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	})
 }
 
-// makeDialsAbortable lets the tracker end the cancel request that pgx sends for a broken connection. On a silent host that request would hold the
-// connection's slot in the pool for 15 seconds.
+// makeDialsAbortable lets the tracker end the cancel request that pgx sends for a broken connection. On an unresponsive host that request
+// would hold the connection's slot in the pool for 15 seconds.
 func makeDialsAbortable(c *pgx.ConnConfig) {
 	stop := bindSockets(c)
 	onConnect(c, func(conn *pgconn.PgConn) { conn.CustomData()[stopDialingKey] = stop })
@@ -138,8 +138,8 @@ func onConnect(c *pgx.ConnConfig, do func(*pgconn.PgConn)) {
 }
 
 // withConn runs f on a tracked connection outside any pool, with the BeforeConnect, AfterConnect and BeforeClose hooks of config.
-// connectTimeout bounds connecting, hooks included, unless the timeouts of the hosts add up to more.
-// Its sockets are closed when it returns, even if the server is silent: pgx alone would keep them for 15 seconds.
+// connectTimeout bounds connecting, hooks included, unless the timeouts of the hosts add up to more. Its sockets are closed when it
+// returns, even if the server does not respond: pgx alone would keep them for 15 seconds.
 func (t *tracker) withConn(ctx context.Context, config *pgxpool.Config, f func(*pgx.Conn) error) (err error) {
 	config = config.Copy()
 	t.configure(config)

@@ -55,7 +55,7 @@ func (l *locator) listen(ctx context.Context, s *Subscription) {
 	}
 }
 
-// listen adds s to the link's listener until ctx ends. The listener starts with its first subscription and ends with its last.
+// listen adds s to the shared listener until ctx ends. The listener starts with its first subscription and ends with its last.
 func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.ConnConfig) {
 	sharedWorkerPools.Lock()
 	shared := l.listeners[s.Direct]

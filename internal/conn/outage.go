@@ -9,8 +9,8 @@ import (
 const (
 	// firstReminder is how long an outage lasts before it is logged again. Each later pause is three times as long.
 	firstReminder = 10 * time.Second
-	// outageQuietPeriod is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does not flood
-	// the log.
+	// outageQuietPeriod is how long there must be no failures before a new outage is logged immediately, so that a flapping connection does
+	// not flood the log.
 	outageQuietPeriod = time.Minute
 )
 
@@ -28,7 +28,7 @@ type Outage struct {
 	pause   time.Duration
 }
 
-// Succeed records a successful call that started at begun.
+// Succeed records a successful call that began at start.
 func (o *Outage) Succeed(start time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -41,7 +41,7 @@ func (o *Outage) Succeed(start time.Time) {
 	o.since, o.logged, o.endedAt = time.Time{}, false, time.Now()
 }
 
-// Fail records a failed call that started at begun.
+// Fail records a failed call that began at start.
 func (o *Outage) Fail(start time.Time, err error) {
 	now := time.Now()
 	o.mu.Lock()

@@ -54,7 +54,7 @@ func (r *recorder) Query(context.Context, string, ...any) (pgx.Rows, error) {
 type prefixed struct {
 	sender batchSender
 	prefix []statement
-	open   pgx.BatchResults // of the last statement, whose rows the caller may still read
+	open   pgx.BatchResults // the last statement's batch, whose rows the caller may still be reading
 }
 
 func (p *prefixed) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {

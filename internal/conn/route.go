@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// ConfigureFailover makes an application's pool skip silent hosts and close its connections to a replaced primary.
+// ConfigureFailover makes an application's pool skip unresponsive hosts and close its connections to a replaced primary.
 func ConfigureFailover(config *pgxpool.Config) {
 	config.PingTimeout = cmp.Or(config.PingTimeout, hostTimeout)
 	newTracker(func() {}).configure(config)
@@ -25,7 +25,7 @@ func ConfigureFailover(config *pgxpool.Config) {
 const (
 	// stallTimeout is how long a call may take before a probe looks for a new primary. It is also the pause between probes.
 	stallTimeout = time.Second
-	// sparePoolLifetime is how long calls bypass a pool that is stuck on a silent host.
+	// sparePoolLifetime is how long calls bypass a pool that is stuck on an unresponsive host.
 	sparePoolLifetime = 5 * time.Minute
 )
 
@@ -202,8 +202,8 @@ func (r *failoverRoute) acquireTracked(ctx context.Context, pool *pgxpool.Pool) 
 
 // startProbe starts a probe, unless one is running or has just finished.
 //
-// The probe skips a silent host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case connecting is
-// slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
+// The probe skips an unresponsive host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case
+// connecting is slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
 func (r *failoverRoute) startProbe(ctx context.Context) {
 	if r.probing.Swap(true) {
 		return

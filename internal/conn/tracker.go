@@ -32,7 +32,8 @@ type session struct {
 	aborted bool
 }
 
-// replaces reports whether s, a session on a new primary, makes old useless. A pooler that leads to the new primary moves its own sessions.
+// replaces reports whether s, a session on a new primary, makes the session old obsolete. A session through the same pooler is not, because
+// the pooler reconnects its own server sessions.
 func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
@@ -40,8 +41,8 @@ func (s session) replaces(old session) bool {
 // tracker detects that another server has become the primary, and closes the connections to the previous one. It is safe for concurrent
 // use.
 //
-// Silence alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable server that
-// has not been seen before. A restart counts too, which is harmless: it has already ended the old connections.
+// A missing response alone is never treated as a failover, because a slow query looks the same. The evidence is a connection to a writable
+// server that has not been seen before. A restart counts too, which is harmless: it has already ended the old connections.
 type tracker struct {
 	onMove func()
 

@@ -11,8 +11,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// workerPools holds the connections that all workers of one pool share: pools for their own calls, and the listeners. Sharing keeps the number of
-// sessions low when a process runs many workers.
+// workerPools holds the connections that all workers of one pool share: pools for their own calls, and the listeners. Sharing keeps the
+// number of sessions low when a process runs many workers.
 type workerPools struct {
 	application *pgxpool.Pool // the application's pool
 	pool        *pgxpool.Pool // the workers' own pool
@@ -27,12 +27,12 @@ var sharedWorkerPools = struct {
 	of map[*pgxpool.Pool]*workerPools
 }{of: make(map[*pgxpool.Pool]*workerPools)}
 
-// maxWorkerConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot until it
-// is closed, which can take 15 s, and no call may wait for that.
+// maxWorkerConnections is the size of the workers' pools, far more than they need at one time. A dead connection occupies its pool slot
+// until it is closed, which can take 15 s, and no call may wait for that.
 const maxWorkerConnections = 1000
 
-// connect returns the link for an application's pool. Workers need their own connections because handlers may hold all of that pool's,
-// and a heartbeat that waited for one would lose the lease.
+// connect returns the workerPools for an application's pool. Workers need their own connections because handlers may hold all of that
+// pool's, and a heartbeat that waited for one would lose the lease.
 func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, error) {
 	sharedWorkerPools.Lock()
 	defer sharedWorkerPools.Unlock()
@@ -76,7 +76,7 @@ func (l *workerPools) poolFor(p Purpose) *pgxpool.Pool {
 	}
 }
 
-// disconnect releases one worker's use of the link, and closes the connections after the last one.
+// disconnect releases one worker's use of the pools, and closes the connections after the last one.
 func (l *workerPools) disconnect() {
 	sharedWorkerPools.Lock()
 	l.workers--

@@ -127,14 +127,15 @@ func copyTree(err error, budget *int) *Error {
 			e.Causes, copied = append(e.Causes, copyTree(cause, budget)), append(copied, cause)
 		}
 	}
-	// Callers cannot name the types of errors.New and fmt.Errorf.
+	// Skip the fields of errors from errors.New and fmt.Errorf: their types are unexported, so errors.As cannot ask for them.
 	if t := reflect.TypeOf(err); t != reflect.TypeFor[*Error]() && !strings.HasPrefix(e.Type, "*errors.") && !strings.HasPrefix(e.Type, "*fmt.") {
 		e.Fields, e.Methods = encodeFields(err, copied), hasOtherMethods(err)
 	}
 	return e
 }
 
-// hasOtherMethods only counts methods: listing them by reflection would stop the linker from removing unused ones from every program.
+// hasOtherMethods reports whether err has methods other than Error, Unwrap and Is. It only counts them, because listing methods by
+// reflection would stop the linker from removing unused ones from every program.
 func hasOtherMethods(err error) bool {
 	others := reflect.TypeOf(err).NumMethod() - 1
 	for _, common := range []reflect.Type{

@@ -71,7 +71,7 @@ func TimeOrAge(text string, local *time.Location) (Moment, error) {
 	case ageErr == nil && age > 0:
 		return Moment{Age: age}, nil
 	case ageErr == nil && age == 0:
-		// As a filter, "before now" would let a script's unset number discard every task.
+		// Reject zero: as "before now", an unset number in a script could select, and then discard, every task.
 		return Moment{}, withCause(expected, errors.New("zero could mean now or no limit; use a positive age such as 1ms"))
 	case ageErr == nil:
 		return Moment{}, withCause(expected, errors.New("an age must be positive"))

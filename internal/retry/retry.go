@@ -98,7 +98,7 @@ func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, optio
 	return p, nil
 }
 
-// explain treats a task that was deleted meanwhile as one that waits for nothing.
+// explain returns what a task waits for. A task that has been deleted meanwhile waits for nothing.
 func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExplanation, error) {
 	found, err := p.client.ExplainTask(ctx, id)
 	if errors.Is(err, pgqueue.ErrUnknownTask) {
@@ -172,14 +172,15 @@ func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID) (r Result, err error) 
 func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgqueue.Retried, error) {
 	revived := pgqueue.Retried{TaskID: id}
 	if before.depth > 0 {
-		// It may have run and failed again by now, and must not be retried twice. With a retention of 0 it may be gone.
+		// The revived task may have run and failed again by now, and must not be retried twice. With a retention of 0 it may have been
+		// deleted.
 		now, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 		if err != nil || len(now) == 0 || now[0].Status != pgqueue.Discarded {
 			return revived, err
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// A cascade can also reach it through tasks outside the plan.
+	// The task can also have been revived by a cascade through tasks outside the plan.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

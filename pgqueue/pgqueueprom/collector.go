@@ -81,7 +81,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(up, prometheus.GaugeValue, 1)
 }
 
-// read returns the metrics of the sources that it could read, and the errors of the others.
+// read returns the metrics of all sources that succeeded, and the errors of those that failed.
 func (c *collector) read() ([]prometheus.Metric, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 	defer cancel()

@@ -42,7 +42,8 @@ func lifetimeOf(r pgqueue.Request) lifetime {
 
 func (l *lifetime) endsWithin(d time.Duration) bool { return l.limited && l.left <= d }
 
-// status turns READY into DISCARDED if err asks for a delay beyond the expiry, unless it is a sleep or wait, which can end early.
+// status applies the expiry to an attempt's outcome. A task is DISCARDED instead of READY if err delays it beyond its expiry, except for a
+// sleep or wait, which can end early.
 func (l *lifetime) status(status pgqueue.TaskStatus, err error) pgqueue.TaskStatus {
 	l.expired = status == pgqueue.Ready && l.endsWithin(pgqueue.RequestedDelay(err)) && !checkpoint.IsSuspension(err)
 	if l.expired {
@@ -51,14 +52,14 @@ func (l *lifetime) status(status pgqueue.TaskStatus, err error) pgqueue.TaskStat
 	return status
 }
 
-// expiredOutcome is that of a run that does not start.
+// expiredOutcome discards a task that expired before its next run could start, and returns that outcome.
 func (k *Task[T]) expiredOutcome() Outcome {
 	k.expiry.expired = true
 	k.last = Outcome{Status: pgqueue.Discarded, Progress: k.memory.Progress, TaskID: k.next.ID, Name: k.next.Name}
 	return k.last
 }
 
-// finalError is the error with which the task has ended.
+// finalError returns the text of the error that ended the task.
 func (k *Task[T]) finalError() string {
 	if k.expiry.expired {
 		return string(pgqueue.ReasonExpired)

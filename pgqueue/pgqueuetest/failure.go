@@ -18,7 +18,7 @@ func (k *Task[T]) Lose() Outcome {
 	return k.lostOutcome(k.run(k.memory), attempt)
 }
 
-// lostOutcome turns the outcome of an attempt into that of a dead worker's.
+// lostOutcome replaces an attempt's outcome with the one that it would have had if its worker had died.
 func (k *Task[T]) lostOutcome(o Outcome, attempt int) Outcome {
 	k.next.Attempt, k.expiry.expired = attempt+1, false
 	k.last = Outcome{Status: pgqueue.Ready, Err: pgqueue.ErrLeaseLost, Progress: o.Progress, TaskID: o.TaskID, Name: o.Name}
@@ -60,7 +60,8 @@ func NewFailureTask[T, F any](
 	return task
 }
 
-// failureRequest has only what the type declares in the database, which calls none of its functions.
+// failureRequest builds a failure task's request as the database would: from the type's declaration alone, without calling its Go
+// functions.
 func failureRequest(taskType pgqueue.Definition, payload, metadata json.RawMessage) pgqueue.Request {
 	d := checkpoint.Declaration(taskType)
 	r := pgqueue.Request{TaskName: d.TaskName, Payload: payload, Metadata: metadata, Priority: d.Priority}

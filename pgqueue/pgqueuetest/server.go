@@ -65,7 +65,7 @@ func (s *server) start() error {
 		return errors.New("the package needs func TestMain(m *testing.M) { os.Exit(pgqueuetest.Main(m, pgqueuetest.Options{})) }")
 	}
 	s.once.Do(func() {
-		// Not a test's own context: the server outlives the first test.
+		// Do not use a test's context, because the server outlives the first test.
 		ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 		defer cancel()
 		s.err = s.initialize(ctx)
@@ -176,7 +176,7 @@ func (s *server) create(ctx context.Context, template string) (string, error) {
 	return name, nil
 }
 
-// retryWhileInUse retries a statement for as long as it fails with object_in_use (55006).
+// retryWhileInUse retries a statement for as long as it fails with object_in_use.
 func retryWhileInUse(ctx context.Context, pool *pgxpool.Pool, statement string) error {
 	for {
 		_, err := pool.Exec(ctx, statement)
@@ -199,7 +199,6 @@ func (s *server) drop(name string) error {
 		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks,
 		// and fails that too.
 		err := s.execOnAll(ctx, "alter database "+name+" allow_connections false")
-		// 3D000: the database has already been dropped.
 		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") {
 			return err
 		}

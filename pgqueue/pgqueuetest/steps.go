@@ -25,7 +25,7 @@ type Task[T any] struct {
 
 	declared gen.DeclareTaskParams
 	last     Outcome
-	failure  *gen.TaskFailure // of a failure task
+	failure  *gen.TaskFailure // set if this is a failure task
 	expiry   lifetime
 }
 

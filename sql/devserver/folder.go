@@ -64,8 +64,8 @@ func socketProblem(folder string, port int) string {
 	return ""
 }
 
-// lockFolder marks a directory as in use until this process exits. It locks the file before renaming it into place, so that sweep never
-// finds it unlocked.
+// lockFolder marks a directory as in use until this process exits. It locks the file before renaming it into place, so that removeStale
+// never finds it unlocked.
 func lockFolder(dir string) (*os.File, error) {
 	name := filepath.Join(dir, lockName)
 	file, err := openLock(name + ".new")

@@ -118,7 +118,7 @@ func serverEnv(environ []string) []string {
 	return append(kept, "LC_ALL=C")
 }
 
-// initdb creates a cluster in an empty directory that belongs to who.
+// initdb creates a cluster in an empty directory that belongs to user.
 func initdb(ctx context.Context, p Programs, user account, data string, extra ...string) error {
 	args := []string{"-D", data, "-U", superuser, "-A", "trust", "-E", "UTF8", "--locale=C"}
 	cmd := command(ctx, user, data, p.Path("initdb"), append(args, extra...)...)

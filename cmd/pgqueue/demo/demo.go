@@ -56,7 +56,7 @@ const (
 	feedTime     = 30 * time.Second
 	stallTimeout = 30 * time.Second
 
-	defaultRate = 600 // delivery rate that sets the default spread, between shortest and longest
+	defaultRate = 600 // deliveries per second; sets the default spread, between minSpread and maxSpread
 	minSpread   = 4 * time.Second
 	maxSpread   = 10 * time.Second
 	stopTimeout = 30 * time.Second

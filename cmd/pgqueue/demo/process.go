@@ -100,7 +100,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// stop shuts the process down gracefully, and kills it after patience. It does nothing if the process has exited.
+// stop shuts the process down gracefully, and kills it after timeout. It does nothing if the process has exited.
 func (p *process) stop(ctx context.Context, timeout time.Duration) error {
 	p.expect()
 	if !p.running() {
