@@ -56,7 +56,7 @@ func init() {
 	}
 	checkpoint.Encode = encodeValue
 	checkpoint.Run = func(ctx context.Context, task any, store checkpoint.Store, handler func() error) error {
-		r := task.(interface{ left() *run }).left()
+		r := task.(interface{ currentRun() *run }).currentRun()
 		r.steps.Store(&runSteps{run: r, store: store})
 		return r.afterSteps(ctx, handler())
 	}
