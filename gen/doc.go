@@ -1,7 +1,9 @@
 // Package gen is the typed client of the SQL functions in schema pgqueue: one Go function for each, with the arguments, rows,
 // enums and comments that a migrated database has. Package pgqueue is built on it; prefer that unless you need the raw calls.
 //
-// functions.gen.go and schema.sql, which describes the schema to sqlc, are generated and checked in. After changing the SQL:
+// Three files are generated and checked in: functions.gen.go; schema.sql, which describes the schema to sqlc; and
+// pgqueue/aliases.gen.go, which exports the types in generate/alias_list.go from package pgqueue and documents their fields.
+// After changing the SQL or that list:
 //
 //	go run ./gen/generate           regenerate them
 //	go run ./gen/generate -check    fail if they are out of date

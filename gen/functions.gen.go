@@ -1894,7 +1894,8 @@ func workerSessionTargets(r *WorkerSession) []any {
 	}
 }
 
-// AdoptPendingParams are the arguments of pgqueue.adopt_pending. What is nil is left out and takes the function's default.
+// AdoptPendingParams are the arguments of pgqueue.adopt_pending, which [AdoptPending] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type AdoptPendingParams struct {
 	TaskName string
 
@@ -1915,7 +1916,8 @@ func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption,
 	return many(ctx, db, adoptionColumns, "pgqueue.adopt_pending", &a, adoptionTargets)
 }
 
-// ArchiveStepParams are the arguments of pgqueue.archive_step. What is nil is left out and takes the function's default.
+// ArchiveStepParams are the arguments of pgqueue.archive_step, which [ArchiveStep] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ArchiveStepParams struct {
 	Namespace *string
 }
@@ -1934,7 +1936,8 @@ func ArchiveStep(ctx context.Context, db DB, p ArchiveStepParams) (bool, error) 
 	return one(ctx, db, "r", "pgqueue.archive_step", &a, value[bool])
 }
 
-// AwaitAnySignalParams are the arguments of pgqueue.await_any_signal. What is nil is left out and takes the function's default.
+// AwaitAnySignalParams are the arguments of pgqueue.await_any_signal, which [AwaitAnySignal] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type AwaitAnySignalParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -1967,7 +1970,8 @@ func AwaitAnySignal(ctx context.Context, db DB, p AwaitAnySignalParams) (SignalW
 	return one(ctx, db, signalWaitColumns, "pgqueue.await_any_signal", &a, signalWaitTargets)
 }
 
-// AwaitChildrenParams are the arguments of pgqueue.await_children. What is nil is left out and takes the function's default.
+// AwaitChildrenParams are the arguments of pgqueue.await_children, which [AwaitChildren] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type AwaitChildrenParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -2004,7 +2008,8 @@ func AwaitChildren(ctx context.Context, db DB, p AwaitChildrenParams) (WaitResul
 	return one(ctx, db, waitResultColumns, "pgqueue.await_children", &a, waitResultTargets)
 }
 
-// AwaitSignalParams are the arguments of pgqueue.await_signal. What is nil is left out and takes the function's default.
+// AwaitSignalParams are the arguments of pgqueue.await_signal, which [AwaitSignal] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type AwaitSignalParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -2034,7 +2039,8 @@ func AwaitSignal(ctx context.Context, db DB, p AwaitSignalParams) (WaitResult, e
 	return one(ctx, db, waitResultColumns, "pgqueue.await_signal", &a, waitResultTargets)
 }
 
-// CancelParams are the arguments of pgqueue.cancel. What is nil is left out and takes the function's default.
+// CancelParams are the arguments of pgqueue.cancel, which [Cancel] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type CancelParams struct {
 	TaskID uuid.UUID
 
@@ -2059,7 +2065,8 @@ func Cancel(ctx context.Context, db DB, p CancelParams) (TaskStatus, error) {
 	return one(ctx, db, "r", "pgqueue.cancel", &a, value[TaskStatus])
 }
 
-// ChangeTasksParams are the arguments of pgqueue.change_tasks. What is nil is left out and takes the function's default.
+// ChangeTasksParams are the arguments of pgqueue.change_tasks, which [ChangeTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ChangeTasksParams struct {
 	TaskIDs []uuid.UUID
 
@@ -2098,8 +2105,8 @@ func ChangeTasks(ctx context.Context, db DB, p ChangeTasksParams) ([]RepairResul
 	return many(ctx, db, repairResultColumns, "pgqueue.change_tasks", &a, repairResultTargets)
 }
 
-// CheckInvariantsParams are the arguments of pgqueue.check_invariants. What is nil is left out and takes the function's
-// default.
+// CheckInvariantsParams are the arguments of pgqueue.check_invariants, which [CheckInvariants] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type CheckInvariantsParams struct {
 	Namespace *string
 }
@@ -2114,7 +2121,8 @@ func CheckInvariants(ctx context.Context, db DB, p CheckInvariantsParams) ([]Vio
 	return many(ctx, db, violationColumns, "pgqueue.check_invariants", &a, violationTargets)
 }
 
-// ClaimParams are the arguments of pgqueue.claim. What is nil is left out and takes the function's default.
+// ClaimParams are the arguments of pgqueue.claim, which [Claim] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type ClaimParams struct {
 	LeaseID uuid.UUID
 
@@ -2174,7 +2182,8 @@ func Claim(ctx context.Context, db DB, p ClaimParams) ([]ClaimedTask, error) {
 	return many(ctx, db, claimedTaskColumns, "pgqueue.claim", &a, claimedTaskTargets)
 }
 
-// CloseLeaseParams are the arguments of pgqueue.close_lease. What is nil is left out and takes the function's default.
+// CloseLeaseParams are the arguments of pgqueue.close_lease, which [CloseLease] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CloseLeaseParams struct {
 	LeaseID uuid.UUID
 
@@ -2200,7 +2209,8 @@ func CloseLease(ctx context.Context, db DB, p CloseLeaseParams) (int64, error) {
 	return one(ctx, db, "r", "pgqueue.close_lease", &a, value[int64])
 }
 
-// CloseScopeParams are the arguments of pgqueue.close_scope. What is nil is left out and takes the function's default.
+// CloseScopeParams are the arguments of pgqueue.close_scope, which [CloseScope] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CloseScopeParams struct {
 	Key string
 
@@ -2230,7 +2240,8 @@ func CloseScope(ctx context.Context, db DB, p CloseScopeParams) error {
 	return exec(ctx, db, "pgqueue.close_scope", &a)
 }
 
-// CompleteParams are the arguments of pgqueue.complete. What is nil is left out and takes the function's default.
+// CompleteParams are the arguments of pgqueue.complete, which [Complete] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type CompleteParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -2255,7 +2266,8 @@ func Complete(ctx context.Context, db DB, p CompleteParams) (WriteResult, error)
 	return one(ctx, db, "r", "pgqueue.complete", &a, value[WriteResult])
 }
 
-// CompleteManyParams are the arguments of pgqueue.complete_many. What is nil is left out and takes the function's default.
+// CompleteManyParams are the arguments of pgqueue.complete_many, which [CompleteMany] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CompleteManyParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -2284,7 +2296,8 @@ func CompleteMany(ctx context.Context, db DB, p CompleteManyParams) ([]uuid.UUID
 	return many(ctx, db, "r", "pgqueue.complete_many", &a, value[uuid.UUID])
 }
 
-// CopyTaskParams are the arguments of pgqueue.copy_task. What is nil is left out and takes the function's default.
+// CopyTaskParams are the arguments of pgqueue.copy_task, which [CopyTask] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type CopyTaskParams struct {
 	TaskID uuid.UUID
 
@@ -2324,7 +2337,8 @@ func CopyTask(ctx context.Context, db DB, p CopyTaskParams) (Receipt, error) {
 	return one(ctx, db, receiptColumns, "pgqueue.copy_task", &a, receiptTargets)
 }
 
-// CountExpiredParams are the arguments of pgqueue.count_expired. What is nil is left out and takes the function's default.
+// CountExpiredParams are the arguments of pgqueue.count_expired, which [CountExpired] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CountExpiredParams struct {
 	Since     *time.Time
 	Namespace *string
@@ -2343,7 +2357,8 @@ func CountExpired(ctx context.Context, db DB, p CountExpiredParams) ([]ExpiredCo
 	return many(ctx, db, expiredCountColumns, "pgqueue.count_expired", &a, expiredCountTargets)
 }
 
-// CountStartableParams are the arguments of pgqueue.count_startable. What is nil is left out and takes the function's default.
+// CountStartableParams are the arguments of pgqueue.count_startable, which [CountStartable] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type CountStartableParams struct {
 	Queues         []string
 	IncludeRunning *bool
@@ -2373,7 +2388,8 @@ func CountStartable(ctx context.Context, db DB, p CountStartableParams) (int64, 
 	return one(ctx, db, "r", "pgqueue.count_startable", &a, value[int64])
 }
 
-// CountWaitingParams are the arguments of pgqueue.count_waiting. What is nil is left out and takes the function's default.
+// CountWaitingParams are the arguments of pgqueue.count_waiting, which [CountWaiting] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CountWaitingParams struct {
 	Namespace *string
 }
@@ -2388,7 +2404,8 @@ func CountWaiting(ctx context.Context, db DB, p CountWaitingParams) ([]WaitingCo
 	return many(ctx, db, waitingCountColumns, "pgqueue.count_waiting", &a, waitingCountTargets)
 }
 
-// CronWarningParams are the arguments of pgqueue.cron_warning. What is nil is left out and takes the function's default.
+// CronWarningParams are the arguments of pgqueue.cron_warning, which [CronWarning] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type CronWarningParams struct {
 	Cron *string
 	Zone *string
@@ -2407,8 +2424,8 @@ func CronWarning(ctx context.Context, db DB, p CronWarningParams) (*string, erro
 	return one(ctx, db, "r", "pgqueue.cron_warning", &a, value[*string])
 }
 
-// DeclareScheduleParams are the arguments of pgqueue.declare_schedule. What is nil is left out and takes the function's
-// default.
+// DeclareScheduleParams are the arguments of pgqueue.declare_schedule, which [DeclareSchedule] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type DeclareScheduleParams struct {
 	Name string
 	Task json.RawMessage
@@ -2453,8 +2470,8 @@ func DeclareSchedule(ctx context.Context, db DB, p DeclareScheduleParams) (time.
 	return one(ctx, db, "r", "pgqueue.declare_schedule", &a, value[time.Time])
 }
 
-// DeclareSchedulesParams are the arguments of pgqueue.declare_schedules. What is nil is left out and takes the function's
-// default.
+// DeclareSchedulesParams are the arguments of pgqueue.declare_schedules, which [DeclareSchedules] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type DeclareSchedulesParams struct {
 	Owner     string
 	Schedules json.RawMessage
@@ -2480,7 +2497,8 @@ func DeclareSchedules(ctx context.Context, db DB, p DeclareSchedulesParams) erro
 	return exec(ctx, db, "pgqueue.declare_schedules", &a)
 }
 
-// DeclareScopeParams are the arguments of pgqueue.declare_scope. What is nil is left out and takes the function's default.
+// DeclareScopeParams are the arguments of pgqueue.declare_scope, which [DeclareScope] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DeclareScopeParams struct {
 	Key string
 
@@ -2517,7 +2535,8 @@ func DeclareScope(ctx context.Context, db DB, p DeclareScopeParams) error {
 	return exec(ctx, db, "pgqueue.declare_scope", &a)
 }
 
-// DeclareTaskParams are the arguments of pgqueue.declare_task. What is nil is left out and takes the function's default.
+// DeclareTaskParams are the arguments of pgqueue.declare_task, which [DeclareTask] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DeclareTaskParams struct {
 	TaskName string
 
@@ -2614,8 +2633,8 @@ func DeclareTask(ctx context.Context, db DB, p DeclareTaskParams) error {
 	return exec(ctx, db, "pgqueue.declare_task", &a)
 }
 
-// DeleteNamespaceParams are the arguments of pgqueue.delete_namespace. What is nil is left out and takes the function's
-// default.
+// DeleteNamespaceParams are the arguments of pgqueue.delete_namespace, which [DeleteNamespace] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type DeleteNamespaceParams struct {
 	Force     *bool
 	Namespace *string
@@ -2638,7 +2657,8 @@ func DeleteNamespace(ctx context.Context, db DB, p DeleteNamespaceParams) (int64
 	return one(ctx, db, "r", "pgqueue.delete_namespace", &a, value[int64])
 }
 
-// DeleteSignalParams are the arguments of pgqueue.delete_signal. What is nil is left out and takes the function's default.
+// DeleteSignalParams are the arguments of pgqueue.delete_signal, which [DeleteSignal] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DeleteSignalParams struct {
 	TaskID uuid.UUID
 	Name   string
@@ -2661,7 +2681,8 @@ func DeleteSignal(ctx context.Context, db DB, p DeleteSignalParams) (bool, error
 	return one(ctx, db, "r", "pgqueue.delete_signal", &a, value[bool])
 }
 
-// DeleteStepParams are the arguments of pgqueue.delete_step. What is nil is left out and takes the function's default.
+// DeleteStepParams are the arguments of pgqueue.delete_step, which [DeleteStep] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DeleteStepParams struct {
 	TaskID uuid.UUID
 	Name   string
@@ -2685,8 +2706,8 @@ func DeleteStep(ctx context.Context, db DB, p DeleteStepParams) (bool, error) {
 	return one(ctx, db, "r", "pgqueue.delete_step", &a, value[bool])
 }
 
-// DeleteStepErrorsParams are the arguments of pgqueue.delete_step_errors. What is nil is left out and takes the function's
-// default.
+// DeleteStepErrorsParams are the arguments of pgqueue.delete_step_errors, which [DeleteStepErrors] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type DeleteStepErrorsParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -2715,7 +2736,8 @@ func DeleteStepErrors(ctx context.Context, db DB, p DeleteStepErrorsParams) (int
 	return one(ctx, db, "r", "pgqueue.delete_step_errors", &a, value[int])
 }
 
-// DiagnoseParams are the arguments of pgqueue.diagnose. What is nil is left out and takes the function's default.
+// DiagnoseParams are the arguments of pgqueue.diagnose, which [Diagnose] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type DiagnoseParams struct {
 	Thorough      *bool
 	Namespace     *string
@@ -2742,7 +2764,8 @@ func Diagnose(ctx context.Context, db DB, p DiagnoseParams) ([]Finding, error) {
 	return many(ctx, db, findingColumns, "pgqueue.diagnose", &a, findingTargets)
 }
 
-// DiscardParams are the arguments of pgqueue.discard. What is nil is left out and takes the function's default.
+// DiscardParams are the arguments of pgqueue.discard, which [Discard] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type DiscardParams struct {
 	TaskID uuid.UUID
 
@@ -2761,7 +2784,8 @@ func Discard(ctx context.Context, db DB, p DiscardParams) error {
 	return exec(ctx, db, "pgqueue.discard", &a)
 }
 
-// DistributeParams are the arguments of pgqueue.distribute. What is nil is left out and takes the function's default.
+// DistributeParams are the arguments of pgqueue.distribute, which [Distribute] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DistributeParams struct {
 	ShardCount *int
 }
@@ -2779,7 +2803,8 @@ func Distribute(ctx context.Context, db DB, p DistributeParams) (string, error) 
 	return one(ctx, db, "r", "pgqueue.distribute", &a, value[string])
 }
 
-// DrainStepParams are the arguments of pgqueue.drain_step. What is nil is left out and takes the function's default.
+// DrainStepParams are the arguments of pgqueue.drain_step, which [DrainStep] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type DrainStepParams struct {
 	LeaseID uuid.UUID
 
@@ -2806,7 +2831,8 @@ func DrainStep(ctx context.Context, db DB, p DrainStepParams) (bool, error) {
 	return one(ctx, db, "r", "pgqueue.drain_step", &a, value[bool])
 }
 
-// EndScheduleParams are the arguments of pgqueue.end_schedule. What is nil is left out and takes the function's default.
+// EndScheduleParams are the arguments of pgqueue.end_schedule, which [EndSchedule] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type EndScheduleParams struct {
 	Name string
 
@@ -2823,7 +2849,8 @@ func EndSchedule(ctx context.Context, db DB, p EndScheduleParams) error {
 	return exec(ctx, db, "pgqueue.end_schedule", &a)
 }
 
-// EnqueueParams are the arguments of pgqueue.enqueue. What is nil is left out and takes the function's default.
+// EnqueueParams are the arguments of pgqueue.enqueue, which [Enqueue] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type EnqueueParams struct {
 	TaskName string
 
@@ -2951,7 +2978,8 @@ func Enqueue(ctx context.Context, db DB, p EnqueueParams) (Receipt, error) {
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue", &a, receiptTargets)
 }
 
-// EnqueueArraysParams are the arguments of pgqueue.enqueue_arrays. What is nil is left out and takes the function's default.
+// EnqueueArraysParams are the arguments of pgqueue.enqueue_arrays, which [EnqueueArrays] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type EnqueueArraysParams struct {
 	TaskNames []string
 
@@ -3036,7 +3064,8 @@ func EnqueueArrays(ctx context.Context, db DB, p EnqueueArraysParams) ([]Receipt
 	return many(ctx, db, receiptColumns, "pgqueue.enqueue_arrays", &a, receiptTargets)
 }
 
-// EnqueueManyParams are the arguments of pgqueue.enqueue_many. What is nil is left out and takes the function's default.
+// EnqueueManyParams are the arguments of pgqueue.enqueue_many, which [EnqueueMany] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type EnqueueManyParams struct {
 	Items json.RawMessage
 
@@ -3079,7 +3108,8 @@ func EnqueueMany(ctx context.Context, db DB, p EnqueueManyParams) ([]Receipt, er
 	return many(ctx, db, receiptColumns, "pgqueue.enqueue_many", &a, receiptTargets)
 }
 
-// EnqueueUniqueParams are the arguments of pgqueue.enqueue_unique. What is nil is left out and takes the function's default.
+// EnqueueUniqueParams are the arguments of pgqueue.enqueue_unique, which [EnqueueUnique] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type EnqueueUniqueParams struct {
 	TaskName string
 
@@ -3154,7 +3184,8 @@ func EnqueueUnique(ctx context.Context, db DB, p EnqueueUniqueParams) (Receipt, 
 	return one(ctx, db, receiptColumns, "pgqueue.enqueue_unique", &a, receiptTargets)
 }
 
-// ExpandIDParams are the arguments of pgqueue.expand_id. What is nil is left out and takes the function's default.
+// ExpandIDParams are the arguments of pgqueue.expand_id, which [ExpandID] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type ExpandIDParams struct {
 	Ending string
 
@@ -3172,7 +3203,8 @@ func ExpandID(ctx context.Context, db DB, p ExpandIDParams) (uuid.UUID, error) {
 	return one(ctx, db, "r", "pgqueue.expand_id", &a, value[uuid.UUID])
 }
 
-// ExplainKeyParams are the arguments of pgqueue.explain_key. What is nil is left out and takes the function's default.
+// ExplainKeyParams are the arguments of pgqueue.explain_key, which [ExplainKey] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ExplainKeyParams struct {
 	TaskName string
 
@@ -3194,7 +3226,8 @@ func ExplainKey(ctx context.Context, db DB, p ExplainKeyParams) ([]KeyExplanatio
 	return many(ctx, db, keyExplanationColumns, "pgqueue.explain_key", &a, keyExplanationTargets)
 }
 
-// ExplainScopeParams are the arguments of pgqueue.explain_scope. What is nil is left out and takes the function's default.
+// ExplainScopeParams are the arguments of pgqueue.explain_scope, which [ExplainScope] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ExplainScopeParams struct {
 	Key string
 
@@ -3215,8 +3248,8 @@ func ExplainScope(ctx context.Context, db DB, p ExplainScopeParams) (ScopeState,
 	return one(ctx, db, scopeStateColumns, "pgqueue.explain_scope", &a, scopeStateTargets)
 }
 
-// ExplainSequenceParams are the arguments of pgqueue.explain_sequence. What is nil is left out and takes the function's
-// default.
+// ExplainSequenceParams are the arguments of pgqueue.explain_sequence, which [ExplainSequence] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ExplainSequenceParams struct {
 	TaskID uuid.UUID
 
@@ -3234,7 +3267,8 @@ func ExplainSequence(ctx context.Context, db DB, p ExplainSequenceParams) ([]Seq
 	return many(ctx, db, sequenceExplanationColumns, "pgqueue.explain_sequence", &a, sequenceExplanationTargets)
 }
 
-// ExplainSignalParams are the arguments of pgqueue.explain_signal. What is nil is left out and takes the function's default.
+// ExplainSignalParams are the arguments of pgqueue.explain_signal, which [ExplainSignal] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type ExplainSignalParams struct {
 	TaskID uuid.UUID
 	Name   string
@@ -3258,7 +3292,8 @@ func ExplainSignal(ctx context.Context, db DB, p ExplainSignalParams) ([]SignalE
 	return many(ctx, db, signalExplanationColumns, "pgqueue.explain_signal", &a, signalExplanationTargets)
 }
 
-// ExplainTaskParams are the arguments of pgqueue.explain_task. What is nil is left out and takes the function's default.
+// ExplainTaskParams are the arguments of pgqueue.explain_task, which [ExplainTask] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ExplainTaskParams struct {
 	TaskID uuid.UUID
 
@@ -3277,7 +3312,8 @@ func ExplainTask(ctx context.Context, db DB, p ExplainTaskParams) ([]TaskExplana
 	return many(ctx, db, taskExplanationColumns, "pgqueue.explain_task", &a, taskExplanationTargets)
 }
 
-// ExportTasksParams are the arguments of pgqueue.export_tasks. What is nil is left out and takes the function's default.
+// ExportTasksParams are the arguments of pgqueue.export_tasks, which [ExportTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ExportTasksParams struct {
 	TaskIDs []uuid.UUID
 
@@ -3297,7 +3333,8 @@ func ExportTasks(ctx context.Context, db DB, p ExportTasksParams) ([]ExportedTas
 	return many(ctx, db, exportedTaskColumns, "pgqueue.export_tasks", &a, exportedTaskTargets)
 }
 
-// FailParams are the arguments of pgqueue.fail. What is nil is left out and takes the function's default.
+// FailParams are the arguments of pgqueue.fail, which [Fail] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type FailParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -3340,7 +3377,8 @@ func Fail(ctx context.Context, db DB, p FailParams) (Failure, error) {
 	return one(ctx, db, failureColumns, "pgqueue.fail", &a, failureTargets)
 }
 
-// FailManyParams are the arguments of pgqueue.fail_many. What is nil is left out and takes the function's default.
+// FailManyParams are the arguments of pgqueue.fail_many, which [FailMany] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type FailManyParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -3376,7 +3414,8 @@ func FailMany(ctx context.Context, db DB, p FailManyParams) ([]Failure, error) {
 	return many(ctx, db, failureColumns, "pgqueue.fail_many", &a, failureTargets)
 }
 
-// FindTasksParams are the arguments of pgqueue.find_tasks. What is nil is left out and takes the function's default.
+// FindTasksParams are the arguments of pgqueue.find_tasks, which [FindTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type FindTasksParams struct {
 	Statuses         []string
 	TaskName         *string
@@ -3450,7 +3489,8 @@ func FindTasks(ctx context.Context, db DB, p FindTasksParams) (TaskPage, error) 
 	return one(ctx, db, taskPageColumns, "pgqueue.find_tasks", &a, taskPageTargets)
 }
 
-// FingerprintParams are the arguments of pgqueue.fingerprint. What is nil is left out and takes the function's default.
+// FingerprintParams are the arguments of pgqueue.fingerprint, which [Fingerprint] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type FingerprintParams struct {
 	TaskName string
 
@@ -3493,7 +3533,8 @@ func Fingerprint(ctx context.Context, db DB, p FingerprintParams) ([]byte, error
 	return one(ctx, db, "r", "pgqueue.fingerprint", &a, value[[]byte])
 }
 
-// ForgetWindowParams are the arguments of pgqueue.forget_window. What is nil is left out and takes the function's default.
+// ForgetWindowParams are the arguments of pgqueue.forget_window, which [ForgetWindow] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ForgetWindowParams struct {
 	TaskName  string
 	WindowKey string
@@ -3513,8 +3554,8 @@ func ForgetWindow(ctx context.Context, db DB, p ForgetWindowParams) (bool, error
 	return one(ctx, db, "r", "pgqueue.forget_window", &a, value[bool])
 }
 
-// GetAuditRetentionParams are the arguments of pgqueue.get_audit_retention. What is nil is left out and takes the function's
-// default.
+// GetAuditRetentionParams are the arguments of pgqueue.get_audit_retention, which [GetAuditRetention] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type GetAuditRetentionParams struct {
 	Namespace *string
 }
@@ -3528,7 +3569,8 @@ func GetAuditRetention(ctx context.Context, db DB, p GetAuditRetentionParams) (t
 	return one(ctx, db, "r", "pgqueue.get_audit_retention", &a, value[time.Duration])
 }
 
-// GetCheckpointParams are the arguments of pgqueue.get_checkpoint. What is nil is left out and takes the function's default.
+// GetCheckpointParams are the arguments of pgqueue.get_checkpoint, which [GetCheckpoint] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type GetCheckpointParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -3555,7 +3597,8 @@ func GetCheckpoint(ctx context.Context, db DB, p GetCheckpointParams) (TaskCheck
 	return one(ctx, db, taskCheckpointColumns, "pgqueue.get_checkpoint", &a, taskCheckpointTargets)
 }
 
-// GetExpiryParams are the arguments of pgqueue.get_expiry. What is nil is left out and takes the function's default.
+// GetExpiryParams are the arguments of pgqueue.get_expiry, which [GetExpiry] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GetExpiryParams struct {
 	TaskID uuid.UUID
 
@@ -3573,7 +3616,8 @@ func GetExpiry(ctx context.Context, db DB, p GetExpiryParams) ([]TaskExpiry, err
 	return many(ctx, db, taskExpiryColumns, "pgqueue.get_expiry", &a, taskExpiryTargets)
 }
 
-// GetFailureParams are the arguments of pgqueue.get_failure. What is nil is left out and takes the function's default.
+// GetFailureParams are the arguments of pgqueue.get_failure, which [GetFailure] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GetFailureParams struct {
 	TaskID uuid.UUID
 
@@ -3594,7 +3638,8 @@ func GetFailure(ctx context.Context, db DB, p GetFailureParams) ([]TaskFailure, 
 	return many(ctx, db, taskFailureColumns, "pgqueue.get_failure", &a, taskFailureTargets)
 }
 
-// GetResultParams are the arguments of pgqueue.get_result. What is nil is left out and takes the function's default.
+// GetResultParams are the arguments of pgqueue.get_result, which [GetResult] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GetResultParams struct {
 	TaskID uuid.UUID
 
@@ -3612,7 +3657,8 @@ func GetResult(ctx context.Context, db DB, p GetResultParams) ([]TaskResult, err
 	return many(ctx, db, taskResultColumns, "pgqueue.get_result", &a, taskResultTargets)
 }
 
-// GetScopeParams are the arguments of pgqueue.get_scope. What is nil is left out and takes the function's default.
+// GetScopeParams are the arguments of pgqueue.get_scope, which [GetScope] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type GetScopeParams struct {
 	Key string
 
@@ -3630,7 +3676,8 @@ func GetScope(ctx context.Context, db DB, p GetScopeParams) (ScopeDeclaration, e
 	return one(ctx, db, scopeDeclarationColumns, "pgqueue.get_scope", &a, scopeDeclarationTargets)
 }
 
-// GetTaskParams are the arguments of pgqueue.get_task. What is nil is left out and takes the function's default.
+// GetTaskParams are the arguments of pgqueue.get_task, which [GetTask] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type GetTaskParams struct {
 	TaskID uuid.UUID
 
@@ -3647,7 +3694,8 @@ func GetTask(ctx context.Context, db DB, p GetTaskParams) ([]TaskView, error) {
 	return many(ctx, db, taskViewColumns, "pgqueue.get_task", &a, taskViewTargets)
 }
 
-// GrantAdminParams are the arguments of pgqueue.grant_admin. What is nil is left out and takes the function's default.
+// GrantAdminParams are the arguments of pgqueue.grant_admin, which [GrantAdmin] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GrantAdminParams struct {
 	RoleName string
 
@@ -3671,7 +3719,8 @@ func GrantAdmin(ctx context.Context, db DB, p GrantAdminParams) error {
 	return exec(ctx, db, "pgqueue.grant_admin", &a)
 }
 
-// GrantProducerParams are the arguments of pgqueue.grant_producer. What is nil is left out and takes the function's default.
+// GrantProducerParams are the arguments of pgqueue.grant_producer, which [GrantProducer] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type GrantProducerParams struct {
 	RoleName string
 
@@ -3697,7 +3746,8 @@ func GrantProducer(ctx context.Context, db DB, p GrantProducerParams) error {
 	return exec(ctx, db, "pgqueue.grant_producer", &a)
 }
 
-// GrantReaderParams are the arguments of pgqueue.grant_reader. What is nil is left out and takes the function's default.
+// GrantReaderParams are the arguments of pgqueue.grant_reader, which [GrantReader] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GrantReaderParams struct {
 	RoleName string
 
@@ -3721,7 +3771,8 @@ func GrantReader(ctx context.Context, db DB, p GrantReaderParams) error {
 	return exec(ctx, db, "pgqueue.grant_reader", &a)
 }
 
-// GrantWorkerParams are the arguments of pgqueue.grant_worker. What is nil is left out and takes the function's default.
+// GrantWorkerParams are the arguments of pgqueue.grant_worker, which [GrantWorker] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GrantWorkerParams struct {
 	RoleName string
 
@@ -3745,7 +3796,8 @@ func GrantWorker(ctx context.Context, db DB, p GrantWorkerParams) error {
 	return exec(ctx, db, "pgqueue.grant_worker", &a)
 }
 
-// GroupGraphParams are the arguments of pgqueue.group_graph. What is nil is left out and takes the function's default.
+// GroupGraphParams are the arguments of pgqueue.group_graph, which [GroupGraph] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GroupGraphParams struct {
 	TaskID uuid.UUID
 
@@ -3770,7 +3822,8 @@ func GroupGraph(ctx context.Context, db DB, p GroupGraphParams) ([]GraphNode, er
 	return many(ctx, db, graphNodeColumns, "pgqueue.group_graph", &a, graphNodeTargets)
 }
 
-// GroupResultsParams are the arguments of pgqueue.group_results. What is nil is left out and takes the function's default.
+// GroupResultsParams are the arguments of pgqueue.group_results, which [GroupResults] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GroupResultsParams struct {
 	GroupID uuid.UUID
 
@@ -3788,7 +3841,8 @@ func GroupResults(ctx context.Context, db DB, p GroupResultsParams) ([]MemberRes
 	return many(ctx, db, memberResultColumns, "pgqueue.group_results", &a, memberResultTargets)
 }
 
-// GuardParams are the arguments of pgqueue.guard. What is nil is left out and takes the function's default.
+// GuardParams are the arguments of pgqueue.guard, which [Guard] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type GuardParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -3813,7 +3867,8 @@ func Guard(ctx context.Context, db DB, p GuardParams) error {
 	return exec(ctx, db, "pgqueue.guard", &a)
 }
 
-// GuardManyParams are the arguments of pgqueue.guard_many. What is nil is left out and takes the function's default.
+// GuardManyParams are the arguments of pgqueue.guard_many, which [GuardMany] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type GuardManyParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -3837,7 +3892,8 @@ func GuardMany(ctx context.Context, db DB, p GuardManyParams) ([]uuid.UUID, erro
 	return one(ctx, db, "r", "pgqueue.guard_many", &a, value[[]uuid.UUID])
 }
 
-// HandBackParams are the arguments of pgqueue.hand_back. What is nil is left out and takes the function's default.
+// HandBackParams are the arguments of pgqueue.hand_back, which [HandBack] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type HandBackParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -3864,8 +3920,8 @@ func HandBack(ctx context.Context, db DB, p HandBackParams) ([]uuid.UUID, error)
 	return many(ctx, db, "r", "pgqueue.hand_back", &a, value[uuid.UUID])
 }
 
-// ListAbandonedSessionsParams are the arguments of pgqueue.list_abandoned_sessions. What is nil is left out and takes the
-// function's default.
+// ListAbandonedSessionsParams are the arguments of pgqueue.list_abandoned_sessions, which [ListAbandonedSessions] describes.
+// Nil fields are omitted, so the function's defaults apply.
 type ListAbandonedSessionsParams struct {
 	Namespace *string
 }
@@ -3887,7 +3943,8 @@ func ListAbandonedSessions(ctx context.Context, db DB, p ListAbandonedSessionsPa
 	return many(ctx, db, "r", "pgqueue.list_abandoned_sessions", &a, value[int])
 }
 
-// ListAttemptsParams are the arguments of pgqueue.list_attempts. What is nil is left out and takes the function's default.
+// ListAttemptsParams are the arguments of pgqueue.list_attempts, which [ListAttempts] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListAttemptsParams struct {
 	TaskID uuid.UUID
 
@@ -3904,7 +3961,8 @@ func ListAttempts(ctx context.Context, db DB, p ListAttemptsParams) ([]Attempt, 
 	return many(ctx, db, attemptColumns, "pgqueue.list_attempts", &a, attemptTargets)
 }
 
-// ListAuditParams are the arguments of pgqueue.list_audit. What is nil is left out and takes the function's default.
+// ListAuditParams are the arguments of pgqueue.list_audit, which [ListAudit] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListAuditParams struct {
 	Action     *string
 	Actor      *string
@@ -3940,7 +3998,8 @@ func ListAudit(ctx context.Context, db DB, p ListAuditParams) ([]AuditEntry, err
 	return many(ctx, db, auditEntryColumns, "pgqueue.list_audit", &a, auditEntryTargets)
 }
 
-// ListAuditTasksParams are the arguments of pgqueue.list_audit_tasks. What is nil is left out and takes the function's default.
+// ListAuditTasksParams are the arguments of pgqueue.list_audit_tasks, which [ListAuditTasks] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type ListAuditTasksParams struct {
 	EntryID uuid.UUID
 
@@ -3967,7 +4026,8 @@ func ListAuditTasks(ctx context.Context, db DB, p ListAuditTasksParams) ([]Audit
 	return many(ctx, db, auditedTaskColumns, "pgqueue.list_audit_tasks", &a, auditedTaskTargets)
 }
 
-// ListCausesParams are the arguments of pgqueue.list_causes. What is nil is left out and takes the function's default.
+// ListCausesParams are the arguments of pgqueue.list_causes, which [ListCauses] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListCausesParams struct {
 	Since     *time.Time
 	TaskName  *string
@@ -4000,7 +4060,8 @@ func ListCauses(ctx context.Context, db DB, p ListCausesParams) ([]ErrorCause, e
 	return many(ctx, db, errorCauseColumns, "pgqueue.list_causes", &a, errorCauseTargets)
 }
 
-// ListChildrenParams are the arguments of pgqueue.list_children. What is nil is left out and takes the function's default.
+// ListChildrenParams are the arguments of pgqueue.list_children, which [ListChildren] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListChildrenParams struct {
 	TaskID uuid.UUID
 
@@ -4029,7 +4090,8 @@ func ListChildren(ctx context.Context, db DB, p ListChildrenParams) ([]ChildTask
 	return many(ctx, db, childTaskColumns, "pgqueue.list_children", &a, childTaskTargets)
 }
 
-// ListCopiesParams are the arguments of pgqueue.list_copies. What is nil is left out and takes the function's default.
+// ListCopiesParams are the arguments of pgqueue.list_copies, which [ListCopies] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListCopiesParams struct {
 	TaskID uuid.UUID
 
@@ -4047,7 +4109,8 @@ func ListCopies(ctx context.Context, db DB, p ListCopiesParams) ([]CopyLink, err
 	return many(ctx, db, copyLinkColumns, "pgqueue.list_copies", &a, copyLinkTargets)
 }
 
-// ListCountersParams are the arguments of pgqueue.list_counters. What is nil is left out and takes the function's default.
+// ListCountersParams are the arguments of pgqueue.list_counters, which [ListCounters] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListCountersParams struct {
 	Namespace *string
 }
@@ -4063,7 +4126,8 @@ func ListCounters(ctx context.Context, db DB, p ListCountersParams) ([]Counters,
 	return many(ctx, db, countersColumns, "pgqueue.list_counters", &a, countersTargets)
 }
 
-// ListErrorsParams are the arguments of pgqueue.list_errors. What is nil is left out and takes the function's default.
+// ListErrorsParams are the arguments of pgqueue.list_errors, which [ListErrors] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListErrorsParams struct {
 	Since     *time.Time
 	TaskName  *string
@@ -4088,8 +4152,8 @@ func ListErrors(ctx context.Context, db DB, p ListErrorsParams) ([]ErrorGroup, e
 	return many(ctx, db, errorGroupColumns, "pgqueue.list_errors", &a, errorGroupTargets)
 }
 
-// ListFailureLinksParams are the arguments of pgqueue.list_failure_links. What is nil is left out and takes the function's
-// default.
+// ListFailureLinksParams are the arguments of pgqueue.list_failure_links, which [ListFailureLinks] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ListFailureLinksParams struct {
 	TaskIDs []uuid.UUID
 
@@ -4107,8 +4171,8 @@ func ListFailureLinks(ctx context.Context, db DB, p ListFailureLinksParams) ([]F
 	return many(ctx, db, failureLinkColumns, "pgqueue.list_failure_links", &a, failureLinkTargets)
 }
 
-// ListFailureTypesParams are the arguments of pgqueue.list_failure_types. What is nil is left out and takes the function's
-// default.
+// ListFailureTypesParams are the arguments of pgqueue.list_failure_types, which [ListFailureTypes] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ListFailureTypesParams struct {
 	Namespace *string
 }
@@ -4123,8 +4187,8 @@ func ListFailureTypes(ctx context.Context, db DB, p ListFailureTypesParams) ([]F
 	return many(ctx, db, failureTypeColumns, "pgqueue.list_failure_types", &a, failureTypeTargets)
 }
 
-// ListFairnessKeysParams are the arguments of pgqueue.list_fairness_keys. What is nil is left out and takes the function's
-// default.
+// ListFairnessKeysParams are the arguments of pgqueue.list_fairness_keys, which [ListFairnessKeys] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ListFairnessKeysParams struct {
 	Queue     *string
 	OrderBy   *string
@@ -4149,8 +4213,8 @@ func ListFairnessKeys(ctx context.Context, db DB, p ListFairnessKeysParams) ([]F
 	return many(ctx, db, fairnessStatColumns, "pgqueue.list_fairness_keys", &a, fairnessStatTargets)
 }
 
-// ListFairnessWeightsParams are the arguments of pgqueue.list_fairness_weights. What is nil is left out and takes the
-// function's default.
+// ListFairnessWeightsParams are the arguments of pgqueue.list_fairness_weights, which [ListFairnessWeights] describes. Nil
+// fields are omitted, so the function's defaults apply.
 type ListFairnessWeightsParams struct {
 	Namespace *string
 }
@@ -4164,8 +4228,8 @@ func ListFairnessWeights(ctx context.Context, db DB, p ListFairnessWeightsParams
 	return many(ctx, db, weightRuleColumns, "pgqueue.list_fairness_weights", &a, weightRuleTargets)
 }
 
-// ListHaltedSequencesParams are the arguments of pgqueue.list_halted_sequences. What is nil is left out and takes the
-// function's default.
+// ListHaltedSequencesParams are the arguments of pgqueue.list_halted_sequences, which [ListHaltedSequences] describes. Nil
+// fields are omitted, so the function's defaults apply.
 type ListHaltedSequencesParams struct {
 	After        *uuid.UUID
 	MaxSequences *int
@@ -4187,7 +4251,8 @@ func ListHaltedSequences(ctx context.Context, db DB, p ListHaltedSequencesParams
 	return many(ctx, db, haltedSequenceColumns, "pgqueue.list_halted_sequences", &a, haltedSequenceTargets)
 }
 
-// ListLockedParams are the arguments of pgqueue.list_locked. What is nil is left out and takes the function's default.
+// ListLockedParams are the arguments of pgqueue.list_locked, which [ListLocked] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListLockedParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -4217,7 +4282,8 @@ func ListNamespaces(ctx context.Context, db DB) ([]string, error) {
 	return many(ctx, db, "r", "pgqueue.list_namespaces", &a, value[string])
 }
 
-// ListPastExpiryParams are the arguments of pgqueue.list_past_expiry. What is nil is left out and takes the function's default.
+// ListPastExpiryParams are the arguments of pgqueue.list_past_expiry, which [ListPastExpiry] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type ListPastExpiryParams struct {
 	TaskIDs []uuid.UUID
 
@@ -4235,7 +4301,8 @@ func ListPastExpiry(ctx context.Context, db DB, p ListPastExpiryParams) ([]uuid.
 	return many(ctx, db, "r", "pgqueue.list_past_expiry", &a, value[uuid.UUID])
 }
 
-// ListPausesParams are the arguments of pgqueue.list_pauses. What is nil is left out and takes the function's default.
+// ListPausesParams are the arguments of pgqueue.list_pauses, which [ListPauses] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListPausesParams struct {
 	Namespace *string
 }
@@ -4249,7 +4316,8 @@ func ListPauses(ctx context.Context, db DB, p ListPausesParams) ([]TaskPause, er
 	return many(ctx, db, taskPauseColumns, "pgqueue.list_pauses", &a, taskPauseTargets)
 }
 
-// ListQueuesParams are the arguments of pgqueue.list_queues. What is nil is left out and takes the function's default.
+// ListQueuesParams are the arguments of pgqueue.list_queues, which [ListQueues] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListQueuesParams struct {
 	Namespace *string
 }
@@ -4265,7 +4333,8 @@ func ListQueues(ctx context.Context, db DB, p ListQueuesParams) ([]string, error
 	return many(ctx, db, "r", "pgqueue.list_queues", &a, value[string])
 }
 
-// ListRetentionParams are the arguments of pgqueue.list_retention. What is nil is left out and takes the function's default.
+// ListRetentionParams are the arguments of pgqueue.list_retention, which [ListRetention] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type ListRetentionParams struct {
 	Namespace *string
 }
@@ -4280,7 +4349,8 @@ func ListRetention(ctx context.Context, db DB, p ListRetentionParams) ([]Retenti
 	return many(ctx, db, retentionRuleColumns, "pgqueue.list_retention", &a, retentionRuleTargets)
 }
 
-// ListSchedulesParams are the arguments of pgqueue.list_schedules. What is nil is left out and takes the function's default.
+// ListSchedulesParams are the arguments of pgqueue.list_schedules, which [ListSchedules] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type ListSchedulesParams struct {
 	Namespace *string
 }
@@ -4294,7 +4364,8 @@ func ListSchedules(ctx context.Context, db DB, p ListSchedulesParams) ([]Schedul
 	return many(ctx, db, scheduleStateColumns, "pgqueue.list_schedules", &a, scheduleStateTargets)
 }
 
-// ListScopesParams are the arguments of pgqueue.list_scopes. What is nil is left out and takes the function's default.
+// ListScopesParams are the arguments of pgqueue.list_scopes, which [ListScopes] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListScopesParams struct {
 	MaxScopes *int
 	Namespace *string
@@ -4315,7 +4386,8 @@ func ListScopes(ctx context.Context, db DB, p ListScopesParams) ([]ScopeState, e
 	return many(ctx, db, scopeStateColumns, "pgqueue.list_scopes", &a, scopeStateTargets)
 }
 
-// ListSettledParams are the arguments of pgqueue.list_settled. What is nil is left out and takes the function's default.
+// ListSettledParams are the arguments of pgqueue.list_settled, which [ListSettled] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListSettledParams struct {
 	TaskIDs []uuid.UUID
 
@@ -4333,7 +4405,8 @@ func ListSettled(ctx context.Context, db DB, p ListSettledParams) ([]SettledTask
 	return many(ctx, db, settledTaskColumns, "pgqueue.list_settled", &a, settledTaskTargets)
 }
 
-// ListStepsParams are the arguments of pgqueue.list_steps. What is nil is left out and takes the function's default.
+// ListStepsParams are the arguments of pgqueue.list_steps, which [ListSteps] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListStepsParams struct {
 	TaskID uuid.UUID
 
@@ -4354,8 +4427,8 @@ func ListSteps(ctx context.Context, db DB, p ListStepsParams) ([]TaskStep, error
 	return many(ctx, db, taskStepColumns, "pgqueue.list_steps", &a, taskStepTargets)
 }
 
-// ListStuckHandlersParams are the arguments of pgqueue.list_stuck_handlers. What is nil is left out and takes the function's
-// default.
+// ListStuckHandlersParams are the arguments of pgqueue.list_stuck_handlers, which [ListStuckHandlers] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ListStuckHandlersParams struct {
 	Thorough  *bool
 	Namespace *string
@@ -4375,8 +4448,8 @@ func ListStuckHandlers(ctx context.Context, db DB, p ListStuckHandlersParams) ([
 	return many(ctx, db, stuckHandlerColumns, "pgqueue.list_stuck_handlers", &a, stuckHandlerTargets)
 }
 
-// ListTaskActionsParams are the arguments of pgqueue.list_task_actions. What is nil is left out and takes the function's
-// default.
+// ListTaskActionsParams are the arguments of pgqueue.list_task_actions, which [ListTaskActions] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ListTaskActionsParams struct {
 	TaskID uuid.UUID
 
@@ -4400,7 +4473,8 @@ func ListTaskActions(ctx context.Context, db DB, p ListTaskActionsParams) ([]Tas
 	return many(ctx, db, taskActionColumns, "pgqueue.list_task_actions", &a, taskActionTargets)
 }
 
-// ListTasksParams are the arguments of pgqueue.list_tasks. What is nil is left out and takes the function's default.
+// ListTasksParams are the arguments of pgqueue.list_tasks, which [ListTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListTasksParams struct {
 	TaskIDs []uuid.UUID
 
@@ -4419,7 +4493,8 @@ func ListTasks(ctx context.Context, db DB, p ListTasksParams) ([]TaskSummary, er
 	return many(ctx, db, taskSummaryColumns, "pgqueue.list_tasks", &a, taskSummaryTargets)
 }
 
-// ListUnhandledParams are the arguments of pgqueue.list_unhandled. What is nil is left out and takes the function's default.
+// ListUnhandledParams are the arguments of pgqueue.list_unhandled, which [ListUnhandled] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type ListUnhandledParams struct {
 	LeaseID uuid.UUID
 
@@ -4438,7 +4513,8 @@ func ListUnhandled(ctx context.Context, db DB, p ListUnhandledParams) ([]Unhandl
 	return many(ctx, db, unhandledTypeColumns, "pgqueue.list_unhandled", &a, unhandledTypeTargets)
 }
 
-// ListWindowsParams are the arguments of pgqueue.list_windows. What is nil is left out and takes the function's default.
+// ListWindowsParams are the arguments of pgqueue.list_windows, which [ListWindows] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListWindowsParams struct {
 	TaskName   *string
 	MaxWindows *int
@@ -4461,7 +4537,8 @@ func ListWindows(ctx context.Context, db DB, p ListWindowsParams) ([]OpenWindow,
 	return many(ctx, db, openWindowColumns, "pgqueue.list_windows", &a, openWindowTargets)
 }
 
-// ListWorkersParams are the arguments of pgqueue.list_workers. What is nil is left out and takes the function's default.
+// ListWorkersParams are the arguments of pgqueue.list_workers, which [ListWorkers] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ListWorkersParams struct {
 	Namespace *string
 }
@@ -4477,7 +4554,8 @@ func ListWorkers(ctx context.Context, db DB, p ListWorkersParams) ([]WorkerSessi
 	return many(ctx, db, workerSessionColumns, "pgqueue.list_workers", &a, workerSessionTargets)
 }
 
-// MaintainParams are the arguments of pgqueue.maintain. What is nil is left out and takes the function's default.
+// MaintainParams are the arguments of pgqueue.maintain, which [Maintain] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type MaintainParams struct {
 	Retention       *time.Duration
 	FailedRetention *time.Duration
@@ -4499,7 +4577,8 @@ func Maintain(ctx context.Context, db DB, p MaintainParams) (Maintained, error) 
 	return one(ctx, db, maintainedColumns, "pgqueue.maintain", &a, maintainedTargets)
 }
 
-// NamespaceNodeParams are the arguments of pgqueue.namespace_node. What is nil is left out and takes the function's default.
+// NamespaceNodeParams are the arguments of pgqueue.namespace_node, which [NamespaceNode] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type NamespaceNodeParams struct {
 	Namespace *string
 }
@@ -4517,7 +4596,8 @@ func NamespaceNode(ctx context.Context, db DB, p NamespaceNodeParams) ([]NodeAdd
 	return many(ctx, db, nodeAddressColumns, "pgqueue.namespace_node", &a, nodeAddressTargets)
 }
 
-// NextDueParams are the arguments of pgqueue.next_due. What is nil is left out and takes the function's default.
+// NextDueParams are the arguments of pgqueue.next_due, which [NextDue] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type NextDueParams struct {
 	LeaseID uuid.UUID
 
@@ -4549,7 +4629,8 @@ func NextDue(ctx context.Context, db DB, p NextDueParams) (time.Duration, error)
 	return one(ctx, db, "r", "pgqueue.next_due", &a, value[time.Duration])
 }
 
-// NextTickParams are the arguments of pgqueue.next_tick. What is nil is left out and takes the function's default.
+// NextTickParams are the arguments of pgqueue.next_tick, which [NextTick] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type NextTickParams struct {
 	Cron string
 
@@ -4583,7 +4664,8 @@ func NextTick(ctx context.Context, db DB, p NextTickParams) (time.Time, error) {
 	return one(ctx, db, "r", "pgqueue.next_tick", &a, value[time.Time])
 }
 
-// OpenGroupParams are the arguments of pgqueue.open_group. What is nil is left out and takes the function's default.
+// OpenGroupParams are the arguments of pgqueue.open_group, which [OpenGroup] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type OpenGroupParams struct {
 	Task json.RawMessage
 
@@ -4614,7 +4696,8 @@ func OpenGroup(ctx context.Context, db DB, p OpenGroupParams) (Receipt, error) {
 	return one(ctx, db, receiptColumns, "pgqueue.open_group", &a, receiptTargets)
 }
 
-// OpenLeaseParams are the arguments of pgqueue.open_lease. What is nil is left out and takes the function's default.
+// OpenLeaseParams are the arguments of pgqueue.open_lease, which [OpenLease] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type OpenLeaseParams struct {
 	Worker string
 
@@ -4657,7 +4740,8 @@ func OpenLease(ctx context.Context, db DB, p OpenLeaseParams) (uuid.UUID, error)
 	return one(ctx, db, "r", "pgqueue.open_lease", &a, value[uuid.UUID])
 }
 
-// PauseQueueParams are the arguments of pgqueue.pause_queue. What is nil is left out and takes the function's default.
+// PauseQueueParams are the arguments of pgqueue.pause_queue, which [PauseQueue] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type PauseQueueParams struct {
 	Queue string
 
@@ -4675,7 +4759,8 @@ func PauseQueue(ctx context.Context, db DB, p PauseQueueParams) error {
 	return exec(ctx, db, "pgqueue.pause_queue", &a)
 }
 
-// PauseScheduleParams are the arguments of pgqueue.pause_schedule. What is nil is left out and takes the function's default.
+// PauseScheduleParams are the arguments of pgqueue.pause_schedule, which [PauseSchedule] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type PauseScheduleParams struct {
 	Name string
 
@@ -4693,7 +4778,8 @@ func PauseSchedule(ctx context.Context, db DB, p PauseScheduleParams) error {
 	return exec(ctx, db, "pgqueue.pause_schedule", &a)
 }
 
-// PauseTasksParams are the arguments of pgqueue.pause_tasks. What is nil is left out and takes the function's default.
+// PauseTasksParams are the arguments of pgqueue.pause_tasks, which [PauseTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type PauseTasksParams struct {
 	TaskName    *string
 	FairnessKey *string
@@ -4720,7 +4806,8 @@ func PauseTasks(ctx context.Context, db DB, p PauseTasksParams) (bool, error) {
 	return one(ctx, db, "r", "pgqueue.pause_tasks", &a, value[bool])
 }
 
-// PendingHolderParams are the arguments of pgqueue.pending_holder. What is nil is left out and takes the function's default.
+// PendingHolderParams are the arguments of pgqueue.pending_holder, which [PendingHolder] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type PendingHolderParams struct {
 	TaskName  string
 	ActiveKey string
@@ -4742,7 +4829,8 @@ func PendingHolder(ctx context.Context, db DB, p PendingHolderParams) ([]Receipt
 	return many(ctx, db, receiptColumns, "pgqueue.pending_holder", &a, receiptTargets)
 }
 
-// PreviewPruneParams are the arguments of pgqueue.preview_prune. What is nil is left out and takes the function's default.
+// PreviewPruneParams are the arguments of pgqueue.preview_prune, which [PreviewPrune] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type PreviewPruneParams struct {
 	Retention       *time.Duration
 	FailedRetention *time.Duration
@@ -4761,7 +4849,8 @@ func PreviewPrune(ctx context.Context, db DB, p PreviewPruneParams) ([]Prunable,
 	return many(ctx, db, prunableColumns, "pgqueue.preview_prune", &a, prunableTargets)
 }
 
-// PruneParams are the arguments of pgqueue.prune. What is nil is left out and takes the function's default.
+// PruneParams are the arguments of pgqueue.prune, which [Prune] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type PruneParams struct {
 	Retention          *time.Duration
 	FailedRetention    *time.Duration
@@ -4798,7 +4887,8 @@ func Prune(ctx context.Context, db DB, p PruneParams) (Pruned, error) {
 	return one(ctx, db, prunedColumns, "pgqueue.prune", &a, prunedTargets)
 }
 
-// PruneStepParams are the arguments of pgqueue.prune_step. What is nil is left out and takes the function's default.
+// PruneStepParams are the arguments of pgqueue.prune_step, which [PruneStep] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type PruneStepParams struct {
 	Namespace *string
 }
@@ -4816,7 +4906,8 @@ func PruneStep(ctx context.Context, db DB, p PruneStepParams) (Pruned, error) {
 	return one(ctx, db, prunedColumns, "pgqueue.prune_step", &a, prunedTargets)
 }
 
-// QueueActivityParams are the arguments of pgqueue.queue_activity. What is nil is left out and takes the function's default.
+// QueueActivityParams are the arguments of pgqueue.queue_activity, which [QueueActivity] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type QueueActivityParams struct {
 	Since     *time.Time
 	Step      *time.Duration
@@ -4847,7 +4938,8 @@ func QueueActivity(ctx context.Context, db DB, p QueueActivityParams) ([]Activit
 	return many(ctx, db, activityColumns, "pgqueue.queue_activity", &a, activityTargets)
 }
 
-// QueueStatsParams are the arguments of pgqueue.queue_stats. What is nil is left out and takes the function's default.
+// QueueStatsParams are the arguments of pgqueue.queue_stats, which [QueueStats] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type QueueStatsParams struct {
 	Namespace *string
 }
@@ -4862,7 +4954,8 @@ func QueueStats(ctx context.Context, db DB, p QueueStatsParams) ([]QueueStat, er
 	return many(ctx, db, queueStatColumns, "pgqueue.queue_stats", &a, queueStatTargets)
 }
 
-// ReapLostParams are the arguments of pgqueue.reap_lost. What is nil is left out and takes the function's default.
+// ReapLostParams are the arguments of pgqueue.reap_lost, which [ReapLost] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type ReapLostParams struct {
 	MaxTasks  *int
 	Namespace *string
@@ -4891,7 +4984,8 @@ func ReapLost(ctx context.Context, db DB, p ReapLostParams) (Reaped, error) {
 	return one(ctx, db, reapedColumns, "pgqueue.reap_lost", &a, reapedTargets)
 }
 
-// RecountTasksParams are the arguments of pgqueue.recount_tasks. What is nil is left out and takes the function's default.
+// RecountTasksParams are the arguments of pgqueue.recount_tasks, which [RecountTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type RecountTasksParams struct {
 	Namespace *string
 }
@@ -4907,7 +5001,8 @@ func RecountTasks(ctx context.Context, db DB, p RecountTasksParams) (int64, erro
 	return one(ctx, db, "r", "pgqueue.recount_tasks", &a, value[int64])
 }
 
-// ReleaseStaleParams are the arguments of pgqueue.release_stale. What is nil is left out and takes the function's default.
+// ReleaseStaleParams are the arguments of pgqueue.release_stale, which [ReleaseStale] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ReleaseStaleParams struct {
 	MaxKeys   *int
 	Namespace *string
@@ -4938,7 +5033,8 @@ func RenewGrants(ctx context.Context, db DB) (int, error) {
 	return one(ctx, db, "r", "pgqueue.renew_grants", &a, value[int])
 }
 
-// RenewLeaseParams are the arguments of pgqueue.renew_lease. What is nil is left out and takes the function's default.
+// RenewLeaseParams are the arguments of pgqueue.renew_lease, which [RenewLease] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type RenewLeaseParams struct {
 	LeaseID uuid.UUID
 
@@ -4958,7 +5054,8 @@ func RenewLease(ctx context.Context, db DB, p RenewLeaseParams) (LeaseRenewal, e
 	return one(ctx, db, leaseRenewalColumns, "pgqueue.renew_lease", &a, leaseRenewalTargets)
 }
 
-// ReplaceSignalParams are the arguments of pgqueue.replace_signal. What is nil is left out and takes the function's default.
+// ReplaceSignalParams are the arguments of pgqueue.replace_signal, which [ReplaceSignal] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type ReplaceSignalParams struct {
 	TaskID uuid.UUID
 	Name   string
@@ -4985,7 +5082,8 @@ func ReplaceSignal(ctx context.Context, db DB, p ReplaceSignalParams) (bool, err
 	return one(ctx, db, "r", "pgqueue.replace_signal", &a, value[bool])
 }
 
-// ReportStuckParams are the arguments of pgqueue.report_stuck. What is nil is left out and takes the function's default.
+// ReportStuckParams are the arguments of pgqueue.report_stuck, which [ReportStuck] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ReportStuckParams struct {
 	LeaseID      uuid.UUID
 	TaskIDs      []uuid.UUID
@@ -5010,7 +5108,8 @@ func ReportStuck(ctx context.Context, db DB, p ReportStuckParams) ([]uuid.UUID, 
 	return one(ctx, db, "r", "pgqueue.report_stuck", &a, value[[]uuid.UUID])
 }
 
-// RescheduleParams are the arguments of pgqueue.reschedule. What is nil is left out and takes the function's default.
+// RescheduleParams are the arguments of pgqueue.reschedule, which [Reschedule] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type RescheduleParams struct {
 	TaskID uuid.UUID
 
@@ -5041,7 +5140,8 @@ func Reschedule(ctx context.Context, db DB, p RescheduleParams) (time.Time, erro
 	return one(ctx, db, "r", "pgqueue.reschedule", &a, value[time.Time])
 }
 
-// ResumeQueueParams are the arguments of pgqueue.resume_queue. What is nil is left out and takes the function's default.
+// ResumeQueueParams are the arguments of pgqueue.resume_queue, which [ResumeQueue] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ResumeQueueParams struct {
 	Queue string
 
@@ -5058,7 +5158,8 @@ func ResumeQueue(ctx context.Context, db DB, p ResumeQueueParams) error {
 	return exec(ctx, db, "pgqueue.resume_queue", &a)
 }
 
-// ResumeScheduleParams are the arguments of pgqueue.resume_schedule. What is nil is left out and takes the function's default.
+// ResumeScheduleParams are the arguments of pgqueue.resume_schedule, which [ResumeSchedule] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type ResumeScheduleParams struct {
 	Name string
 
@@ -5076,7 +5177,8 @@ func ResumeSchedule(ctx context.Context, db DB, p ResumeScheduleParams) (time.Ti
 	return one(ctx, db, "r", "pgqueue.resume_schedule", &a, value[time.Time])
 }
 
-// ResumeTasksParams are the arguments of pgqueue.resume_tasks. What is nil is left out and takes the function's default.
+// ResumeTasksParams are the arguments of pgqueue.resume_tasks, which [ResumeTasks] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ResumeTasksParams struct {
 	TaskName    *string
 	FairnessKey *string
@@ -5097,7 +5199,8 @@ func ResumeTasks(ctx context.Context, db DB, p ResumeTasksParams) (bool, error) 
 	return one(ctx, db, "r", "pgqueue.resume_tasks", &a, value[bool])
 }
 
-// RetryParams are the arguments of pgqueue.retry. What is nil is left out and takes the function's default.
+// RetryParams are the arguments of pgqueue.retry, which [Retry] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type RetryParams struct {
 	TaskID uuid.UUID
 
@@ -5143,7 +5246,8 @@ func Retry(ctx context.Context, db DB, p RetryParams) (Retried, error) {
 	return one(ctx, db, retriedColumns, "pgqueue.retry", &a, retriedTargets)
 }
 
-// RevokeGrantsParams are the arguments of pgqueue.revoke_grants. What is nil is left out and takes the function's default.
+// RevokeGrantsParams are the arguments of pgqueue.revoke_grants, which [RevokeGrants] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type RevokeGrantsParams struct {
 	RoleName string
 
@@ -5164,7 +5268,8 @@ func RevokeGrants(ctx context.Context, db DB, p RevokeGrantsParams) (int, error)
 	return one(ctx, db, "r", "pgqueue.revoke_grants", &a, value[int])
 }
 
-// RunNowParams are the arguments of pgqueue.run_now. What is nil is left out and takes the function's default.
+// RunNowParams are the arguments of pgqueue.run_now, which [RunNow] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type RunNowParams struct {
 	TaskIDs []uuid.UUID
 
@@ -5194,7 +5299,8 @@ func RunNow(ctx context.Context, db DB, p RunNowParams) ([]RunNowResult, error) 
 	return many(ctx, db, runNowResultColumns, "pgqueue.run_now", &a, runNowResultTargets)
 }
 
-// RunScheduleNowParams are the arguments of pgqueue.run_schedule_now. What is nil is left out and takes the function's default.
+// RunScheduleNowParams are the arguments of pgqueue.run_schedule_now, which [RunScheduleNow] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type RunScheduleNowParams struct {
 	Name string
 
@@ -5214,7 +5320,8 @@ func RunScheduleNow(ctx context.Context, db DB, p RunScheduleNowParams) (Receipt
 	return one(ctx, db, receiptColumns, "pgqueue.run_schedule_now", &a, receiptTargets)
 }
 
-// RunSchedulesParams are the arguments of pgqueue.run_schedules. What is nil is left out and takes the function's default.
+// RunSchedulesParams are the arguments of pgqueue.run_schedules, which [RunSchedules] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type RunSchedulesParams struct {
 	MaxTicks  *int
 	Namespace *string
@@ -5235,7 +5342,8 @@ func RunSchedules(ctx context.Context, db DB, p RunSchedulesParams) (time.Durati
 	return one(ctx, db, "r", "pgqueue.run_schedules", &a, value[time.Duration])
 }
 
-// SaveStepParams are the arguments of pgqueue.save_step. What is nil is left out and takes the function's default.
+// SaveStepParams are the arguments of pgqueue.save_step, which [SaveStep] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type SaveStepParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5265,7 +5373,8 @@ func SaveStep(ctx context.Context, db DB, p SaveStepParams) (SavedStep, error) {
 	return one(ctx, db, savedStepColumns, "pgqueue.save_step", &a, savedStepTargets)
 }
 
-// SaveStepErrorParams are the arguments of pgqueue.save_step_error. What is nil is left out and takes the function's default.
+// SaveStepErrorParams are the arguments of pgqueue.save_step_error, which [SaveStepError] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type SaveStepErrorParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5295,8 +5404,8 @@ func SaveStepError(ctx context.Context, db DB, p SaveStepErrorParams) (bool, err
 	return one(ctx, db, "r", "pgqueue.save_step_error", &a, value[bool])
 }
 
-// ScheduleWarningParams are the arguments of pgqueue.schedule_warning. What is nil is left out and takes the function's
-// default.
+// ScheduleWarningParams are the arguments of pgqueue.schedule_warning, which [ScheduleWarning] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type ScheduleWarningParams struct {
 	TaskName string
 
@@ -5322,7 +5431,8 @@ func SchemaVersion(ctx context.Context, db DB) (int, error) {
 	return one(ctx, db, "r", "pgqueue.schema_version", &a, value[int])
 }
 
-// ScopeWarningParams are the arguments of pgqueue.scope_warning. What is nil is left out and takes the function's default.
+// ScopeWarningParams are the arguments of pgqueue.scope_warning, which [ScopeWarning] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type ScopeWarningParams struct {
 	Key string
 
@@ -5343,7 +5453,8 @@ func ScopeWarning(ctx context.Context, db DB, p ScopeWarningParams) (*string, er
 	return one(ctx, db, "r", "pgqueue.scope_warning", &a, value[*string])
 }
 
-// SealGroupParams are the arguments of pgqueue.seal_group. What is nil is left out and takes the function's default.
+// SealGroupParams are the arguments of pgqueue.seal_group, which [SealGroup] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type SealGroupParams struct {
 	GroupID uuid.UUID
 
@@ -5370,7 +5481,8 @@ func SealGroup(ctx context.Context, db DB, p SealGroupParams) error {
 	return exec(ctx, db, "pgqueue.seal_group", &a)
 }
 
-// SendSignalParams are the arguments of pgqueue.send_signal. What is nil is left out and takes the function's default.
+// SendSignalParams are the arguments of pgqueue.send_signal, which [SendSignal] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type SendSignalParams struct {
 	Name string
 
@@ -5408,8 +5520,8 @@ func SendSignal(ctx context.Context, db DB, p SendSignalParams) (SignalReceipt, 
 	return one(ctx, db, signalReceiptColumns, "pgqueue.send_signal", &a, signalReceiptTargets)
 }
 
-// SetAuditContextParams are the arguments of pgqueue.set_audit_context. What is nil is left out and takes the function's
-// default.
+// SetAuditContextParams are the arguments of pgqueue.set_audit_context, which [SetAuditContext] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type SetAuditContextParams struct {
 	Actor     *string
 	Reason    *string
@@ -5437,8 +5549,8 @@ func SetAuditContext(ctx context.Context, db DB, p SetAuditContextParams) error 
 	return exec(ctx, db, "pgqueue.set_audit_context", &a)
 }
 
-// SetAuditRetentionParams are the arguments of pgqueue.set_audit_retention. What is nil is left out and takes the function's
-// default.
+// SetAuditRetentionParams are the arguments of pgqueue.set_audit_retention, which [SetAuditRetention] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type SetAuditRetentionParams struct {
 	Retention *time.Duration
 	Namespace *string
@@ -5460,8 +5572,8 @@ func SetAuditRetention(ctx context.Context, db DB, p SetAuditRetentionParams) er
 	return exec(ctx, db, "pgqueue.set_audit_retention", &a)
 }
 
-// SetFairnessWeightParams are the arguments of pgqueue.set_fairness_weight. What is nil is left out and takes the function's
-// default.
+// SetFairnessWeightParams are the arguments of pgqueue.set_fairness_weight, which [SetFairnessWeight] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type SetFairnessWeightParams struct {
 	Key string
 
@@ -5487,7 +5599,8 @@ func SetFairnessWeight(ctx context.Context, db DB, p SetFairnessWeightParams) er
 	return exec(ctx, db, "pgqueue.set_fairness_weight", &a)
 }
 
-// SetProgressParams are the arguments of pgqueue.set_progress. What is nil is left out and takes the function's default.
+// SetProgressParams are the arguments of pgqueue.set_progress, which [SetProgress] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type SetProgressParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5510,7 +5623,8 @@ func SetProgress(ctx context.Context, db DB, p SetProgressParams) (WriteResult, 
 	return one(ctx, db, "r", "pgqueue.set_progress", &a, value[WriteResult])
 }
 
-// SetRetentionParams are the arguments of pgqueue.set_retention. What is nil is left out and takes the function's default.
+// SetRetentionParams are the arguments of pgqueue.set_retention, which [SetRetention] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type SetRetentionParams struct {
 	Retention       *time.Duration
 	FailedRetention *time.Duration
@@ -5539,7 +5653,8 @@ func SetRetention(ctx context.Context, db DB, p SetRetentionParams) error {
 	return exec(ctx, db, "pgqueue.set_retention", &a)
 }
 
-// SleepParams are the arguments of pgqueue.sleep. What is nil is left out and takes the function's default.
+// SleepParams are the arguments of pgqueue.sleep, which [Sleep] describes. Nil fields are omitted, so the function's defaults
+// apply.
 type SleepParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5567,7 +5682,8 @@ func Sleep(ctx context.Context, db DB, p SleepParams) (WaitResult, error) {
 	return one(ctx, db, waitResultColumns, "pgqueue.sleep", &a, waitResultTargets)
 }
 
-// SnoozeParams are the arguments of pgqueue.snooze. What is nil is left out and takes the function's default.
+// SnoozeParams are the arguments of pgqueue.snooze, which [Snooze] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type SnoozeParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5591,7 +5707,8 @@ func Snooze(ctx context.Context, db DB, p SnoozeParams) (WriteResult, error) {
 	return one(ctx, db, "r", "pgqueue.snooze", &a, value[WriteResult])
 }
 
-// SnoozeManyParams are the arguments of pgqueue.snooze_many. What is nil is left out and takes the function's default.
+// SnoozeManyParams are the arguments of pgqueue.snooze_many, which [SnoozeMany] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type SnoozeManyParams struct {
 	TaskIDs      []uuid.UUID
 	LeaseNumbers []int
@@ -5617,7 +5734,8 @@ func SnoozeMany(ctx context.Context, db DB, p SnoozeManyParams) ([]uuid.UUID, er
 	return many(ctx, db, "r", "pgqueue.snooze_many", &a, value[uuid.UUID])
 }
 
-// SpawnChildrenParams are the arguments of pgqueue.spawn_children. What is nil is left out and takes the function's default.
+// SpawnChildrenParams are the arguments of pgqueue.spawn_children, which [SpawnChildren] describes. Nil fields are omitted, so
+// the function's defaults apply.
 type SpawnChildrenParams struct {
 	TaskID      uuid.UUID
 	LeaseNumber int
@@ -5653,7 +5771,8 @@ func SpawnChildren(ctx context.Context, db DB, p SpawnChildrenParams) ([]Receipt
 	return many(ctx, db, receiptColumns, "pgqueue.spawn_children", &a, receiptTargets)
 }
 
-// TimeOutSignalsParams are the arguments of pgqueue.time_out_signals. What is nil is left out and takes the function's default.
+// TimeOutSignalsParams are the arguments of pgqueue.time_out_signals, which [TimeOutSignals] describes. Nil fields are omitted,
+// so the function's defaults apply.
 type TimeOutSignalsParams struct {
 	TaskIDs []uuid.UUID
 
@@ -5679,7 +5798,8 @@ func TimeOutSignals(ctx context.Context, db DB, p TimeOutSignalsParams) ([]Repai
 	return many(ctx, db, repairResultColumns, "pgqueue.time_out_signals", &a, repairResultTargets)
 }
 
-// TryEnqueueParams are the arguments of pgqueue.try_enqueue. What is nil is left out and takes the function's default.
+// TryEnqueueParams are the arguments of pgqueue.try_enqueue, which [TryEnqueue] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type TryEnqueueParams struct {
 	TaskName string
 
@@ -5750,8 +5870,8 @@ func TryEnqueue(ctx context.Context, db DB, p TryEnqueueParams) (Receipt, error)
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue", &a, receiptTargets)
 }
 
-// TryEnqueueUniqueParams are the arguments of pgqueue.try_enqueue_unique. What is nil is left out and takes the function's
-// default.
+// TryEnqueueUniqueParams are the arguments of pgqueue.try_enqueue_unique, which [TryEnqueueUnique] describes. Nil fields are
+// omitted, so the function's defaults apply.
 type TryEnqueueUniqueParams struct {
 	TaskName string
 
@@ -5822,7 +5942,8 @@ func TryEnqueueUnique(ctx context.Context, db DB, p TryEnqueueUniqueParams) (Rec
 	return one(ctx, db, receiptColumns, "pgqueue.try_enqueue_unique", &a, receiptTargets)
 }
 
-// UniqueKeyParams are the arguments of pgqueue.unique_key. What is nil is left out and takes the function's default.
+// UniqueKeyParams are the arguments of pgqueue.unique_key, which [UniqueKey] describes. Nil fields are omitted, so the
+// function's defaults apply.
 type UniqueKeyParams struct {
 	TaskName string
 
@@ -5849,7 +5970,8 @@ func UniqueKey(ctx context.Context, db DB, p UniqueKeyParams) (string, error) {
 	return one(ctx, db, "r", "pgqueue.unique_key", &a, value[string])
 }
 
-// WakeStepParams are the arguments of pgqueue.wake_step. What is nil is left out and takes the function's default.
+// WakeStepParams are the arguments of pgqueue.wake_step, which [WakeStep] describes. Nil fields are omitted, so the function's
+// defaults apply.
 type WakeStepParams struct {
 	Namespace *string
 	MaxSteps  *int

@@ -96,10 +96,6 @@ func (c *Client) passAudit(ctx context.Context, tx DB) error {
 	return nil
 }
 
-// AuditEntry is one action of an operator, however many tasks it changed.
-// Fields of [gen.AuditEntry]: ID, StartedAt, EndedAt, RoleName, LoginName, Actor, Action, Reason, Selection, Arguments, Count, TaskID.
-type AuditEntry = gen.AuditEntry
-
 // AuditFilter selects audit entries. Zero fields select all.
 type AuditFilter struct {
 	// Action is the name of an SQL function, such as "discard".
@@ -134,20 +130,12 @@ func (c *Client) AuditLog(ctx context.Context, filter AuditFilter) ([]AuditEntry
 	})
 }
 
-// TaskAction is an operator's action on one task.
-// Fields of [gen.TaskAction]: EntryID, ActedAt, RoleName, LoginName, Actor, Action, Reason, Selection, Arguments.
-type TaskAction = gen.TaskAction
-
 // TaskActions lists the latest 100 actions of operators on a task, newest first. It also works after the task has been deleted.
 func (c *Client) TaskActions(ctx context.Context, id TaskID) ([]TaskAction, error) {
 	return call(ctx, c, func(db gen.DB) ([]TaskAction, error) {
 		return gen.ListTaskActions(ctx, db, gen.ListTaskActionsParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
-
-// AuditedTask is a task that an audit entry changed.
-// Fields of [gen.AuditedTask]: TaskID, ActedAt, Arguments.
-type AuditedTask = gen.AuditedTask
 
 // AuditedTasks lists the tasks of an audit entry, after the first skip. limit defaults to 100, and can be up to 10,000.
 func (c *Client) AuditedTasks(ctx context.Context, entryID uuid.UUID, skip int64, limit int) ([]AuditedTask, error) {

@@ -298,10 +298,6 @@ func (s *runSteps) childWaitFailed(name string, err error) error {
 	return err
 }
 
-// ChildInfo describes a child.
-// Fields of [gen.ChildTask]: Step, Ordinal, TaskID, Name, Status, First, Result, ResultLost, Error.
-type ChildInfo = gen.ChildTask
-
 // Children lists the children of a task as they are now, without their results; see pgqueue.list_children. A handler uses the waits of
 // [SpawnChildren] instead.
 func (c *Client) Children(ctx context.Context, id TaskID) ([]ChildInfo, error) {

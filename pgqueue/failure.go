@@ -98,10 +98,6 @@ func failureFrom(g gen.TaskFailure) (*Failure, error) {
 	return f, nil
 }
 
-// FailureLink connects a task with its failure task, and a failure task with the task that failed.
-// Fields of [gen.FailureLink]: TaskID, FailureTaskID, FailureTaskStatus, FailureTaskStarted, FailedTaskID, Outdated.
-type FailureLink = gen.FailureLink
-
 // FailureLinks returns a link for each of the tasks that has a failure task or is one; see pgqueue.list_failure_links.
 func (c *Client) FailureLinks(ctx context.Context, ids []TaskID) (links []FailureLink, err error) {
 	const pageSize = 1000

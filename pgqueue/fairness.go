@@ -6,15 +6,6 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-type (
-	// FairnessStat counts the pending tasks of one fairness key in one queue. Key is nil for the tasks without one.
-	FairnessStat = gen.FairnessStat
-	// FairnessFilter selects a Queue, an OrderBy of "backlog" (default) or "wait", and MaxKeys (default 100).
-	FairnessFilter = gen.ListFairnessKeysParams
-	// WeightRule is the Weight of a fairness key or class.
-	WeightRule = gen.WeightRule
-)
-
 // WithFairnessKey overrides the type's fairness key. See Request.FairnessKey.
 func WithFairnessKey(key string) EnqueueOption { return func(r *Request) { r.FairnessKey = key } }
 

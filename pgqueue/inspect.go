@@ -247,10 +247,6 @@ func (c *Client) Activity(ctx context.Context, options ActivityOptions) (activit
 	return call(ctx, c, func(db gen.DB) ([]Activity, error) { return gen.QueueActivity(ctx, db, options) })
 }
 
-// DiagnoseOptions control Diagnose. Nil fields use the defaults of pgqueue.diagnose. Unlike other calls, it
-// checks all namespaces and the database itself unless Namespace is set.
-type DiagnoseOptions = gen.DiagnoseParams
-
 // Diagnose checks for problems that stall, slow down or bloat the queue. It returns findings most severe first,
 // including checks that passed.
 func (c *Client) Diagnose(ctx context.Context, options DiagnoseOptions) ([]Finding, error) {

@@ -90,11 +90,6 @@ func (c *Client) Reap(ctx context.Context) (Reaped, error) {
 	})
 }
 
-// RetentionOptions select tasks and set how long they are kept. A nil Retention or FailedRetention clears that
-// setting.
-// Fields of [gen.SetRetentionParams]: Retention, FailedRetention, TaskName, Queue, Namespace.
-type RetentionOptions = gen.SetRetentionParams
-
 // SetRetention sets how long finished tasks are kept, for a type, a queue or the namespace; see
 // pgqueue.set_retention. By default, SUCCESSFUL tasks are kept for 7 days and others for 30. A Retention of 0
 // deletes tasks on completion.
@@ -105,11 +100,6 @@ func (c *Client) SetRetention(ctx context.Context, options RetentionOptions) (er
 	_, err = auditedCall(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, gen.SetRetention(ctx, db, options) })
 	return err
 }
-
-// PruneOptions control Prune. Nil fields use the defaults of pgqueue.prune, except that MaxTasks defaults to
-// 1,000.
-// Fields of [gen.PruneParams]: Retention, FailedRetention, MaxTasks, After, Namespace, DiscardedRetention, LostRetention.
-type PruneOptions = gen.PruneParams
 
 // Prune deletes all finished tasks past their retention, one transaction per batch; see pgqueue.prune. Workers
 // do this automatically.

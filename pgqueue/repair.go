@@ -9,9 +9,6 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// RepairOutcome says what a bulk repair did to a task.
-type RepairOutcome = gen.RepairOutcome
-
 const (
 	// RepairChanged means that the task was changed.
 	RepairChanged = gen.RepairOutcomeChanged
@@ -145,22 +142,12 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 	}
 }
 
-// CopyLink links a task to a copy of it.
-//
-// Fields of [gen.CopyLink]: OriginalID, CopyID, CopiedAt.
-type CopyLink = gen.CopyLink
-
 // Copies returns the links in which a task is the original or the copy, oldest first.
 func (c *Client) Copies(ctx context.Context, id TaskID) ([]CopyLink, error) {
 	return call(ctx, c, func(db gen.DB) ([]CopyLink, error) {
 		return gen.ListCopies(ctx, db, gen.ListCopiesParams{TaskID: id, Namespace: &c.namespace})
 	})
 }
-
-// ExportedTask has a task's full payload and options, as an item of pgqueue.enqueue_many.
-//
-// Fields of [gen.ExportedTask]: TaskID, Request.
-type ExportedTask = gen.ExportedTask
 
 // ExportTasks returns up to 10,000 tasks as requests, in input order, skipping unknown IDs; see pgqueue.export_tasks.
 func (c *Client) ExportTasks(ctx context.Context, ids []TaskID) ([]ExportedTask, error) {

@@ -7,11 +7,6 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// ScopeOptions set the limits of a resource key such as "tenant:42", or of a class such as "tenant:*", which
-// provides defaults for each key with that prefix. Capacity is the concurrency limit, from 0 to 1,000. Rate is
-// the maximum number of starts in any period of length Per.
-type ScopeOptions = gen.DeclareScopeParams
-
 // DeclareScope replaces a resource key's concurrency limit and rate limit, with immediate effect on all workers;
 // see pgqueue.declare_scope. Passing no limits removes the declaration. An undeclared key has capacity 1.
 func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err error) {

@@ -6,19 +6,6 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-type (
-	// SequenceExplanation is a task's place in its sequence, and the first task, which all others wait for.
-	//
-	// Fields of [gen.SequenceExplanation]: SequenceKey, ContinueSequence, TasksAhead, TasksBehind, FirstTaskID, FirstStatus, Halted, Halts.
-	SequenceExplanation = gen.SequenceExplanation
-	// HaltedSequence is a sequence with the unsuccessful task that halts it.
-	//
-	// Fields of [gen.HaltedSequence]: SequenceKey, TaskID, TaskName, Status, FinishedAt, TasksBehind.
-	HaltedSequence = gen.HaltedSequence
-	// HaltedSequenceFilter selects a page: After is the last TaskID of the previous one, and MaxSequences defaults to 100.
-	HaltedSequenceFilter = gen.ListHaltedSequencesParams
-)
-
 // WithSequenceKey overrides the type's sequence key; see Request.SequenceKey. An empty key is an error.
 func WithSequenceKey(key string) EnqueueOption {
 	return func(r *Request) {

@@ -18,9 +18,6 @@ type Signal struct {
 	TaskName, ActiveKey string
 }
 
-// SignalDisposition says what became of a signal.
-type SignalDisposition = gen.SignalDisposition
-
 const (
 	// SignalSent means that the signal is stored.
 	SignalSent = gen.SignalDispositionSent

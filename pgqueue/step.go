@@ -167,10 +167,6 @@ func receive[R any](ctx context.Context, steps *runSteps, wait checkpoint.Wait) 
 	return signal, value, err
 }
 
-// StepInfo describes a step, sleep or signal.
-// Fields of [gen.TaskStep]: Name, Result, SavedAt, Kind, State, CreatedAt, Deadline.
-type StepInfo = gen.TaskStep
-
 // Steps lists a task's steps, sleeps and signals; see pgqueue.list_steps.
 func (c *Client) Steps(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {

@@ -194,9 +194,9 @@ func (e emitter) function(f function) {
 }
 
 func paramsDoc(f function) string {
-	doc := fmt.Sprintf("%sParams are the arguments of %s.", f.name, f.sql)
+	doc := fmt.Sprintf("%sParams are the arguments of %s, which [%s] describes.", f.name, f.sql, f.name)
 	if len(f.optional) > 0 {
-		doc += " What is nil is left out and takes the function's default."
+		doc += " Nil fields are omitted, so the function's defaults apply."
 	}
 	return doc
 }

@@ -1,5 +1,5 @@
-// Command generate writes the Go client of the SQL functions and gen/schema.sql, both from a database that it migrates itself. See package
-// gen.
+// Command generate writes the Go client of the SQL functions, gen/schema.sql and the type aliases of package pgqueue, all from a database
+// that it migrates itself. See package gen.
 package main
 
 import (
@@ -18,7 +18,7 @@ const databaseEnv = "PGQUEUE_GENERATE_DATABASE_URL"
 
 func main() {
 	check := flag.Bool("check", false, "compare with the files and exit with status 1 if one differs")
-	out := flag.String("o", "", "write only the Go client, to this file (default: gen/functions.gen.go and gen/schema.sql of the module)")
+	out := flag.String("o", "", "write only the Go client, to this file (default: all generated files of the module)")
 	url := flag.String("database-url", os.Getenv(databaseEnv), "server to create a scratch database on (default $"+databaseEnv+", else a temporary server)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -31,13 +31,12 @@ func main() {
 }
 
 func run(ctx context.Context, url, out string, check bool) error {
-	var schemaFile string
+	var root string
 	if out == "" {
-		root, err := moduleRoot()
-		if err != nil {
+		var err error
+		if root, err = moduleRoot(); err != nil {
 			return err
 		}
-		out, schemaFile = filepath.Join(root, "gen", "functions.gen.go"), filepath.Join(root, "gen", "schema.sql")
 	}
 	found, err := readMigrated(ctx, url)
 	if err != nil {
@@ -51,11 +50,18 @@ func run(ctx context.Context, url, out string, check bool) error {
 	if err != nil {
 		return err
 	}
-	err = update(out, source, check)
-	if schemaFile != "" {
-		err = errors.Join(err, update(schemaFile, describe(found), check))
+	if out != "" {
+		return update(out, source, check)
 	}
-	return err
+	aliasSource, err := emitAliases(built, aliases)
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		update(filepath.Join(root, "gen", "functions.gen.go"), source, check),
+		update(filepath.Join(root, "gen", "schema.sql"), describe(found), check),
+		update(filepath.Join(root, "pgqueue", "aliases.gen.go"), aliasSource, check),
+	)
 }
 
 // update writes a generated file or, with check, only compares it.
@@ -68,7 +74,7 @@ func update(out string, source []byte, check bool) error {
 		return err
 	}
 	if hint := difference(committed, source); hint != "" {
-		return fmt.Errorf("%s is not what the SQL calls for; run: go run ./gen/generate\n%s", out, hint)
+		return fmt.Errorf("%s is out of date; run: go run ./gen/generate\n%s", out, hint)
 	}
 	return nil
 }
