@@ -670,7 +670,7 @@ type QueueStat = gen.QueueStat
 //		RenewedAt time.Time
 //		// When the lease expires unless it is renewed.
 //		ExpiresAt time.Time
-//		// Whether the lease has expired, so that reap_lost will reclaim its tasks or already has.
+//		// Whether the lease has expired, so that its tasks will be reclaimed or already have been.
 //		Expired bool
 //		// The number of running tasks.
 //		Running int64
@@ -678,7 +678,7 @@ type QueueStat = gen.QueueStat
 //		Queues []string
 //		// The task types it can run; nil for all.
 //		TaskNames []string
-//		// The details passed to open_lease.
+//		// What the worker reported about itself when it opened the lease.
 //		Details json.RawMessage
 //		// The id, name and started_at of up to five longest-running tasks; nil for none.
 //		Tasks json.RawMessage
@@ -894,7 +894,7 @@ type RetentionRule = gen.RetentionRule
 //		FailedRetention *time.Duration
 //		// The number of tasks to delete per transaction. Defaults to 1,000.
 //		MaxTasks *int
-//		// Deprecated: it is ignored.
+//		// Deprecated: Prune ignores it, and PreviewPrune rejects it.
 //		After *uuid.UUID
 //		// Must be nil or the client's namespace.
 //		Namespace *string
