@@ -57,8 +57,7 @@ func TestDocumentsSQL(t *testing.T) {
 		if names[folder.name] == nil {
 			continue
 		}
-		anchor := strings.ReplaceAll(strings.ToLower(folder.subject), " ", "-")
-		fmt.Fprintf(&index, "- [%s](#%s): %s\n", folder.subject, anchor, strings.Join(names[folder.name], ", "))
+		fmt.Fprintf(&index, "- [%s](#%s): %s\n", folder.subject, anchor(folder.subject), strings.Join(names[folder.name], ", "))
 		fmt.Fprintf(&page, "\n## %s\n%s", folder.subject, sections[folder.name])
 	}
 	index.WriteString("- [Types and views](#types-and-views)\n")
