@@ -85,7 +85,7 @@ func TestExampleFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	folders := []string{"psql", "monitoring", "deploy"} // see TestExamplesInPSQL, .ci/monitoring and .ci/deploy
+	folders := []string{"psql", "monitoring", "deploy", "recipes"} // see TestExamplesInPSQL, .ci/monitoring, .ci/deploy and TestPages
 	for _, l := range languages {
 		folders = append(folders, l.name)
 		for command, arguments := range map[string]string{
