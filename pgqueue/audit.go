@@ -10,9 +10,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Audit says who is acting and why. The database adds the time and the role.
+// Audit identifies who performs an action and why; see [WithAudit]. The database adds the time and the role.
 type Audit struct {
-	// Actor is the person or program, up to 200 bytes. Defaults to the session's pgqueue.actor.
+	// Actor is the person or application, up to 200 bytes. Defaults to the session setting pgqueue.actor.
 	Actor string
 	// Reason has up to 1,000 bytes.
 	Reason string
@@ -33,17 +33,21 @@ func auditOf(ctx context.Context) auditContext {
 	return a
 }
 
-// WithAudit returns a context that puts an actor and a reason into the audit entries of operator methods, such as [Client.Cancel] and
-// [Client.PauseQueue]. Those are recorded without it too, except for signals and [Client.CloseScope]. If a field is too long or is not
-// valid text, the methods return ErrInvalidArgument. With a method that takes a transaction, it applies until that transaction ends.
+// WithAudit returns a context that adds an actor and a reason to the audit entries of operator methods, such as [Client.Cancel]
+// and [Client.PauseQueue]. If a field is too long or is not valid text, those methods return [ErrInvalidArgument]. When the
+// context is passed to a method that takes a transaction, the values apply until that transaction ends.
+//
+// Operator methods are recorded without WithAudit too. The exceptions are sending a signal and [Client.CloseScope], which
+// applications also do routinely: they are recorded only if there is an actor, a reason or a bulk action.
 func WithAudit(ctx context.Context, audit Audit) context.Context {
 	a := auditOf(ctx)
 	a.Audit = audit
 	return context.WithValue(ctx, auditKey{}, a)
 }
 
-// WithBulkAction returns a context whose calls of an operator method share one audit entry, whose count grows as they commit. The calls may
-// be concurrent. selection describes how the tasks were chosen, such as a filter, and is cut to 2,000 bytes.
+// WithBulkAction returns a context that combines repeated calls of an operator method, such as [Client.Retry], into one audit
+// entry. The entry's count grows as the calls commit, and they may be concurrent. selection describes how the tasks were chosen,
+// such as a filter, and is truncated to 2,000 bytes.
 func WithBulkAction(ctx context.Context, selection string) context.Context {
 	const maxSelection = 2000
 	a := auditOf(ctx)
@@ -109,7 +113,7 @@ type AuditFilter struct {
 	ID uuid.UUID
 	// Limit defaults to 100, and can be up to 1,000.
 	Limit int
-	// Database selects the actions on the whole database instead of the client's namespace. Those are the grants for all namespaces.
+	// Database selects the entries that belong to no namespace, instead of the client's. They record grants for all namespaces.
 	Database bool
 }
 
@@ -137,7 +141,8 @@ func (c *Client) TaskActions(ctx context.Context, id TaskID) ([]TaskAction, erro
 	})
 }
 
-// AuditedTasks lists the tasks of an audit entry, after the first skip. limit defaults to 100, and can be up to 10,000.
+// AuditedTasks returns a page of the tasks of an audit entry. skip is the number of tasks before the page. limit is the page
+// size, up to 10,000, or 0 for 100.
 func (c *Client) AuditedTasks(ctx context.Context, entryID uuid.UUID, skip int64, limit int) ([]AuditedTask, error) {
 	return call(ctx, c, func(db gen.DB) ([]AuditedTask, error) {
 		return gen.ListAuditTasks(ctx, db, gen.ListAuditTasksParams{EntryID: entryID, Skip: &skip, MaxTasks: optional(limit), Namespace: &c.namespace})

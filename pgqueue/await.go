@@ -17,7 +17,7 @@ import (
 // a deduplicated enqueue, so callers with the same key share one run. Cancelling ctx stops the wait, not the
 // task.
 //
-// It returns ErrUnsuccessful with the last error if the task did not succeed, and ErrUnknownTask if it was
+// It returns [ErrUnsuccessful] with the last error if the task did not succeed, and [ErrUnknownTask] if it was
 // pruned. Awaited tasks therefore need a retention above 0.
 //
 // Do not call it in a handler, where it holds a slot that the awaited task may need: use [SpawnChildren].

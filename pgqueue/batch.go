@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// BatchOptions control how a batch is enqueued.
+// BatchOptions control how [Client.EnqueueMany] enqueues a batch.
 type BatchOptions struct {
 	// ContinueOnConflict reports a rejected item in its Outcome and enqueues the others. By default, the first
 	// rejection fails the batch and nothing is written.
@@ -28,7 +28,7 @@ type Outcome struct {
 
 // EnqueueMany enqueues a batch in one call and one transaction, and returns the outcomes in input order. The
 // results are the same as enqueuing one by one: an item with the same key as an earlier one gets that task as
-// REUSED. It returns ErrInvalidArgument for more than 250,000 items.
+// REUSED. It returns [ErrInvalidArgument] for more than 250,000 items.
 func (c *Client) EnqueueMany(ctx context.Context, requests []Request, options BatchOptions) ([]Outcome, error) {
 	return c.enqueueMany(ctx, requests, options, func(ctx context.Context, p gen.EnqueueArraysParams) ([]gen.Receipt, error) {
 		return call(ctx, c, func(db gen.DB) ([]gen.Receipt, error) { return gen.EnqueueArrays(ctx, db, p) })

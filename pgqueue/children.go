@@ -19,16 +19,18 @@ const (
 	maxChildrenNameBytes = 175
 )
 
-// ErrChildTimeout is returned by the waits of [Children] if the deadline came first. The children keep running.
+// ErrChildTimeout is returned by the Await methods of [Children] if the timeout passes first. The children keep running.
 var ErrChildTimeout = errors.New("pgqueue: timed out waiting for children")
 
 // Children are the tasks of one [SpawnChildren] call. R is the type of their results.
 //
-// A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later runs get
-// the same outcome, even if a child has finished or was retried since. The exception is a handler that fails because of a wait, without
-// having started another step: the next attempt checks the children again, so retrying a failed child repairs its parent.
+// A wait suspends the task as [Sleep] does, so return its error. Its timeout counts from when the task first reached it. Later
+// runs get the same outcome, even if a child has finished or was retried since.
 //
-// A handler can wait again after a timeout. The calls of each method are told apart by their order, so do not call one
+// There is one exception. If the handler fails because of a wait, without having started another step, the next attempt checks
+// the children again. So you can repair a failed parent by retrying the child and then the parent.
+//
+// A handler can wait again after a timeout. The calls of each method are identified by their order, so do not call the same
 // method concurrently.
 type Children[R any] struct {
 	// IDs has the task of each request. Requests with the same key have the same task.
@@ -45,15 +47,16 @@ type childWaits struct {
 	returned atomic.Bool // the method has returned its child, and a further call would return the same one
 }
 
-// Child is the outcome of a child when a wait ended.
+// Child is the state of a child task at the time when a wait of [Children] ended.
 type Child[R any] struct {
-	// Index is the position of its request.
+	// Index is the position of its request in the call of SpawnChildren, from 0.
 	Index  int
 	ID     TaskID
 	Status TaskStatus
 	// Result is the value that it passed to SetResult, if Err is nil.
 	Result R
-	// Err wraps ErrUnsuccessful and has the child's last error, or wraps ErrChildTimeout if the child had not finished.
+	// Err is nil if the child succeeded. It wraps ErrUnsuccessful and includes the last error if the child did not succeed, or
+	// wraps ErrChildTimeout if the child had not finished.
 	Err error
 }
 
@@ -68,9 +71,9 @@ type Child[R any] struct {
 // Later runs ignore requests and get the first run's children. To match results to inputs by position, build the requests from
 // task.Args or a step's result, and not by ranging over a map.
 //
-// Keys apply as usual, so an existing task can become a child, and several parents can share one. Children are not cancelled with their
-// parent. If a request is rejected, none is enqueued, and the error is handled like that of a [Step]. name has at most 175 bytes.
-// The worker's role needs grant_producer too.
+// Keys apply as usual, so an existing task can become a child, and several parents can share one. Children are not cancelled with
+// their parent. If a request is rejected, none is enqueued, and the error is handled like that of a [Step]. name can have up to
+// 175 bytes. The worker's role needs grant_producer as well as grant_worker.
 func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, requests ...Request) (*Children[R], error) {
 	if len(name) > maxChildrenNameBytes {
 		return nil, invalidArgument("name is %q, it must have at most %d bytes", clip([]byte(name)), maxChildrenNameBytes)
@@ -142,9 +145,10 @@ func childItems(requests []Request) (json.RawMessage, error) {
 	return marshal("children", items)
 }
 
-// AwaitAll waits until every child has finished, and returns them in the order of their requests. It returns ErrUnsuccessful if one did not
-// succeed, or ErrChildTimeout. With these two errors it also returns the children, so that the handler can use partial results.
-// Retrying the parent runs no child again, so to give up without using its remaining attempts, pass them to [Discard].
+// AwaitAll waits until every child has finished, and returns them in the order of their requests. It returns [ErrUnsuccessful] if
+// one did not succeed, or [ErrChildTimeout]. With these two errors it also returns the children, so that the handler can use
+// partial results. Retrying the parent does not run the children again, so to give up without using the parent's remaining
+// attempts, pass the error to [Discard].
 func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Child[R], error) {
 	name := c.waitName("all", &c.all)
 	rows, timedOut, err := c.await(ctx, name, gen.ChildConditionAll, timeout)
@@ -161,13 +165,14 @@ func (c *Children[R]) AwaitAll(ctx context.Context, timeout time.Duration) ([]Ch
 }
 
 // AwaitFirst waits until one child has finished and returns it, with its Err as the error. The others keep running. It returns
-// ErrChildTimeout if none finishes in time, and ErrUnsuccessful if there are no children. Once it has returned a child,
-// another call is ErrInvalidArgument.
+// [ErrChildTimeout] if none finishes in time, and [ErrUnsuccessful] if there are no children. Once it has returned a child, another
+// call returns [ErrInvalidArgument].
 func (c *Children[R]) AwaitFirst(ctx context.Context, timeout time.Duration) (Child[R], error) {
 	return c.awaitOne(ctx, "first", &c.first, gen.ChildConditionFirst, timeout)
 }
 
-// AwaitFirstSuccess is like AwaitFirst, but skips children that fail. It returns ErrUnsuccessful once none is left.
+// AwaitFirstSuccess is like AwaitFirst, but skips children that fail. It returns [ErrUnsuccessful] if all children have finished
+// and none has succeeded.
 func (c *Children[R]) AwaitFirstSuccess(ctx context.Context, timeout time.Duration) (Child[R], error) {
 	return c.awaitOne(ctx, "first success", &c.firstSuccess, gen.ChildConditionFirstSuccess, timeout)
 }

@@ -25,8 +25,8 @@ type Config struct {
 	// higher throughput, and each still gets its own result. Set it if the pool configures connections from the
 	// caller's context, for example with a role.
 	NoCoalescing bool
-	// Router sends the calls of the client and its workers to the Citus node that stores Namespace. It must have been
-	// created for the same pool. Transactions that your code takes part in stay on that pool.
+	// Router sends the calls of the client and its workers to the Citus node that stores Namespace. It must have been created for
+	// the same pool. Transactions that include your own statements still use that pool.
 	Router *Router
 	// Logger receives background events and errors. Defaults to slog.Default().
 	Logger *slog.Logger
@@ -49,8 +49,8 @@ type Client struct {
 	awaiter    *awaiter
 }
 
-// NewClient creates a client. The caller remains responsible for closing the pool. It returns ErrStandby for a
-// standby server, and ErrSchema if the schema is missing or older than this package. Its errors include the fix.
+// NewClient creates a client. The caller remains responsible for closing the pool. It returns [ErrStandby] for a standby server,
+// and [ErrSchema] if the schema is missing or older than this package. The error messages say how to fix the problem.
 func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client, error) {
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")

@@ -14,7 +14,7 @@ type TaskType[T any] struct {
 	options TaskOptions[T]
 }
 
-// Define creates a task type. Call it once per type, at startup. It panics if the options conflict.
+// Define creates a task type. Call it once per type, at startup. It panics if name is empty or the options conflict.
 func Define[T any](name string, options TaskOptions[T]) *TaskType[T] {
 	if name == "" {
 		panic("pgqueue: Define: the name is empty")
@@ -39,7 +39,8 @@ func wholeMilliseconds(d time.Duration) time.Duration {
 // Name returns the type's name in the database.
 func (t *TaskType[T]) Name() string { return t.name }
 
-// Enqueue enqueues a task and commits it.
+// Enqueue enqueues a task and commits it. If one of its keys matches an existing task, it returns that task instead, which is not
+// an error: check [Receipt.Disposition].
 func (t *TaskType[T]) Enqueue(ctx context.Context, c *Client, args T, options ...EnqueueOption) (Receipt, error) {
 	return c.Enqueue(ctx, t.Request(args, options...))
 }
@@ -71,7 +72,7 @@ func emptyKey(name, what string) error {
 	return &Error{Code: "PQ006", Message: fmt.Sprintf("invalid_key: the %s computed by task type %s is empty", what, name), err: ErrInvalidKey}
 }
 
-// Definition is a [TaskType] with any argument type, for [Client.Register].
+// Definition is a [TaskType] with any argument type, for [Client.Register] and [TaskOptions.OnFailure].
 type Definition interface {
 	declaration() gen.DeclareTaskParams
 	failureType() Definition
@@ -105,11 +106,16 @@ func (t *TaskType[T]) declaration() gen.DeclareTaskParams {
 	return p
 }
 
-// Register declares the types in the database: their defaults, and that their active and window keys are required, also of enqueues from
-// SQL or other languages. It replaces an earlier declaration, but keeps its resource_keys, fairness_key, sequence_key and
-// max_payload_bytes, which only pgqueue.declare_task can set. TaskOptions.ResourceKeys, FairnessKey and SequenceKey are Go functions, so they
-// apply only to enqueues through the Go type.
-// It also declares the type of each OnFailure. Without an OnFailure, it keeps the declared one; see [NoFailureTask].
+// Register declares task types in the database, so that their defaults also apply to enqueues from SQL or other languages, and
+// enqueues without the type's active key or window key are rejected. It is optional, except for [TaskOptions.OnFailure]. The
+// client's role needs grant_admin.
+//
+// It replaces an earlier declaration, but keeps its resource_keys, fairness_key, sequence_key and max_payload_bytes, which only
+// pgqueue.declare_task can set. [TaskOptions.ResourceKeys], FairnessKey and SequenceKey are Go functions, so they apply only to
+// enqueues through the Go type.
+//
+// It also registers the type named by OnFailure. If OnFailure is nil, a failure task that was declared earlier is kept; see
+// [NoFailureTask].
 func (c *Client) Register(ctx context.Context, types ...Definition) error {
 	for _, t := range types {
 		if next := t.failureType(); next != nil {

@@ -38,7 +38,8 @@ type Execution struct {
 	Waited time.Duration
 }
 
-// ExecutionResult describes how a handler ended. BrokenOff means that it failed because the worker shut down or lost its lease.
+// ExecutionResult describes how a handler ended. BrokenOff means that it was interrupted because the worker shut down or lost its
+// lease.
 //
 // Deprecated: Use [Middleware], whose Handle receives the handler's error.
 type ExecutionResult struct {

@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Enqueue enqueues and commits one task. Concurrent calls may share a transaction; see Config.NoCoalescing.
+// Enqueue enqueues and commits one task. Concurrent calls may share a transaction; see [Config.NoCoalescing].
 func (c *Client) Enqueue(ctx context.Context, r Request) (Receipt, error) {
 	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) { return receiptOrError(c.enqueue(ctx, r)) })
 }
@@ -28,7 +28,7 @@ func (c *Client) send(ctx context.Context, r Request) (gen.Receipt, error) {
 }
 
 // EnqueueTx enqueues one task in the caller's pgx or database/sql transaction (see [SQLTx]), so they commit
-// together. A rejection, including ErrRace, leaves the transaction usable. Transactions that enqueue several
+// together. A rejection, including [ErrRace], leaves the transaction usable. Transactions that enqueue several
 // keys one by one can deadlock; use [Client.EnqueueManyTx] for those.
 func (c *Client) EnqueueTx(ctx context.Context, tx DB, r Request) (Receipt, error) {
 	return c.withMiddlewareOne(ctx, r, func(ctx context.Context, r Request) (Receipt, error) {

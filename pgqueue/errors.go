@@ -28,7 +28,7 @@ var (
 	ErrInvalidKey = errors.New("invalid key")
 	// ErrInvalidWindow (PQ007): the window is missing, not positive, too long, or not in whole milliseconds.
 	ErrInvalidWindow = errors.New("invalid window")
-	// ErrUnknownTask (PQ008): there is no task with this id.
+	// ErrUnknownTask (PQ008): there is no task with this ID.
 	ErrUnknownTask = errors.New("unknown task")
 	// ErrUnsuccessful: the awaited task finished as FAILED, LOST or DISCARDED.
 	ErrUnsuccessful = errors.New("the task was not successful")
@@ -65,14 +65,15 @@ var sentinels = map[string]error{
 type Error struct {
 	// Code is the SQLSTATE.
 	Code string
-	// Message, Detail and Hint are the server's.
+	// Message, Detail and Hint are the fields of the PostgreSQL error. The client sets Code and Message for an error that it
+	// detects itself.
 	Message, Detail, Hint string
 	// TaskID is the window key's task, for ErrConflict and ErrCompositionConflict.
 	TaskID *TaskID
 	// HolderID is the pending task that holds the active key, for ErrCompositionConflict and, if known, ErrRace.
 	HolderID *TaskID
-	// Cause of ErrRace: key_taken, holder_changed, window_changed, sequence_changed, lock_timeout or busy.
-	// For ErrInvalidState, failure_task if a retry would make both a task and its failure task run.
+	// Cause refines the error. For ErrRace it is key_taken, holder_changed, window_changed, sequence_changed, lock_timeout or
+	// busy. For ErrInvalidState it is failure_task if a retry would make both a task and its failure task run.
 	Cause string
 
 	err    error
@@ -91,7 +92,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// DifferingFields returns, for ErrConflict, the SQL names of the fields in which the request differs from the first one, such as
+// DifferingFields returns, for [ErrConflict], the SQL names of the fields in which the request differs from the first one, such as
 // "payload". It returns nil if they are not known, as after the first request's task was pruned.
 func (e *Error) DifferingFields() []string { return detailOf(e.Detail).DifferingFields }
 

@@ -15,7 +15,7 @@ type DiscardReason string
 const (
 	// ReasonExpired means that the task could not start before its expiry.
 	ReasonExpired DiscardReason = "expired"
-	// ReasonSuperseded means that a newer Latest task took its place.
+	// ReasonSuperseded means that a newer task with the same active key replaced it; see TaskOptions.Latest.
 	ReasonSuperseded DiscardReason = "superseded"
 	// ReasonMember means that a task that it depends on did not succeed.
 	ReasonMember DiscardReason = "member"
@@ -29,7 +29,7 @@ type Expiry struct {
 	Expired bool
 }
 
-// Expiry returns a task's expiry, or ErrUnknownTask.
+// Expiry returns a task's expiry, or [ErrUnknownTask].
 func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExpiry, error) {
 		return gen.GetExpiry(ctx, db, gen.GetExpiryParams{TaskID: id, Namespace: &c.namespace})
@@ -41,7 +41,8 @@ func (c *Client) Expiry(ctx context.Context, id TaskID) (Expiry, error) {
 	return Expiry{At: found.ExpiresAt, Expired: found.Expired}, nil
 }
 
-// PastExpiry returns those of the tasks whose expiry has passed, whatever their status. Retrying one needs RetryOptions.IgnoreExpiry.
+// PastExpiry returns the subset of ids whose expiry has passed, whatever the tasks' status. Retrying such a task requires
+// [RetryOptions.IgnoreExpiry].
 func (c *Client) PastExpiry(ctx context.Context, ids []TaskID) (past []TaskID, err error) {
 	const pageSize = 1000
 	for page := range slices.Chunk(ids, pageSize) {

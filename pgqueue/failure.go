@@ -14,10 +14,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// NoFailureTask is an OnFailure that makes [Client.Register] remove a type's failure task. A nil OnFailure keeps the declared one.
+// NoFailureTask is a value for [TaskOptions.OnFailure] that makes [Client.Register] remove the type's declared failure task. With
+// a nil OnFailure, Register keeps it.
 var NoFailureTask Definition = &TaskType[json.RawMessage]{}
 
-// Failure describes the task that a failure task was enqueued for; see TaskOptions.OnFailure.
+// Failure describes the task that a failure task was enqueued for; see [TaskOptions.OnFailure].
 type Failure struct {
 	// TaskID, Name and Queue identify the failed task, which may have been pruned.
 	TaskID      TaskID
@@ -37,7 +38,9 @@ type Failure struct {
 }
 
 // Saved reports whether the failed task stored a result for the named step, or finished the named sleep or wait for a signal.
-// A [Step] can have had its effect without that; see [Failure.IdempotencyKey]. A [StepTx] cannot.
+//
+// If it returns false for a [Step], the step may still have had its effect; see [Failure.IdempotencyKey]. If it returns false for
+// a [StepTx], the step's writes were not committed.
 func (f *Failure) Saved(name string) bool { return f.steps[name].State == gen.StepStateDone }
 
 // Step decodes the result of a saved step, or the value of a received signal, into the value that result points to. It reports whether
@@ -58,8 +61,8 @@ func (f *Failure) IdempotencyKey(step string) string {
 	return uuid.NewSHA1(f.generation, []byte(step)).String()
 }
 
-// Failure returns what this failure task was enqueued for. Its Args and Metadata are those of the failed task. For a task that was enqueued
-// in any other way, it returns ErrInvalidState.
+// Failure describes the failed task that this failure task was enqueued for; see [TaskOptions.OnFailure]. The Args and Metadata
+// of t are those of the failed task. If t is not a failure task, it returns [ErrInvalidState].
 func (t *Task[T]) Failure(ctx context.Context) (*Failure, error) {
 	if t.failure != nil {
 		return failureFrom(*t.failure)

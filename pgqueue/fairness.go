@@ -6,7 +6,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// WithFairnessKey overrides the type's fairness key. See Request.FairnessKey.
+// WithFairnessKey overrides the type's fairness key. See [Request.FairnessKey].
 func WithFairnessKey(key string) EnqueueOption { return func(r *Request) { r.FairnessKey = key } }
 
 // SetFairnessWeight sets how many tasks a fairness key, or each key of a class such as "tenant:*", starts in one turn:

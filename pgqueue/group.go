@@ -53,7 +53,7 @@ func (c *Client) EnqueueGroupTx(ctx context.Context, tx DB, last Request, member
 	return group, c.SealGroupTx(ctx, tx, group.TaskID, options)
 }
 
-// OpenGroup enqueues a task that waits for a group. Members join with Request.GroupID or WithGroup until
+// OpenGroup enqueues a task that waits for a group. Members join with [Request.GroupID] or WithGroup until
 // SealGroup is called. If all members are known up front, use EnqueueGroup. A group without members works as an
 // approval step: its task starts when it is sealed.
 //
@@ -81,7 +81,7 @@ func (c *Client) openGroup(ctx context.Context, db gen.DB, last Request) (gen.Re
 }
 
 // SealGroup closes a group to new members. Its task starts when they have all finished, which may be
-// immediately. It returns ErrInvalidState if the group is already sealed or unknown.
+// immediately. It returns [ErrInvalidState] if the group is already sealed or unknown.
 func (c *Client) SealGroup(ctx context.Context, id TaskID, options GroupOptions) error {
 	_, err := call(ctx, c, func(db gen.DB) (struct{}, error) { return struct{}{}, c.sealGroup(ctx, db, id, options) })
 	return err
@@ -105,7 +105,7 @@ func (c *Client) GroupResults(ctx context.Context, id TaskID) ([]MemberResult, e
 }
 
 // GroupResults decodes the values that a group's members passed to SetResult. Call it from the waiting task's
-// handler. It returns ErrUnsuccessful if a member did not succeed, which GroupOptions.NeedsSuccess rules out.
+// handler. It returns [ErrUnsuccessful] if a member did not succeed, which [GroupOptions.NeedsSuccess] rules out.
 func GroupResults[R any](ctx context.Context, c *Client, id TaskID) ([]R, error) {
 	members, err := c.GroupResults(ctx, id)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 	maxBatchWait     = 24 * time.Hour
 )
 
-// BatchConfig configures a batch handler.
+// BatchConfig configures a batch handler; see [HandleBatch].
 type BatchConfig struct {
 	// Size is the maximum number of tasks per call, up to 10,000. Defaults to 100.
 	Size int
@@ -33,13 +33,14 @@ type BatchConfig struct {
 // HandleBatch registers a handler that receives up to config.Size tasks of a type per call. A call uses one of the worker's Concurrency
 // slots. It must be called before Run, which validates config. It cannot be combined with [HandleOther].
 //
-// What f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error fails their
-// attempts, as with [Handle].
+// The error that f returns is the outcome of every task that it has not passed to [Batch.Fail]: nil completes them, and an error
+// fails their attempts, as with [Handle].
 //
-// A task loses no attempt because another one in its batch causes a panic or a crash, is cancelled, or has a shorter timeout. Instead f is
-// called with it again, so f must be idempotent. After a panic or crash the batches get smaller, until the task that causes it fails alone.
+// If one task in a batch causes a panic or a crash, is cancelled, or has a shorter timeout, the others do not lose an attempt.
+// They are passed to f again, so f must be idempotent. After a panic or crash the batches get smaller, until the task that causes
+// it fails alone.
 //
-// [Middleware].Handle runs once for each task, concurrently, around the call of f.
+// [Middleware.Handle] runs once for each task, concurrently, around the call of f.
 func HandleBatch[T any](w *Worker, t *TaskType[T], config BatchConfig, f func(ctx context.Context, batch *Batch[T]) error) {
 	config.Size, config.MaxBytes = cmp.Or(config.Size, defaultBatchSize), cmp.Or(config.MaxBytes, maxPrefetchBytes)
 	config.Wait = wholeMilliseconds(config.Wait)
@@ -101,7 +102,8 @@ func (w *Worker) shortestBatchWait() (shortest time.Duration) {
 
 // Batch holds the tasks of one call of a batch handler. Its methods are safe for concurrent use.
 type Batch[T any] struct {
-	// Tasks are in the order of their claim. There is at least one. A task whose payload cannot be decoded has failed, and is not included.
+	// Tasks are in the order in which they were claimed. There is at least one. A task whose payload cannot be decoded fails its
+	// attempt and is not included.
 	Tasks []*Task[T]
 
 	contexts map[*run]context.Context
@@ -119,8 +121,8 @@ func (b *Batch[T]) Args() []T {
 	return args
 }
 
-// Fail gives one task an outcome of its own, as if a plain handler had returned err for it. That includes [Snooze], [Discard] and
-// [RetryAfter]. It does nothing if err is nil.
+// Fail sets the outcome of one task, as if a single-task handler had returned err for it. err can also come from [Snooze],
+// [Discard] or [RetryAfter]. Fail does nothing if err is nil.
 func (b *Batch[T]) Fail(task *Task[T], err error) {
 	if err == nil {
 		return
@@ -140,17 +142,18 @@ func (b *Batch[T]) Err(task *Task[T]) error {
 	return b.failures[task.currentRun()]
 }
 
-// Context returns the context that a plain handler would get for a task, with the values that middleware has added, such as its span.
-// The batch handler's own context has none of those.
+// Context returns the context that a single-task handler would get for a task, with the values that middleware has added, such as
+// its span. The batch handler's own context has none of those.
 func (b *Batch[T]) Context(task *Task[T]) context.Context {
 	return cmp.Or(b.contexts[task.currentRun()], context.Background())
 }
 
-// Guard is [Task.Guard] for all tasks, in one statement. If it returns ErrLeaseLost, roll back and return that error. The handler is then
-// called again with the tasks that the worker still holds.
+// Guard is [Task.Guard] for all tasks, in one statement. If it returns [ErrLeaseLost], roll back and return that error. The
+// handler is then called again with the tasks that the worker still holds.
 func (b *Batch[T]) Guard(ctx context.Context, tx DB) error { return guardTasks(ctx, tx, b.Tasks) }
 
-// CompleteTx is [Task.CompleteTx] for all tasks that have not been passed to Fail, so call it after Fail and SetResult. It includes Guard.
+// CompleteTx is [Task.CompleteTx] for all tasks that have not been passed to Fail, so call it after Fail and SetResult. No
+// separate Guard call is needed.
 func (b *Batch[T]) CompleteTx(ctx context.Context, tx DB) error {
 	tasks := slices.DeleteFunc(slices.Clone(b.Tasks), func(task *Task[T]) bool { return b.Err(task) != nil })
 	if err := guardTasks(ctx, tx, tasks); err != nil {

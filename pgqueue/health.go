@@ -20,9 +20,9 @@ type Health struct {
 	LeaseValid bool `json:"lease_valid"`
 	// LastHeartbeat is when the worker last opened or renewed a lease in the database.
 	LastHeartbeat time.Time `json:"last_heartbeat,omitzero"`
-	// StuckHandlers have outlived their context and still occupy a slot.
+	// StuckHandlers counts the handlers that still run, and occupy a slot, after their context was cancelled.
 	StuckHandlers int `json:"stuck_handlers"`
-	// DetachedHandlers are still running although their attempt was ended by force.
+	// DetachedHandlers counts those that still run after WorkerConfig.ForceAfter has ended their attempt.
 	DetachedHandlers int `json:"detached_handlers"`
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Task returns a task by its id, or ErrUnknownTask.
+// Task returns the task with this ID, or [ErrUnknownTask].
 func (c *Client) Task(ctx context.Context, id TaskID) (*TaskInfo, error) {
 	found, err := call(ctx, c, func(db gen.DB) ([]gen.TaskView, error) {
 		return gen.GetTask(ctx, db, gen.GetTaskParams{TaskID: id, Namespace: &c.namespace})
@@ -17,7 +17,7 @@ func (c *Client) Task(ctx context.Context, id TaskID) (*TaskInfo, error) {
 	return singleRow(c, id, found, err)
 }
 
-// Result returns a task's status and result without its payload, or ErrUnknownTask. Producer and worker roles
+// Result returns a task's status and result without its payload, or [ErrUnknownTask]. Producer and worker roles
 // can call it.
 func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 	found, err := call(ctx, c, func(db gen.DB) ([]TaskResult, error) {
@@ -28,7 +28,8 @@ func (c *Client) Result(ctx context.Context, id TaskID) (*TaskResult, error) {
 
 // TaskExplanation says what keeps a task from running, other than its start time.
 type TaskExplanation struct {
-	// WaitsFor has all reasons; TaskInfo.WaitsFor is the first. A settled task keeps those that a retry would have to check.
+	// WaitsFor lists everything that blocks the task, in the format of TaskInfo.WaitsFor, which is only the first. For a finished
+	// task, it lists what a retry would have to check.
 	WaitsFor []string
 	// SupersededBy is the newer Latest task for which this one was discarded, or nil. Retrying a superseded task runs its old payload.
 	SupersededBy *TaskID
@@ -36,7 +37,7 @@ type TaskExplanation struct {
 	FairnessKey string
 }
 
-// ExplainTask returns everything that a task waits for and its fairness key, or ErrUnknownTask.
+// ExplainTask returns everything that a task waits for and its fairness key, or [ErrUnknownTask].
 func (c *Client) ExplainTask(ctx context.Context, id TaskID) (TaskExplanation, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.TaskExplanation, error) {
 		return gen.ExplainTask(ctx, db, gen.ExplainTaskParams{TaskID: id, Namespace: &c.namespace})
@@ -74,8 +75,9 @@ type Dependency struct {
 	Truncated bool
 }
 
-// Dependencies returns a task and the nearest tasks connected to it by dependencies, within the default limits of pgqueue.group_graph.
-// Errors: ErrUnknownTask.
+// Dependencies returns a task and the tasks connected to it by dependencies in either direction, nearest first; see
+// pgqueue.group_graph. It returns up to 50 tasks, and follows up to 12 members and 12 dependents from each. It returns
+// [ErrUnknownTask] if the task does not exist.
 func (c *Client) Dependencies(ctx context.Context, id TaskID) ([]Dependency, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.GraphNode, error) {
 		return gen.GroupGraph(ctx, db, gen.GroupGraphParams{TaskID: id, Namespace: &c.namespace})
@@ -90,7 +92,8 @@ func (c *Client) Dependencies(ctx context.Context, id TaskID) ([]Dependency, err
 	return nodes, nil
 }
 
-// ExpandID expands an ID suffix to the full task ID. It scans every task ID in the namespace.
+// ExpandID returns the task ID that ends with the given characters. Eight are usually enough. It scans every task ID in the
+// namespace. It returns [ErrUnknownTask] if none matches, and [ErrInvalidArgument] if several do.
 func (c *Client) ExpandID(ctx context.Context, ending string) (TaskID, error) {
 	return call(ctx, c, func(db gen.DB) (TaskID, error) {
 		return gen.ExpandID(ctx, db, gen.ExpandIDParams{Ending: ending, Namespace: &c.namespace})
@@ -138,8 +141,9 @@ type TaskFilter struct {
 	SequenceKey string
 }
 
-// FindTasks returns a page of matching task IDs, newest first. Each call scans a bounded number of tasks, so a
-// page can be short or empty. Pass nil as before for the first page, then each page's NextID until it is nil.
+// FindTasks returns a page of matching task IDs, newest first. limit is the page size, from 1 to 10,000. Each call scans a
+// bounded number of tasks, so a page can be short or empty. Pass nil as before for the first page, then each page's NextID until
+// it is nil.
 func (c *Client) FindTasks(ctx context.Context, filter TaskFilter, limit int, before *TaskID) (TaskPage, error) {
 	p := gen.FindTasksParams{
 		TaskName: optional(filter.TaskName), Queue: optional(filter.Queue), ActiveKey: optional(filter.ActiveKey),
@@ -177,14 +181,15 @@ func (c *Client) ExplainKey(ctx context.Context, taskName, activeKey, windowKey 
 	})
 }
 
-// Windows returns a task type's open window keys in order of expiry. An empty name selects all types.
+// Windows returns a task type's open window keys in order of expiry. An empty taskName selects all types. limit is the maximum
+// number of results, from 1 to 10,000.
 func (c *Client) Windows(ctx context.Context, taskName string, limit int) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskName: optional(taskName), MaxWindows: &limit, Namespace: &c.namespace})
 	})
 }
 
-// TaskWindows returns the open window keys that refer to a task. It scans all open windows.
+// TaskWindows returns up to 100 open window keys that refer to a task. It scans all open windows.
 func (c *Client) TaskWindows(ctx context.Context, id TaskID) ([]OpenWindow, error) {
 	return call(ctx, c, func(db gen.DB) ([]OpenWindow, error) {
 		return gen.ListWindows(ctx, db, gen.ListWindowsParams{TaskID: &id, Namespace: &c.namespace})
@@ -229,7 +234,7 @@ func (c *Client) Workers(ctx context.Context) ([]WorkerSession, error) {
 }
 
 // Errors groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. It
-// covers up to 10,000 tasks. Use TaskFilter.Error to find a group's tasks. [Client.Causes] groups more precisely
+// covers up to 10,000 tasks. Use [TaskFilter.Error] to find a group's tasks. [Client.Causes] groups more precisely
 // and includes retrying tasks.
 func (c *Client) Errors(ctx context.Context, options ErrorsOptions) (groups []ErrorGroup, err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {

@@ -6,8 +6,11 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Retry runs a FAILED, LOST or DISCARDED task again; see pgqueue.retry. If a newer task now holds its key, the
-// result identifies it. Errors: ErrUnknownTask, ErrInvalidState.
+// Retry makes a FAILED, LOST or DISCARDED task READY, with at least one more attempt; see pgqueue.retry. If a newer task now
+// holds its active key, both tasks run, and the result identifies the newer one.
+//
+// It returns [ErrUnknownTask], or [ErrInvalidState] if the task is in another state, is past its expiry or has a failure task that
+// has started. [Client.RetryWith] can override the last two.
 func (c *Client) Retry(ctx context.Context, id TaskID) (Retried, error) {
 	return c.RetryWith(ctx, id, RetryOptions{})
 }
@@ -18,14 +21,15 @@ type RetryOptions struct {
 	IgnoreMembers bool
 	// StartOver deletes the task's steps, signals and progress, and changes its idempotency keys.
 	StartOver bool
-	// IgnoreFailureTask retries a task although its failure task has started, and may have undone its work. Otherwise that is ErrInvalidState.
-	// A READY failure task is discarded, and a RUNNING one must end first.
+	// IgnoreFailureTask retries a task even if its failure task has started, and so may have undone its work. Without it, such a
+	// retry fails with ErrInvalidState. A READY failure task is discarded, and a RUNNING one must end first.
 	IgnoreFailureTask bool
 	// IgnoreExpiry removes the task's expiry. Without it, retrying a task that is past its expiry fails with ErrInvalidState.
 	IgnoreExpiry bool
 }
 
-// RetryWith is Retry with options. By default a task whose group was never released keeps its dependencies; see [Client.ExplainTask].
+// RetryWith is [Client.Retry] with options. By default, a task that was still waiting for its group when it ended waits for the
+// members again; see [Client.ExplainTask].
 func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions) (Retried, error) {
 	return auditedCall(ctx, c, func(db gen.DB) (Retried, error) {
 		return gen.Retry(ctx, db, gen.RetryParams{
@@ -36,8 +40,9 @@ func (c *Client) RetryWith(ctx context.Context, id TaskID, options RetryOptions)
 	})
 }
 
-// Discard marks a READY, FAILED or LOST task DISCARDED. Its sequence continues without it, so it also accepts a DISCARDED task that
-// halts one. Errors: ErrUnknownTask, ErrInvalidState.
+// Discard marks a READY, FAILED or LOST task DISCARDED. If the task is in a sequence, the sequence continues without it. For that
+// purpose, it also accepts a DISCARDED task that halts its sequence. It returns [ErrUnknownTask], or [ErrInvalidState] for a task in
+// any other state. For a RUNNING task, use [Client.Cancel].
 func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.Discard(ctx, db, gen.DiscardParams{TaskID: id, Namespace: &c.namespace})
@@ -45,8 +50,9 @@ func (c *Client) Discard(ctx context.Context, id TaskID) error {
 	return err
 }
 
-// Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context
-// is cancelled at its worker's next heartbeat. Errors: ErrUnknownTask, ErrInvalidState.
+// Cancel cancels a task and returns its status. A READY task is discarded immediately. A RUNNING task's context is cancelled at
+// its worker's next heartbeat, and the task is then discarded unless its handler succeeds. It returns [ErrUnknownTask], or
+// [ErrInvalidState] if the task has finished.
 func (c *Client) Cancel(ctx context.Context, id TaskID) (TaskStatus, error) {
 	return auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Namespace: &c.namespace})
@@ -69,7 +75,7 @@ func (c *Client) ResumeQueue(ctx context.Context, queue string) error {
 	return err
 }
 
-// ForgetWindow expires a window early and reports whether it existed.
+// ForgetWindow expires a window key early, so that it can be used for a new request. It reports whether the window existed.
 func (c *Client) ForgetWindow(ctx context.Context, taskName, windowKey string) (bool, error) {
 	return auditedCall(ctx, c, func(db gen.DB) (bool, error) {
 		return gen.ForgetWindow(ctx, db, gen.ForgetWindowParams{TaskName: taskName, WindowKey: windowKey, Namespace: &c.namespace})

@@ -12,12 +12,14 @@ import (
 // WaitState says why a READY task waits. A Blocked task can also be Retrying or Scheduled.
 type WaitState string
 
+// Values of [TaskFilter.WaitStates].
 const (
 	// Retrying tasks have used an attempt and wait for the next, whether or not it is due.
 	Retrying WaitState = "RETRYING"
 	// Scheduled tasks wait for their first attempt to become due.
 	Scheduled WaitState = "SCHEDULED"
-	// Blocked tasks wait for a resource key, a group or an older task.
+	// Blocked tasks wait for a resource key, a group, an older task, their sequence, or the end of a pause of their type or
+	// fairness key. Tasks that sleep, or wait for a signal or children, are Blocked too.
 	Blocked WaitState = "BLOCKED"
 )
 
@@ -26,7 +28,7 @@ type WaitingCount struct {
 	Retrying, Scheduled, Blocked int64
 }
 
-// CountWaiting counts retrying, scheduled and blocked tasks by queue. Use TaskFilter.WaitStates to list them.
+// CountWaiting counts retrying, scheduled and blocked tasks by queue. Use [TaskFilter.WaitStates] to list them.
 func (c *Client) CountWaiting(ctx context.Context) (map[string]WaitingCount, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.WaitingCount, error) {
 		return gen.CountWaiting(ctx, db, gen.CountWaitingParams{Namespace: &c.namespace})
@@ -41,31 +43,33 @@ func (c *Client) CountWaiting(ctx context.Context) (map[string]WaitingCount, err
 	return counts, nil
 }
 
-// CausesOptions control Causes. Zero fields use the defaults of pgqueue.list_causes.
+// CausesOptions select the tasks and the page of [Client.Causes]. The zero value returns the first page for all tasks.
 type CausesOptions struct {
 	// Since selects tasks that last failed at or after this time.
 	Since           time.Time
 	TaskName, Queue string
-	// Limit is the page size, and Offset the number of causes before the page.
+	// Limit is the page size, and defaults to 50. Offset is the number of causes before the page.
 	Limit, Offset int
-	// MaxTasks is how many retrying tasks, and how many failed ones, are read at most.
+	// MaxTasks limits how many retrying tasks, and how many failed ones, are read. It defaults to 10,000, and can be up to
+	// 1,000,000.
 	MaxTasks int
 }
 
 // Cause is a group of tasks whose last errors differ only in IDs, addresses or numbers other than status codes.
 type Cause struct {
-	// ID selects the tasks as TaskFilter.Cause.
+	// ID identifies the cause. Pass it as TaskFilter.Cause to find its tasks.
 	ID string
 	// Pattern is the error with # for the parts that vary. Example is the start of the error of LastTaskID.
 	Pattern, Example string
-	// Failed includes LOST tasks, and those that were superseded after a failed attempt.
+	// Retrying and Failed count the tasks. Failed includes LOST tasks, and those that were superseded or expired after a failed
+	// attempt.
 	Retrying, Failed  int64
 	FirstAt, LastAt   time.Time
 	TaskNames, Queues []string
 	LastTaskID        TaskID
 }
 
-// CausePage is a page of causes, most frequent first. Beyond the last cause, it is the zero value.
+// CausePage is a page of causes, most frequent first. If [CausesOptions.Offset] is past the last cause, all fields are zero.
 type CausePage struct {
 	Causes []Cause
 	// Total is the number of causes on all pages.
@@ -89,7 +93,7 @@ func (c *Client) Causes(ctx context.Context, options CausesOptions) (page CauseP
 	return page, err
 }
 
-// MaxSpread is the limit of RunNowOptions.Spread.
+// MaxSpread is the limit of [RunNowOptions.Spread].
 const MaxSpread = 30 * 24 * time.Hour
 
 // RunNowOptions control RunNow.
@@ -97,7 +101,8 @@ type RunNowOptions struct {
 	// Spread makes the tasks due evenly over this period, oldest first, so that a recovering service is not flooded.
 	// A task can then become due later than it was.
 	Spread time.Duration
-	// Delay is when that period starts, for continuing with more tasks. Spread and Delay together can be up to MaxSpread.
+	// Delay postpones the start of that period, so that several calls can cover consecutive periods. Spread and Delay together
+	// can be up to MaxSpread.
 	Delay time.Duration
 	// OnResult, if set, is called for each task once its batch has committed. Returning an error stops RunNow.
 	OnResult func(RunNowResult) error
@@ -118,8 +123,9 @@ type RunNowResult struct {
 	Status TaskStatus
 }
 
-// RunNow ends the backoff or delay of READY tasks, and returns how many it did not skip; see pgqueue.run_now. Dependencies, limits and pauses
-// still apply. It commits in batches, so after an error the counted tasks have been changed. It is safe to repeat.
+// RunNow ends the backoff or delay of READY tasks, and returns the number of tasks that it applied to; see pgqueue.run_now.
+// Dependencies, limits and pauses still apply. It commits in batches, so even if it returns an error, the tasks counted in done
+// have been changed. It is safe to repeat.
 func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions) (done int, err error) {
 	const batchSize = 500
 	if options.Spread < 0 || options.Spread > MaxSpread {

@@ -40,10 +40,10 @@ func (c *Client) ResumeTasks(ctx context.Context, t PauseTarget) (changed bool, 
 // Pause is a paused task type, fairness key or queue.
 type Pause struct {
 	PauseTarget
-	// Queue is set instead of the target for a paused queue.
+	// Queue is set for a paused queue. PauseTarget is then empty.
 	Queue    string
 	PausedAt time.Time
-	// Waiting is how many tasks have this pause as their reason to wait, counted up to 10,000. It is 0 for a queue.
+	// Waiting is the number of tasks that this pause blocks, counted up to 10,000. It is 0 for a queue.
 	Waiting int64
 }
 

@@ -12,7 +12,7 @@ import (
 const (
 	// RepairChanged means that the task was changed.
 	RepairChanged = gen.RepairOutcomeChanged
-	// RepairUnchanged means that the task was as requested already.
+	// RepairUnchanged means that the task already had the requested state.
 	RepairUnchanged = gen.RepairOutcomeUnchanged
 	// RepairSkipped means that the repair does not apply to the task now.
 	RepairSkipped = gen.RepairOutcomeSkipped
@@ -21,16 +21,16 @@ const (
 // SkipReason says why a bulk repair skipped a task.
 type SkipReason string
 
-// Values of RepairResult.Reason. [SkipReason.Explain] describes them.
+// Values of [RepairResult.Reason].
 const (
-	SkipRunning    SkipReason = "running"
-	SkipFinished   SkipReason = "finished"
-	SkipUnknown    SkipReason = "unknown"
-	SkipLocked     SkipReason = "locked"
-	SkipSuspended  SkipReason = "suspended"
-	SkipExpiry     SkipReason = "expiry"
-	SkipAttempts   SkipReason = "attempts"
-	SkipNotWaiting SkipReason = "not waiting"
+	SkipRunning    SkipReason = "running"     // the task is running
+	SkipFinished   SkipReason = "finished"    // it has finished
+	SkipUnknown    SkipReason = "unknown"     // it does not exist
+	SkipLocked     SkipReason = "locked"      // another transaction has locked it
+	SkipSuspended  SkipReason = "suspended"   // it sleeps, or waits for a signal or children
+	SkipExpiry     SkipReason = "expiry"      // it would expire before the new start time
+	SkipAttempts   SkipReason = "attempts"    // it has already used that many attempts
+	SkipNotWaiting SkipReason = "not waiting" // it does not wait for that signal
 )
 
 var skipExplanations = map[SkipReason]string{
@@ -84,9 +84,11 @@ type TaskChange struct {
 	MaxAttempts int
 }
 
-// ChangeTasks changes up to 10,000 tasks in one transaction, and returns a result for each, oldest first; see pgqueue.change_tasks.
-// It changes READY tasks and, unless a start time is given, unsuccessful ones. It skips the others, such as a task that has just
-// started. Without IDs it only validates the change.
+// ChangeTasks changes up to 10,000 tasks in one transaction, and returns a result for each, oldest first; see
+// pgqueue.change_tasks.
+//
+// It applies to READY tasks. If change has no start time, it also applies to FAILED, LOST and DISCARDED tasks. Others are
+// skipped, such as a task that has just started. With no IDs, it only validates change.
 func (c *Client) ChangeTasks(ctx context.Context, ids []TaskID, change TaskChange) ([]RepairResult, error) {
 	if err := checkText("Queue", change.Queue); err != nil {
 		return nil, err
@@ -106,24 +108,26 @@ func checkText(what, text string) error {
 	return nil
 }
 
-// CopyOptions say how a copy differs from its original. With neither Payload nor Patch, it has the same payload.
+// CopyOptions describe how a copy differs from its original. With neither Payload nor Patch, it has the same payload.
 type CopyOptions struct {
 	// Payload replaces the payload.
 	Payload json.RawMessage
-	// Patch is an object whose top-level members replace those of the payload.
+	// Patch is a JSON object whose top-level fields replace those of the payload.
 	Patch json.RawMessage
-	// Options are members of a pgqueue.enqueue_many item that override the original's, such as {"queue": "mail"}.
+	// Options is a JSON object that overrides the original's options. It has the fields of a pgqueue.enqueue_many item, such as
+	// {"queue": "mail"}.
 	Options json.RawMessage
-	// DiscardOriginal discards a READY, FAILED or LOST original in the same transaction. That frees its active key for the copy, which
-	// also takes its place in their sequence.
+	// DiscardOriginal discards a READY, FAILED or LOST original in the same transaction. That frees its active key for the copy,
+	// which also takes the original's position in its sequence.
 	DiscardOriginal bool
 }
 
 // CopyTask enqueues a copy of a task and links the two; see pgqueue.copy_task. The copy is deduplicated like any request, and repeating
 // a call returns the first call's copy as Reused. It has none of the original's steps, so it repeats their work.
 //
-// Errors: those of Enqueue, ErrUnknownTask, and ErrInvalidState if the task is RUNNING, or if DiscardOriginal is set and another task
-// has the copy's key. ErrRace means that an uncommitted enqueue has held one of the copy's keys for over two seconds.
+// It returns the errors of [Client.Enqueue], [ErrUnknownTask], or [ErrInvalidState] if the task is RUNNING, or if DiscardOriginal is
+// set and another task has the copy's key. [ErrRace] means that an uncommitted enqueue has held one of the copy's keys for over two
+// seconds.
 func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receipt, error) {
 	if err := errors.Join(checkJSON("Payload", o.Payload), checkJSON("Patch", o.Patch), checkJSON("Options", o.Options)); err != nil {
 		return Receipt{}, err
@@ -156,8 +160,8 @@ func (c *Client) ExportTasks(ctx context.Context, ids []TaskID) ([]ExportedTask,
 	})
 }
 
-// ScopeWarning returns a warning if no pending task has a resource key, so that its limits hold nothing back, and otherwise "".
-// It can read all pending tasks.
+// ScopeWarning helps to detect a mistyped resource key. It returns a warning if no pending task has the key, so that its limits
+// have no effect, and otherwise "". It may have to read all pending tasks.
 func (c *Client) ScopeWarning(ctx context.Context, key string) (string, error) {
 	if err := checkText("key", key); err != nil {
 		return "", err

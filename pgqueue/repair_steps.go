@@ -17,8 +17,9 @@ func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) 
 	}))
 }
 
-// DeleteSignal deletes a task's signal or its timeout, so that it can be sent again; see pgqueue.delete_signal. deleted is false if there
-// is none. Errors: ErrUnknownTask, and ErrInvalidState if the task is RUNNING or SUCCESSFUL.
+// DeleteSignal deletes a task's signal, or the record that the wait for it timed out, so that the signal can be sent again; see
+// pgqueue.delete_signal. deleted is false if there is neither. It returns [ErrUnknownTask], or [ErrInvalidState] if the task is
+// RUNNING or SUCCESSFUL.
 func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -28,8 +29,9 @@ func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (dele
 	})
 }
 
-// ReplaceSignal sends a signal in place of an earlier one or its timeout, if any; see pgqueue.replace_signal. changed is false if the task
-// has this value already. An unsuccessful task still needs a retry. Errors: as for DeleteSignal.
+// ReplaceSignal sends a signal, and replaces any earlier signal with that name or the record that the wait for it timed out; see
+// pgqueue.replace_signal. changed is false if the task already has this value. It does not retry an unsuccessful task. It returns
+// the same errors as [Client.DeleteSignal].
 func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, value any) (changed bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -43,8 +45,9 @@ func (c *Client) ReplaceSignal(ctx context.Context, id TaskID, name string, valu
 	})
 }
 
-// DeleteStep deletes one of a task's [Client.Steps], so that the handler runs it again; see pgqueue.delete_step. deleted is false if there
-// is none. Errors: ErrUnknownTask, and ErrInvalidState if the task is RUNNING or SUCCESSFUL, or the step has spawned children.
+// DeleteStep deletes one of a task's [Client.Steps], so that the handler runs it again; see pgqueue.delete_step. deleted is false
+// if there is no such step. It returns [ErrUnknownTask], or [ErrInvalidState] if the task is RUNNING or SUCCESSFUL or the step has
+// spawned children.
 func (c *Client) DeleteStep(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
 	if err := checkStepName(name); err != nil {
 		return false, err
@@ -62,7 +65,9 @@ type SignalExplanation struct {
 	Awaited []string
 }
 
-// ExplainSignal compares a signal with what a task has stored and waits for. Call it after [Client.Signal]. Errors: ErrUnknownTask.
+// ExplainSignal helps to find out why a signal had no effect. It reports whether the task has stored a different value under that
+// name, and which signals it still waits for. Call it after [Client.Signal]. It returns [ErrUnknownTask] if the task does not
+// exist.
 func (c *Client) ExplainSignal(ctx context.Context, id TaskID, name string, value any) (SignalExplanation, error) {
 	if err := checkStepName(name); err != nil {
 		return SignalExplanation{}, err

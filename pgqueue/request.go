@@ -16,8 +16,8 @@ type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
 	Payload json.RawMessage
-	// Unique derives the active key from name, queue and payload when neither key is given. With Latest it also does so next to a
-	// WindowKey.
+	// Unique derives the active key from name, queue and payload if neither ActiveKey nor WindowKey is set. With Latest, it does
+	// so even if WindowKey is set.
 	Unique bool
 	// ActiveKey deduplicates against READY and RUNNING tasks. It is 1 to 512 bytes of UTF-8 without control
 	// characters.
@@ -28,8 +28,8 @@ type Request struct {
 	// WindowKeyOnly makes any request with the key of an open window return its task, instead of ErrConflict or
 	// ErrCompositionConflict. Use it if repetitions can differ, as redelivered webhooks do.
 	WindowKeyOnly bool
-	// Latest is for work that must see the newest state, such as indexing. It replaces the payload of the active
-	// key's waiting task, or adds one follower behind its running task. With Delay it debounces: the task starts
+	// Latest is for work that must see the newest state, such as indexing. If a task with the active key is waiting, it gets this
+	// payload. If one is running, a single follow-up task is enqueued to run after it. With Delay it debounces: the task starts
 	// after that long without a request, but no later than DelayAtMost after the first.
 	Latest      bool
 	DelayAtMost time.Duration
@@ -45,7 +45,7 @@ type Request struct {
 	Queue string
 	// Priority ranges from -100 to 100, and higher runs first. Defaults to 0.
 	Priority *int
-	// FairnessKey names whose work this is, such as "tenant:42". Within a queue and priority, the keys that have due
+	// FairnessKey identifies the owner of the work, such as "tenant:42". Within a queue and priority, the keys that have due
 	// tasks take turns; see Client.SetFairnessWeight. It has the same limits as ActiveKey.
 	FairnessKey string
 	// RunAfter is the earliest start time. Delay sets it relative to the server's clock. Set at most one.
@@ -58,7 +58,8 @@ type Request struct {
 	ExpiresAt    time.Time
 	ExpiresAfter time.Duration
 
-	// MaxAttempts defaults to 10, Backoff to 5 s (doubled with each attempt), MaxBackoff to 1 h, Timeout of an attempt to none.
+	// MaxAttempts defaults to 10. Backoff is the delay before the first retry, and doubles with each retry up to MaxBackoff. They
+	// default to 5 s and 1 h. Timeout limits each attempt, and defaults to none.
 	MaxAttempts                  int
 	Backoff, MaxBackoff, Timeout time.Duration
 	// Lease is the minimum time a worker keeps this task without a heartbeat. Defaults to the worker's lease.
@@ -203,15 +204,15 @@ type TaskOptions[T any] struct {
 	Timeout time.Duration
 	// Lease is the minimum time a worker keeps a task without a heartbeat. Defaults to the worker's lease.
 	Lease time.Duration
-	// ExpiresAfter discards a task that has not started, or would have to start again, this long after it was first due.
-	// Its active key is then free. A running attempt is not interrupted. Defaults to never.
+	// ExpiresAfter is how long after a task is first due an attempt may still start. After that the task is discarded instead of
+	// being started or retried, and its active key is free. A running attempt is not interrupted. Defaults to never.
 	ExpiresAfter time.Duration
 
 	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
 	// that task.
 	UniqueWhileActive func(args T) string
-	// UniquePayload derives the active key from name, queue and payload. It excludes UniqueWhileActive. Arguments with invalid UTF-8
-	// are rejected, because JSON would make different strings equal.
+	// UniquePayload derives the active key from name, queue and payload. It cannot be combined with UniqueWhileActive. Arguments
+	// with invalid UTF-8 are rejected, because JSON would make different strings equal.
 	UniquePayload bool
 	// UniqueRequest returns the window key, an idempotency key. For Window after the first accepted request,
 	// repeating it returns the same task, and a different request with that key fails with ErrConflict.
@@ -219,8 +220,8 @@ type TaskOptions[T any] struct {
 	Window        time.Duration
 	// WindowKeyOnly compares only the key of UniqueRequest, so a different request also returns the first one's task.
 	WindowKeyOnly bool
-	// Latest is for work that must see the newest state. An enqueue replaces the payload of a waiting task, or adds
-	// one follower behind a running task. It requires an active key.
+	// Latest is for work that must see the newest state. If a task with the same key is waiting, an enqueue replaces its payload.
+	// If one is running, a single follow-up task is enqueued to run after it. It requires an active key.
 	Latest bool
 	// Delay postpones each task, unless the enqueue has WithDelay or WithRunAfter. With Latest it debounces: the task starts once no
 	// enqueue has come for Delay, but no later than DelayAtMost after the first. Both apply only to enqueues through this Go type.
@@ -229,11 +230,12 @@ type TaskOptions[T any] struct {
 	// ResourceKeys returns up to 16 resources that the task uses, such as "tenant:42" and "api:acme". The task
 	// starts only when each has a free slot. A key's concurrency limit is 1 unless Client.DeclareScope sets another.
 	ResourceKeys func(args T) []string
-	// FairnessKey returns whose work the task is, such as "tenant:42", or "" for no key. See Request.FairnessKey.
+	// FairnessKey returns the owner of the work, such as "tenant:42", or "" for no key. See Request.FairnessKey.
 	FairnessKey func(args T) string
 
-	// OnFailure is a type with the same arguments, or with json.RawMessage. The transaction that ends a task as FAILED or LOST enqueues a
-	// task of that type, with the same payload and metadata and without keys. Its handler calls [Task.Failure]. It needs [Client.Register].
+	// OnFailure is the type of the failure task, which the database enqueues in the transaction that ends a task as FAILED or
+	// LOST. It must have the same argument type, or json.RawMessage. The failure task gets the same payload and metadata, and no
+	// keys. Its handler calls Task.Failure for details. OnFailure takes effect only through Client.Register.
 	OnFailure Definition
 	// OnFailureDiscarded also enqueues OnFailure for a task that is cancelled or discarded, unless it is superseded.
 	OnFailureDiscarded bool
@@ -331,7 +333,7 @@ func WithRunAfter(t time.Time) EnqueueOption { return func(r *Request) { r.RunAf
 func WithDelay(d time.Duration) EnqueueOption { return func(r *Request) { r.Delay = d } }
 
 // WithDelayAtMost bounds debouncing: repeated enqueues with WithDelay postpone the task to at most this long
-// after the first. See Request.Latest.
+// after the first. See [Request.Latest].
 func WithDelayAtMost(d time.Duration) EnqueueOption {
 	return func(r *Request) { r.DelayAtMost = d }
 }
@@ -339,7 +341,7 @@ func WithDelayAtMost(d time.Duration) EnqueueOption {
 // WithExpiresAt overrides the type's expiry: no attempt starts at or after t. The zero time is an error.
 func WithExpiresAt(t time.Time) EnqueueOption { return withExpiry(t, 0) }
 
-// WithExpiresAfter overrides the type's expiry; see TaskOptions.ExpiresAfter. It is rounded to milliseconds, and must be positive.
+// WithExpiresAfter overrides the type's expiry; see [TaskOptions.ExpiresAfter]. It is rounded to milliseconds, and must be positive.
 func WithExpiresAfter(d time.Duration) EnqueueOption {
 	return withExpiry(time.Time{}, wholeMilliseconds(d))
 }
@@ -366,7 +368,7 @@ func WithWindowKey(key string, window time.Duration) EnqueueOption {
 	return func(r *Request) { r.WindowKey, r.Window = key, wholeMilliseconds(window) }
 }
 
-// WithWindowKeyOnly compares only the window key; see Request.WindowKeyOnly.
+// WithWindowKeyOnly compares only the window key; see [Request.WindowKeyOnly].
 func WithWindowKeyOnly() EnqueueOption { return func(r *Request) { r.WindowKeyOnly = true } }
 
 // WithResourceKeys adds resource keys to those of the type.
@@ -377,10 +379,10 @@ func WithResourceKeys(keys ...string) EnqueueOption {
 // WithMaxAttempts overrides the type's attempt limit.
 func WithMaxAttempts(n int) EnqueueOption { return func(r *Request) { r.MaxAttempts = n } }
 
-// WithMetadata stores a JSON value with the task. It counts when requests with the same window key are compared.
+// WithMetadata stores a JSON value with the task. It is part of the comparison between requests with the same window key.
 func WithMetadata(metadata json.RawMessage) EnqueueOption {
 	return func(r *Request) { r.Metadata = metadata }
 }
 
-// WithNoWait returns ErrRace immediately if an uncommitted transaction holds the key.
+// WithNoWait returns [ErrRace] immediately if an uncommitted transaction holds the key.
 func WithNoWait() EnqueueOption { return func(r *Request) { r.NoWait = true } }

@@ -12,9 +12,10 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not need it. The
-// pool skips a silent host after 3 s unless connect_timeout is set, tries the last working host first, and closes all its connections to
-// the old primary once a new one is found. Call it after setting the pool's hooks and before pgxpool.NewWithConfig.
+// ConfigureFailover makes your own queries on a pool follow a failover as quickly as those of a Client or Worker, which do not
+// need it. The pool skips an unresponsive host after 3 s unless connect_timeout is set, tries the last working host first, and
+// closes all its connections to the old primary once a new one is found. Call it after setting the pool's hooks and before
+// pgxpool.NewWithConfig.
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
 // txError is wrap for a call in the caller's transaction. It also starts a failover check if the error suggests one, because an application

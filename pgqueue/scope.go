@@ -17,9 +17,9 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 	return err
 }
 
-// CloseScope blocks tasks with a resource key or class from starting for a duration. Running tasks continue.
-// Across calls the latest end time wins, except that 0 reopens the key. Handlers can close keys with Snooze and
-// RetryAfter.
+// CloseScope blocks tasks with a resource key or class from starting for a duration. Running tasks continue. If the key is
+// already closed, the later of the two end times applies, except that a delay of 0 reopens the key. Handlers can close keys with
+// Snooze and RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
@@ -34,7 +34,8 @@ type ScopeDeclaration struct {
 	ClosedUntil    *time.Time
 }
 
-// DeclaredScope returns what DeclareScope and CloseScope have set on exactly this key. ExplainScope returns the limits in effect.
+// DeclaredScope returns what [Client.DeclareScope] and [Client.CloseScope] have set on this key itself, without what it inherits
+// from its class. [Client.ExplainScope] returns the limits in effect.
 func (c *Client) DeclaredScope(ctx context.Context, key string) (ScopeDeclaration, error) {
 	declared, err := call(ctx, c, func(db gen.DB) (gen.ScopeDeclaration, error) {
 		return gen.GetScope(ctx, db, gen.GetScopeParams{Key: key, Namespace: &c.namespace})
@@ -49,8 +50,8 @@ func (c *Client) ExplainScope(ctx context.Context, key string) (ScopeState, erro
 	})
 }
 
-// ListScopes returns resource keys and classes, up to a limit: those blocking the most tasks first, then other
-// declared ones.
+// ListScopes returns resource keys and classes: those that block the most tasks first, then other declared ones. limit is the
+// maximum number of results, from 1 to 1,000.
 func (c *Client) ListScopes(ctx context.Context, limit int) ([]ScopeState, error) {
 	return call(ctx, c, func(db gen.DB) ([]ScopeState, error) {
 		return gen.ListScopes(ctx, db, gen.ListScopesParams{MaxScopes: &limit, Namespace: &c.namespace})

@@ -6,7 +6,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// WithSequenceKey overrides the type's sequence key; see Request.SequenceKey. An empty key is an error.
+// WithSequenceKey overrides the type's sequence key; see [Request.SequenceKey]. An empty key is an error.
 func WithSequenceKey(key string) EnqueueOption {
 	return func(r *Request) {
 		if r.SequenceKey = key; key == "" {
@@ -18,7 +18,7 @@ func WithSequenceKey(key string) EnqueueOption {
 // WithContinueSequence lets the task's sequence continue if the task ends unsuccessfully.
 func WithContinueSequence() EnqueueOption { return func(r *Request) { r.ContinueSequence = true } }
 
-// ExplainSequence returns a task's place in its sequence, or nil if the task is unknown or has no sequence key.
+// ExplainSequence returns a task's position in its sequence, or nil if the task is unknown or has no sequence key.
 func (c *Client) ExplainSequence(ctx context.Context, id TaskID) (found *SequenceExplanation, err error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]SequenceExplanation, error) {
 		return gen.ExplainSequence(ctx, db, gen.ExplainSequenceParams{TaskID: id, Namespace: &c.namespace})

@@ -21,7 +21,7 @@ type Signal struct {
 const (
 	// SignalSent means that the signal is stored.
 	SignalSent = gen.SignalDispositionSent
-	// SignalDuplicate means that an earlier signal with this name won.
+	// SignalDuplicate means that the task already has a signal with this name, which is kept.
 	SignalDuplicate = gen.SignalDispositionDuplicate
 	// SignalTooLate means that the wait has timed out or the task has succeeded.
 	SignalTooLate = gen.SignalDispositionTooLate
@@ -31,18 +31,20 @@ const (
 type SignalReceipt struct {
 	Disposition SignalDisposition
 	TaskID      TaskID
-	// Status is the task's. An unsuccessful task keeps the signal for a retry.
+	// Status is the task's status. An unsuccessful task keeps the signal for a retry.
 	Status TaskStatus
 }
 
-// Signal sends a signal, which is kept until the task waits for it; see pgqueue.send_signal. It returns ErrUnknownTask if no task has the ID or holds the key.
+// Signal sends a value to a task, whose handler receives it with [AwaitSignal]. The signal is kept if the task has not reached
+// that call yet; see pgqueue.send_signal. It returns [ErrUnknownTask] if no task has the ID or holds the key.
 func (c *Client) Signal(ctx context.Context, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
 		return auditedCall(ctx, c, func(db gen.DB) (gen.SignalReceipt, error) { return gen.SendSignal(ctx, db, p) })
 	})
 }
 
-// SignalTx is Signal in the caller's transaction, which remains usable after ErrUnknownTask. The wait cannot time out until the transaction ends.
+// SignalTx is Signal in the caller's transaction, which remains usable after [ErrUnknownTask]. The wait cannot time out until the
+// transaction ends.
 func (c *Client) SignalTx(ctx context.Context, tx DB, s Signal) (SignalReceipt, error) {
 	return c.sendSignal(s, func(p gen.SendSignalParams) (gen.SignalReceipt, error) {
 		if err := c.passAudit(ctx, tx); err != nil {

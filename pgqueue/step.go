@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if the deadline came before a signal.
+// ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if no signal arrives within the timeout.
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
 // Step returns the stored result of the named step, or runs f and stores its result as JSON. A result that cannot be stored and decoded
@@ -26,11 +26,12 @@ var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 // f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every
 // attempt, to the external system. For writes to the queue's database, use [StepTx].
 //
-// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, the error is stored, and
-// later runs get a copy that works with errors.Is and errors.As. An error that comes from no step, sleep or wait retries all failed steps.
+// If f fails and the handler returns the error, the next attempt runs f again. If the handler continues instead, for example with
+// a fallback, the error is stored, and later runs get a copy that works with errors.Is and errors.As. If the handler returns an
+// error of its own, which does not wrap that of a step, sleep or wait, all failed steps run again.
 //
-// Steps, sleeps and waits share their names, and using one twice in an attempt is ErrInvalidArgument. They may run concurrently; see
-// [Sleep].
+// Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. They may
+// run concurrently; see [Sleep].
 func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx context.Context, idempotencyKey string) (R, error)) (R, error) {
 	steps := task.steps()
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (_ json.RawMessage, failure, err error) {
@@ -111,28 +112,35 @@ func unstorable(err error) bool {
 	return errors.Is(err, ErrInvalidArgument) || server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54"))
 }
 
-// Sleep returns nil once d has passed since the task first reached this sleep. Until then it returns a [Snooze], which the handler must
-// return. The task then holds no worker slot and uses no attempt, and its handler runs again from the start when the sleep ends.
+// Sleep suspends a task until d has passed since the task first reached this sleep. It does not block. Before that time it
+// returns an error, which the handler must return, wrapped only with %w. The task then holds no worker slot and uses no attempt.
+// When the sleep ends, the handler runs again from the start, and Sleep returns nil. [IsSnooze] distinguishes the suspension from
+// a failure.
 //
-// To wait for several things at once, start a goroutine for each and return errors.Join of their errors. Each continues until it has to
-// wait, and the task resumes when the first can continue. A failure wins over a suspension.
+// To wait for several things concurrently, start a goroutine for each and return [errors.Join] of their errors. Each goroutine
+// runs until it has to wait, and the task resumes as soon as one of them can continue. If one fails while others are suspended,
+// the attempt fails.
 func Sleep[T any](ctx context.Context, task *Task[T], name string, d time.Duration) error {
 	_, err := task.steps().wait(ctx, checkpoint.Wait{Kind: gen.StepKindSleep, Name: name, Length: d})
 	return err
 }
 
-// AwaitSignal returns the value of the named signal, or ErrSignalTimeout if none was sent within timeout of when the task first reached
-// this wait. Later attempts get the same outcome. Until then it suspends the task as [Sleep] does. See [Client.Signal].
+// AwaitSignal returns the value of the named signal, which other code sends with [Client.Signal]. It does not block. If the
+// signal has not arrived, it returns an error that suspends the task, as [Sleep] does, and the handler must return that error.
 //
-// After the timeout, senders get SignalTooLate. To wait for a signal more than once, use [AwaitAnySignal].
+// It returns [ErrSignalTimeout] if no signal was sent within timeout, counted from when the task first reached this wait. Senders
+// then get [SignalTooLate]. Later runs of the handler get the same value or timeout. To wait for a signal more than once, use
+// [AwaitAnySignal].
 func AwaitSignal[R, T any](ctx context.Context, task *Task[T], name string, timeout time.Duration) (signal R, err error) {
 	_, signal, err = receive[R](ctx, task.steps(), checkpoint.Wait{Kind: gen.StepKindSignal, Name: name, Length: timeout})
 	return signal, err
 }
 
-// AwaitAnySignal returns the name and value of the earliest of 1 to 100 signals. It is like [AwaitSignal], but the wait has a name of its
-// own, and its timeout does not close the signals: they can still be sent, and a later wait receives them. Receiving a signal does not
-// remove it.
+// AwaitAnySignal waits for any of 1 to 100 signals, and returns the name and value of the one that was sent first. It suspends
+// the task as [AwaitSignal] does, but name identifies the wait and not a signal.
+//
+// Unlike with AwaitSignal, the signals can still be sent after a timeout, and a later wait receives them. Receiving a signal does
+// not remove it.
 func AwaitAnySignal[R, T any](
 	ctx context.Context, task *Task[T], name string, timeout time.Duration, signals ...string,
 ) (signal string, value R, err error) {
@@ -174,8 +182,8 @@ func (c *Client) Steps(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	})
 }
 
-// StepsWithErrors is like Steps, and also lists the steps whose error the handler has handled. Their State is FAILED, and their Result has
-// a "message".
+// StepsWithErrors is like [Client.Steps], but also lists the failed steps whose error is stored because the handler continued
+// after it. Their State is FAILED, and their Result has a "message".
 func (c *Client) StepsWithErrors(ctx context.Context, id TaskID) ([]StepInfo, error) {
 	return call(ctx, c, func(db gen.DB) ([]StepInfo, error) {
 		return gen.ListSteps(ctx, db, gen.ListStepsParams{TaskID: id, Errors: new(true), Namespace: &c.namespace})

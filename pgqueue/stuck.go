@@ -24,8 +24,8 @@ type StuckHandler struct {
 	Since time.Time
 }
 
-// StuckHandlers lists the stuck handlers of all workers in the namespace, oldest first. Its cost is bounded, so it can miss those of non-Go
-// workers that do not call pgqueue.report_stuck.
+// StuckHandlers lists the handlers that are still running after their timeout or cancellation, for all workers in the namespace,
+// oldest first. It reads a bounded number of tasks, so it can miss those of non-Go workers that do not call pgqueue.report_stuck.
 func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	rows, err := call(ctx, c, func(db gen.DB) ([]gen.StuckHandler, error) {
 		return gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{Namespace: &c.namespace})
@@ -37,9 +37,10 @@ func (c *Client) StuckHandlers(ctx context.Context) ([]StuckHandler, error) {
 	return stuck, err
 }
 
-// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys are freed
-// although the handler may still be running; it can no longer pass Guard or write an outcome. Errors: ErrUnknownTask, and ErrInvalidState
-// if the task has finished or a guarded transaction stays open.
+// ForceCancel makes a READY or RUNNING task DISCARDED without waiting for its handler. The task's active key and resource keys
+// are freed although the handler may still be running; it can no longer pass Guard or write an outcome. It returns
+// [ErrUnknownTask], or [ErrInvalidState] if the task has finished or a transaction that called [Task.Guard] stays open for 2 more
+// seconds.
 func (c *Client) ForceCancel(ctx context.Context, id TaskID) error {
 	_, err := auditedCall(ctx, c, func(db gen.DB) (TaskStatus, error) {
 		return gen.Cancel(ctx, db, gen.CancelParams{TaskID: id, Force: new(true), Namespace: &c.namespace})

@@ -55,8 +55,8 @@ func (t *Task[T]) currentRun() *run {
 // Result returns the last value passed to SetResult, as JSON.
 func (t *Task[T]) Result() json.RawMessage { return t.currentRun().result }
 
-// Progress returns the last value stored by SetProgress, as JSON, also if an earlier attempt stored it. If that value cannot be read,
-// Progress returns nil, the handler's context is cancelled and the attempt fails. To avoid repeating an effect, use [Step].
+// Progress returns the last value stored by [Task.SetProgress] in this or an earlier attempt, as JSON. If that value cannot be
+// read, Progress returns nil, the handler's context is cancelled and the attempt fails. To avoid repeating an effect, use [Step].
 func (t *Task[T]) Progress() json.RawMessage {
 	r := t.currentRun()
 	if r.progress != nil || t.LeaseNumber <= 1 || r.steps.Load() == nil && (r.completed || r.phase.Load() == phaseReturned) {
@@ -92,7 +92,7 @@ func (t *Task[T]) SetResult(v any) error {
 }
 
 // SetProgress stores the task's progress as any JSON value. Each call writes the task's row, so avoid tight
-// loops. It returns ErrLeaseLost if this run no longer holds the task.
+// loops. It returns [ErrLeaseLost] if this run no longer holds the task.
 func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	text, err := encodeValue("progress", v)
 	if err != nil {
@@ -111,10 +111,12 @@ func (t *Task[T]) SetProgress(ctx context.Context, v any) error {
 	return err
 }
 
-// Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the
-// worker loses its lease. Call it in the writing transaction. If it returns ErrLeaseLost, roll back. Otherwise
-// the task cannot be reclaimed until the transaction ends, and SetProgress, Sleep, AwaitSignal and Client.Cancel block until then.
-// If the worker loses its lease, a transaction that has been open for over half of Lease is terminated.
+// Guard fences a handler's writes to the queue's database, so that resource key limits hold for them even if the worker loses its
+// lease. Call it in the writing transaction, and roll back if it returns [ErrLeaseLost].
+//
+// Once it has returned nil, the task cannot be reclaimed until the transaction ends, and [Task.SetProgress], [Sleep],
+// [AwaitSignal] and [Client.Cancel] block until then. So that a stalled worker cannot block the task forever, the transaction is
+// terminated if the worker loses its lease and the transaction has been open for over half of [WorkerConfig.Lease].
 func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		return nil
@@ -125,11 +127,12 @@ func (t *Task[T]) Guard(ctx context.Context, tx DB) error {
 	return t.client.trackTx(ctx, tx)
 }
 
-// CompleteTx marks the task SUCCESSFUL in the handler's transaction, with the value from SetResult, so the
-// handler's writes and the completion commit atomically. The handler must then commit and return nil; returning
-// nil after a rollback fails the attempt. If the transaction is left open, the task stays RUNNING, so defer a rollback.
-// If CompleteTx returns ErrLeaseLost, roll back. No separate Guard
-// call is needed, and the transaction is terminated in the same case.
+// CompleteTx marks the task SUCCESSFUL in the handler's transaction, with the value from [Task.SetResult], so the handler's
+// writes and the completion commit atomically. The handler must then commit and return nil. If CompleteTx returns [ErrLeaseLost],
+// roll back.
+//
+// Returning nil after a rollback fails the attempt. If the transaction is left open, the task stays RUNNING, so defer a rollback.
+// No separate [Task.Guard] call is needed, and the transaction can be terminated as described there.
 func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 	if t.client == nil {
 		t.currentRun().completed = true
@@ -178,8 +181,8 @@ func Snooze(delay time.Duration, closed ...string) error {
 	return withClosedKeys(snooze{delay: max(delay, 0)}, delay, closed)
 }
 
-// IsSnooze reports whether err is or wraps the result of Snooze, or the suspension of a sleep or wait. A suspension that is joined with a
-// failure, as by errors.Join, is a failure.
+// IsSnooze reports whether err is or wraps the result of [Snooze], or the error with which a sleep or wait suspends a task. It
+// returns false for a suspension that is joined with a failure, as by [errors.Join].
 func IsSnooze(err error) bool {
 	_, ok := snoozeIn(err)
 	return ok
@@ -220,7 +223,8 @@ type discard struct{ err error }
 func (d discard) Error() string { return "discard: " + d.err.Error() }
 func (d discard) Unwrap() error { return d.err }
 
-// Discard returns an error that ends the task without further retries. The reason may be nil.
+// Discard returns an error for a handler to return. It ends the task as DISCARDED, without further retries. The reason may be
+// nil.
 func Discard(reason error) error { return discard{cmp.Or(reason, errNoReason)} }
 
 type retryAfter struct {

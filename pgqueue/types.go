@@ -13,31 +13,31 @@ type TaskID = uuid.UUID
 
 // Task states. Ready and Running tasks are pending and hold their active key. The others are finished (settled).
 const (
-	Ready      = gen.TaskStatusReady
-	Running    = gen.TaskStatusRunning
-	Successful = gen.TaskStatusSuccessful
-	Failed     = gen.TaskStatusFailed
-	Lost       = gen.TaskStatusLost
-	Discarded  = gen.TaskStatusDiscarded
+	Ready      = gen.TaskStatusReady      // waiting to run: due, delayed, blocked or in retry backoff
+	Running    = gen.TaskStatusRunning    // claimed by a worker
+	Successful = gen.TaskStatusSuccessful // its handler succeeded
+	Failed     = gen.TaskStatusFailed     // its last attempt returned an error
+	Lost       = gen.TaskStatusLost       // its worker's lease expired during its last attempt
+	Discarded  = gen.TaskStatusDiscarded  // ended by its handler, an operator or the queue; see DiscardReason
 )
 
-// Severities of Diagnose findings.
+// Severities of the findings of [Client.Diagnose].
 const (
-	SeverityOK       = gen.SeverityOK
-	SeverityUnknown  = gen.SeverityUnknown
-	SeverityWarning  = gen.SeverityWarning
-	SeverityCritical = gen.SeverityCritical
+	SeverityOK       = gen.SeverityOK       // no problem
+	SeverityUnknown  = gen.SeverityUnknown  // the check could not run
+	SeverityWarning  = gen.SeverityWarning  // performance or disk usage is affected, or soon will be
+	SeverityCritical = gen.SeverityCritical // tasks are not running, or data is inconsistent
 )
 
-// Outcomes of an enqueue.
+// Values of [Receipt.Disposition] and [Receipt.DuplicateMatch].
 const (
-	Created  = gen.DispositionCreated
-	Reused   = gen.DispositionReused
-	Replaced = gen.DispositionReplaced
+	Created  = gen.DispositionCreated  // a new task was inserted
+	Reused   = gen.DispositionReused   // an existing task was returned
+	Replaced = gen.DispositionReplaced // a task that had not started got the new payload; see TaskOptions.Latest
 
-	MatchActive = gen.DuplicateMatchActive
-	MatchWindow = gen.DuplicateMatchWindow
-	MatchBoth   = gen.DuplicateMatchBoth
+	MatchActive = gen.DuplicateMatchActive // the active key matched
+	MatchWindow = gen.DuplicateMatchWindow // the window key matched
+	MatchBoth   = gen.DuplicateMatchBoth   // both keys matched
 )
 
 // Receipt is the result of an enqueue and describes the stored task. A REUSED task keeps its own payload, queue,

@@ -54,12 +54,12 @@ type WorkerConfig struct {
 	ListenConfig *pgx.ConnConfig
 	// NoListen disables LISTEN, so the worker relies on polling.
 	NoListen bool
-	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but a crash then costs
-	// an attempt only of the tasks that were running.
+	// NoPrefetch makes the worker claim only what it can start immediately. That is slower for very short tasks, but after a
+	// crash only the tasks that were running lose an attempt.
 	NoPrefetch bool
-	// ExitWhenEmpty makes Run return when the worker runs no task and none that it can run is due. Before that it reclaims tasks from
-	// expired leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts as due if the
-	// key will have free capacity within a second.
+	// ExitWhenEmpty makes Run return once the worker is idle and no task that it can run is due. Before that it reclaims tasks
+	// from expired leases, runs due schedules, wakes waiting tasks, archives and prunes. A task blocked by a resource key counts
+	// as due if the key will have free capacity within a second.
 	ExitWhenEmpty bool
 	// Logger defaults to the client's.
 	Logger *slog.Logger
@@ -180,7 +180,8 @@ func (w *Worker) details(instance string) json.RawMessage {
 	return text
 }
 
-// Abandon cuts a graceful shutdown short, immediately cancelling running tasks' contexts with ErrShutdown.
+// Abandon stops a graceful shutdown from waiting for handlers: it immediately cancels the contexts of running tasks with
+// [ErrShutdown].
 func (w *Worker) Abandon() { w.abandon() }
 
 // Run processes tasks until ctx is cancelled, then performs a graceful shutdown: it stops claiming, waits for

@@ -91,8 +91,8 @@ func Version() (int, error) {
 // not held up, logs the blocking session with slog and retries until ctx is done.
 func Migrate(ctx context.Context, conn *pgx.Conn) error { return MigrateNotify(ctx, conn, nil) }
 
-// MigrateNotify is like Migrate, but sends its messages to a callback. They name blocking sessions, settings that
-// the upgrade made, your objects that it affects, and problems with logical replication.
+// MigrateNotify is like Migrate, but sends its messages to a callback. They report blocking sessions, settings that the upgrade
+// has changed, your own database objects that it affects, and problems with logical replication.
 func MigrateNotify(ctx context.Context, conn *pgx.Conn, notify func(text string)) error {
 	loaded, err := load()
 	if err != nil {

@@ -25,9 +25,10 @@ type state struct {
 	unfinished, retired bool
 }
 
-// InstalledVersion returns the schema version of a database, or 0 if pgqueue is not installed. Unlike [VersionTable],
-// whose rows a partial restore or logical replication can change, it describes the tables that the database has.
-// It needs no privileges.
+// InstalledVersion returns the schema version of a database, or 0 if pgqueue is not installed. It needs no privileges.
+//
+// The result matches the tables that the database really has. The rows of [VersionTable] may not, because a partial restore or
+// logical replication can change them.
 func InstalledVersion(ctx context.Context, conn *pgx.Conn) (int, error) {
 	newest, err := Version()
 	if err != nil {

@@ -100,8 +100,9 @@ func (h *telemetry) instruments(m metric.Meter) error {
 	return errors.Join(errs...)
 }
 
-// Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, and its stuck handlers as pgqueue.stuck_handlers,
-// until the registration is undone. Each collection reads the pending tasks of the client's namespace.
+// Observe reports the number of tasks of each queue by state as the gauge pgqueue.tasks, and its stuck handlers as
+// pgqueue.stuck_handlers, until you call Unregister on the result. Each collection reads the pending tasks of the client's
+// namespace.
 func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Registration, error) {
 	m := provider.Meter(scope)
 	gauge, err := m.Int64ObservableGauge("pgqueue.tasks", metric.WithUnit("{task}"), metric.WithDescription("Tasks by queue and state"))

@@ -4,8 +4,9 @@
 //
 // To add them to an existing registry instead, register [NewCollector].
 //
-// Every scrape reads the database, and nothing is cached. If a read fails, its metrics are left out and pgqueue_up is 0. The metrics cover
-// all namespaces, so the pool's role needs grant_reader without a namespace. docs/monitoring.md lists them.
+// Every scrape reads the database, and nothing is cached. If a read fails, its metrics are left out and pgqueue_up is 0. The
+// metrics cover all namespaces, so the pool's role needs grant_reader without a namespace. docs/monitoring.md in the repository
+// lists the metrics.
 package pgqueueprom
 
 import (
@@ -26,7 +27,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// DefaultTimeout is the default of Config.Timeout. It ends before Prometheus' default scrape timeout of 10 s.
+// DefaultTimeout is the default of Config.Timeout. It is shorter than Prometheus' default scrape timeout of 10 s.
 const DefaultTimeout = 8 * time.Second
 
 // Config configures a collector. The zero value suits most applications.

@@ -34,7 +34,7 @@ func (k *Task[T]) Children(step string) []Child {
 	return children
 }
 
-// Complete makes the child SUCCESSFUL with this result. After Fail, it stands for an operator's retry that succeeds.
+// Complete makes the child SUCCESSFUL with this result. After Fail, it simulates an operator's retry that succeeds.
 func (c Child) Complete(result any) {
 	c.t.Helper()
 	text, err := checkpoint.Encode("result", result)

@@ -19,8 +19,9 @@ import (
 
 // DrainOptions control DrainWith.
 type DrainOptions struct {
-	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. Each round makes all such tasks of the worker due, in the
-	// order of their start times. The clock does not move, so schedules, windows, expiry and rate limits are unaffected.
+	// Delayed also runs tasks that are due later: delayed, debounced, snoozed, sleeping and retried ones. It works in rounds:
+	// each makes all such tasks that the worker can run due, in the order of their start times. The clock does not move, so
+	// schedules, windows, expiry and rate limits are unaffected.
 	Delayed bool
 	// MaxRounds fails the test if delayed tasks still run after this many rounds, as when a handler always snoozes. Defaults to 100.
 	MaxRounds int

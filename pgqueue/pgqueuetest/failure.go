@@ -10,8 +10,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Lose is like Run, but the worker dies after the handler has returned and before its outcome is stored. The handler's steps are saved.
-// The outcome is as for [Task.Crash].
+// Lose is like [Task.Run], but simulates a worker that dies after the handler has returned and before its outcome is stored. The
+// handler's steps are saved. The outcome is as for [Task.Crash].
 func (k *Task[T]) Lose() Outcome {
 	k.t.Helper()
 	attempt := k.next.Attempt

@@ -107,7 +107,7 @@ func URL(t testing.TB) string {
 	return create(t, "")
 }
 
-// EmptyURL is like URL but does not migrate the database. Use it to test migrations.
+// EmptyURL is like [URL] but does not migrate the database. Use it to test migrations.
 func EmptyURL(t testing.TB) string {
 	t.Helper()
 	return create(t, "template0")

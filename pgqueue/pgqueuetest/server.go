@@ -41,9 +41,9 @@ type server struct {
 	creating sync.Mutex
 }
 
-// Settings are server settings for tests, which you can also apply to your own test server. They trade
-// durability for speed, shorten waits and make the server log readable from SQL. They disable JIT, which rarely
-// pays off in tests, and avoid autovacuum, whose truncation locks can fail statements with a short lock_timeout.
+// Settings returns the PostgreSQL settings for tests, which you can also apply to your own test server. They trade durability for
+// speed, shorten waits and make the server log readable from SQL. They disable JIT, which rarely pays off in tests, and avoid
+// autovacuum, whose truncation locks can fail statements with a short lock_timeout.
 func Settings() map[string]string {
 	return map[string]string{
 		"fsync":                     "off",

@@ -29,7 +29,8 @@ type Task[T any] struct {
 	expiry   lifetime
 }
 
-// NewTask takes the same arguments as [Run], but does not run the handler yet.
+// NewTask creates a task for testing a handler over several runs. It takes the same arguments as [Run], but does not run the
+// handler: call [Task.Run].
 func NewTask[T any](
 	t testing.TB, taskType *pgqueue.TaskType[T], handler func(context.Context, *pgqueue.Task[T]) error, args T, options ...pgqueue.EnqueueOption,
 ) *Task[T] {
@@ -56,17 +57,17 @@ func newTask[T any](t testing.TB, taskType *pgqueue.TaskType[T], handler func(co
 	}
 }
 
-// Run runs the handler once more. If it sleeps or waits, the outcome is Snoozed, with the remaining time as Delay.
-// A run after the last attempt stands for an operator's retry, which adds one attempt.
+// Run runs the handler once more. If it sleeps or waits, the outcome is Snoozed, with the remaining time as Delay. A run after
+// the last attempt simulates an operator's retry, which adds one attempt.
 func (k *Task[T]) Run() Outcome {
 	k.t.Helper()
 	return k.run(k.memory)
 }
 
-// Crash is like Run, but the worker dies at the named step, sleep or wait. A [pgqueue.Step] has had its effect, and its result is lost; a
-// [pgqueue.StepTx] or [pgqueue.SpawnChildren] is rolled back.
-// That call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err.
-// Its Status is READY, or LOST after the last attempt. The test fails if the handler does not try to store anything under that name.
+// Crash is like [Task.Run], but simulates a worker that dies just before it stores the named step, sleep or wait. A
+// [pgqueue.Step] has had its effect, and its result is lost; a [pgqueue.StepTx] or [pgqueue.SpawnChildren] is rolled back. That
+// call and later steps return [pgqueue.ErrLeaseLost], which is also the outcome's Err. Its Status is READY, or LOST after the
+// last attempt. The test fails if the handler does not try to store anything under that name.
 func (k *Task[T]) Crash(name string) Outcome {
 	k.t.Helper()
 	store, before := &crashingStore{Store: k.memory, at: name}, k.next.Attempt
@@ -107,14 +108,14 @@ func (k *Task[T]) run(store checkpoint.Store) Outcome {
 	return k.last
 }
 
-// Signal sends a signal to the task.
+// Signal sends a signal to the task. It does not run the handler: call [Task.Run] for it to be received.
 func (k *Task[T]) Signal(name string, value any) pgqueue.SignalDisposition {
 	k.t.Helper()
 	return k.memory.Signal(name, k.encode(value))
 }
 
-// Advance moves the clock of the task's sleeps, deadlines and expiry, which otherwise stands still. It moves CreatedAt back
-// by as much, so that time.Since(task.CreatedAt) grows too.
+// Advance moves the simulated clock forward. That clock controls the task's sleeps, deadlines and expiry, and does not move
+// otherwise. Advance also moves CreatedAt back by d, so that time.Since(task.CreatedAt) grows too.
 func (k *Task[T]) Advance(d time.Duration) {
 	k.memory.Advance(d)
 	k.next.CreatedAt = k.next.CreatedAt.Add(-d)

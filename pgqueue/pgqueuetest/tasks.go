@@ -18,15 +18,16 @@ import (
 
 // Outcome is the result of running a handler.
 type Outcome struct {
-	// Status is what the task would be: SUCCESSFUL, READY when it would run again, FAILED after the last attempt, or DISCARDED.
+	// Status is the task's status after this run: SUCCESSFUL, READY when it would run again, FAILED after the last attempt, or
+	// DISCARDED.
 	Status pgqueue.TaskStatus
 	// Err is what the handler returned.
 	Err error
 	// Result and Progress are the last values passed to SetResult and SetProgress.
 	Result, Progress json.RawMessage
-	// Snoozed reports whether the handler returned Snooze.
+	// Snoozed reports whether the handler returned Snooze, or was suspended by a sleep or wait.
 	Snoozed bool
-	// Delay is what it passed to Snooze or RetryAfter.
+	// Delay is the delay that it passed to Snooze or RetryAfter, or the remaining time of its sleep or wait.
 	Delay time.Duration
 	// TaskID and Name identify the task.
 	TaskID pgqueue.TaskID
@@ -65,8 +66,8 @@ func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskT
 	return *found
 }
 
-// RequireNotEnqueued is the opposite of RequireEnqueued. If the "default" namespace has no tasks at all, the application
-// probably uses another one, so it checks all others too, unless db comes from [InNamespace].
+// RequireNotEnqueued fails the test if [RequireEnqueued] would find a task. If the "default" namespace has no tasks at all, the
+// application probably uses another one, so it then checks all other namespaces too, unless db comes from [InNamespace].
 func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) {
 	t.Helper()
 	if found, _ := find(t, db, taskType, args); found != nil {
@@ -80,7 +81,7 @@ func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.Ta
 	}
 }
 
-// InNamespace makes [RequireEnqueued] and [RequireNotEnqueued] check this namespace, such as client.Namespace().
+// InNamespace wraps db so that [RequireEnqueued] and [RequireNotEnqueued] check the given namespace, such as client.Namespace().
 func InNamespace(db pgqueue.DB, namespace string) pgqueue.DB { return namespaced{db, namespace} }
 
 type namespaced struct {

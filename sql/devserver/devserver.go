@@ -20,7 +20,7 @@ const superuser = "postgres"
 
 // Options configure a server. The zero value is ready to use.
 type Options struct {
-	// Programs to run; the zero value means FindPrograms.
+	// Programs are the server binaries to run. Defaults to the result of FindPrograms.
 	Programs Programs
 	// Dir is the parent directory for StartTemporary (default: the system's temporary directory), or where Open
 	// keeps its data (default: $PGQUEUE_DEV_DIR, or the user's cache directory).
@@ -43,6 +43,7 @@ const (
 	Immediate
 )
 
+// String returns the mode's name in pg_ctl: "fast" or "immediate".
 func (m StopMode) String() string {
 	if m == Immediate {
 		return "immediate"

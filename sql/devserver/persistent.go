@@ -24,9 +24,9 @@ const (
 
 // Handle is a reference to the development server, which is shared across processes.
 type Handle struct {
-	// URL connects by the private socket, as superuser, for pgx and psql alike.
+	// URL connects as a superuser through the private socket. It works with pgx and psql.
 	URL string
-	// DataDir holds the data; it outlives the handle.
+	// DataDir is the server's data directory, which is kept after Close.
 	DataDir string
 	// LogFile is the server's log.
 	LogFile string
@@ -96,7 +96,7 @@ func Open(ctx context.Context, options Options) (*Handle, error) {
 	return h, nil
 }
 
-// PID is the process id of the postmaster, 0 when the server is down.
+// PID returns the process ID of the postmaster, or 0 if the server is down.
 func (h *Handle) PID() int { return readPidFile(h.DataDir).pid }
 
 // Close releases the handle, and stops the server if it was the last one. Later calls return the same result.

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// OldestMajor is the oldest PostgreSQL that pgqueue works with.
+// OldestMajor is the oldest major version of PostgreSQL that pgqueue supports.
 const OldestMajor = 14
 
 // MirrorEnv names the environment variable with the URL of a download mirror for the PostgreSQL binaries. The
@@ -40,6 +40,7 @@ type NotFoundError struct {
 	Fetch error
 }
 
+// Error lists the locations that were searched, and explains how to install PostgreSQL.
 func (e *NotFoundError) Error() string {
 	return ErrNoPrograms.Error() + fmt.Sprintf(` (initdb, postgres and pg_ctl of PostgreSQL %d or newer in one folder).
 Looked in:

@@ -26,9 +26,9 @@ const (
 
 // Server is a temporary PostgreSQL server. It exits with the calling process, on Linux even after SIGKILL.
 type Server struct {
-	// URL connects by the private socket, as superuser, for pgx and psql alike.
+	// URL connects as a superuser through the private socket. It works with pgx and psql.
 	URL string
-	// TCPURL connects by TCP; empty without Options.TCP.
+	// TCPURL connects over TCP. It is empty unless Options.TCP is set.
 	TCPURL string
 
 	programs Programs
@@ -150,7 +150,7 @@ func (s *Server) configFile() string { return filepath.Join(s.dir, "postgresql.c
 // LogFile returns the path of the server log, which Stop removes.
 func (s *Server) LogFile() string { return filepath.Join(s.dir, "log") }
 
-// PID is the process id of the postmaster, 0 while the server is down.
+// PID returns the process ID of the postmaster, or 0 if the server is down.
 func (s *Server) PID() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,7 +202,7 @@ func (s *Server) start(ctx context.Context) error {
 	}
 }
 
-// Halt takes the server down and keeps its data for Start.
+// Halt stops the server but keeps its data, so that [Server.Start] can restart it.
 func (s *Server) Halt(ctx context.Context, mode StopMode) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
