@@ -97,8 +97,8 @@ func (h *Hooks) wrapHandler(worker string, next handler) handler {
 				err = r.panicked(p)
 			}
 			cause := context.Cause(ctx)
-			brokenOff := err != nil && (errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost))
-			done(ExecutionResult{Err: err, BrokenOff: brokenOff, Took: time.Since(start)})
+			wasInterrupted := err != nil && (errors.Is(cause, ErrShutdown) || errors.Is(cause, ErrLeaseLost))
+			done(ExecutionResult{Err: err, BrokenOff: wasInterrupted, Took: time.Since(start)})
 		}()
 		return next(ctx, r)
 	}

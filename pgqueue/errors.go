@@ -144,7 +144,8 @@ func wrap(err error) error {
 	}
 }
 
-// raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit, which has a different SQLSTATE.
+// raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit, which arrives as an
+// internal error.
 func raceOnCitus(server *pgconn.PgError) bool {
 	return server.Code == "XX000" && strings.HasPrefix(server.Message, "could not commit transaction for shard")
 }

@@ -12,7 +12,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
 	defer cancel()
-	turns := newClaimScheduler(w)
+	scheduler := newClaimScheduler(w)
 	d := drainer{w: w}
 	if w.config.ExitWhenEmpty {
 		d.start(ctx)
@@ -27,7 +27,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		busy := w.leases.busy()
 		w.claimNow.reset()
 		start := time.Now()
-		claimed, err := turns.claim(ctx, claiming, &p)
+		claimed, err := scheduler.claim(ctx, claiming, &p)
 		more = claimed.more
 		// A claim does not report that a partial batch has started to wait, so with batch waits the next due time is always queried again.
 		if claimed.tasks > 0 || err != nil || p.timer.batchWait > 0 {

@@ -311,9 +311,8 @@ func (l *leases) endClaim() {
 	l.inUse = nil
 }
 
-// dueForReplacement reports whether the current lease has claimed tasksPerLease tasks and can retire now. The database isolates tasks that
-// crash repeatedly by running them one at a time per lease, so a lease is not replaced while it has a task that may have crashed. It
-// requires l.mu.
+// dueForReplacement reports whether the current lease has claimed tasksPerLease tasks and can retire now. To find the task that causes a
+// crash, the database limits how many suspects run under one lease, so a lease is not replaced while it may have one. It requires l.mu.
 func (l *leases) dueForReplacement() bool {
 	if l.current.claimed < l.w.tasksPerLease || len(l.all) >= maxLeases {
 		return false

@@ -36,7 +36,7 @@ func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 		case IsSnooze(r.err):
 			kind = snoozed
 		}
-		if kind >= failed && errors.As(r.err, new(closeKeysError)) {
+		if kind >= failed && errors.As(r.err, new(closes)) {
 			kind += closing
 		}
 		batches[kind].runs = append(batches[kind].runs, r)
@@ -74,7 +74,7 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
-		if c := (closeKeysError{}); errors.As(r.err, &c) {
+		if c := (closes{}); errors.As(r.err, &c) {
 			for _, key := range c.keys {
 				longest[key] = max(longest[key], c.delay)
 				o.warnOfUnrelatedKey(r, key)

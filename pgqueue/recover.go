@@ -48,8 +48,8 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	if retry, found := errors.AsType[retryAfter](err); found {
 		f.directives = append(f.directives, RetryAfter(retry.delay, nil))
 	}
-	if c, found := errors.AsType[closeKeysError](err); found {
-		f.directives = append(f.directives, closeKeysError{errNoReason, slices.Clone(c.keys), c.delay})
+	if c, found := errors.AsType[closes](err); found {
+		f.directives = append(f.directives, closes{errNoReason, slices.Clone(c.keys), c.delay})
 	}
 	f.kind = errorType(err)
 	f.text = err.Error()

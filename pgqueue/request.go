@@ -80,33 +80,33 @@ type Request struct {
 // bind lists how each field reaches SQL: its name in a JSON item, its argument in a single call and its array in a batch. Unique, GroupID
 // and NoWait select the function or apply to the whole call, so the callers handle them too.
 func (a *arguments) bind() {
-	held, many := &a.single, &a.arrays
-	bindValue(a, "queue", &held.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
-	bindValue(a, "priority", &held.Priority, &many.Priorities, func(r *Request) *int { return r.Priority })
-	bindValue(a, "run_after", &held.RunAfter, &many.RunAfters, func(r *Request) *time.Time { return truncateTime(r.RunAfter) })
-	bindValue(a, "delay", &held.Delay, &many.Delays, func(r *Request) *time.Duration { return optional(r.Delay) })
-	bindValue(a, "scheduled_at", &held.ScheduledAt, &many.ScheduledAts, func(r *Request) *time.Time { return truncateTime(r.ScheduledAt) })
-	bindValue(a, "active_key", &held.ActiveKey, &many.ActiveKeys, func(r *Request) *string { return optional(r.ActiveKey) })
-	bindValue(a, "window_key", &held.WindowKey, &many.WindowKeys, func(r *Request) *string { return optional(r.WindowKey) })
-	bindValue(a, "window_length", &held.WindowLength, &many.WindowLengths, func(r *Request) *time.Duration { return optional(r.Window) })
-	bindValue(a, "on_duplicate", &held.OnDuplicate, &many.OnDuplicates, (*Request).onDuplicate)
-	bindValue(a, "delay_at_most", &held.DelayAtMost, &many.DelaysAtMost, func(r *Request) *time.Duration { return optional(r.DelayAtMost) })
-	bindValue(a, "max_attempts", &held.MaxAttempts, &many.MaxAttempts, func(r *Request) *int { return optional(r.MaxAttempts) })
-	bindValue(a, "backoff", &held.Backoff, &many.Backoffs, func(r *Request) *time.Duration { return optional(r.Backoff) })
-	bindValue(a, "max_backoff", &held.MaxBackoff, &many.MaxBackoffs, func(r *Request) *time.Duration { return optional(r.MaxBackoff) })
-	bindValue(a, "timeout", &held.Timeout, &many.Timeouts, func(r *Request) *time.Duration { return optional(r.Timeout) })
-	bindValue(a, "lease", &held.Lease, &many.Leases, func(r *Request) *time.Duration { return optional(r.Lease) })
-	bindValue(a, "fairness_key", &held.FairnessKey, &many.FairnessKeys, func(r *Request) *string { return optional(r.FairnessKey) })
-	bindValue(a, "sequence_key", &held.SequenceKey, &many.SequenceKeys, func(r *Request) *string { return optional(r.SequenceKey) })
-	bindValue(a, "continue_sequence", &held.ContinueSequence, &many.ContinueSequences,
+	one, many := &a.single, &a.arrays
+	bindValue(a, "queue", &one.Queue, &many.Queues, func(r *Request) *string { return optional(r.Queue) })
+	bindValue(a, "priority", &one.Priority, &many.Priorities, func(r *Request) *int { return r.Priority })
+	bindValue(a, "run_after", &one.RunAfter, &many.RunAfters, func(r *Request) *time.Time { return truncateTime(r.RunAfter) })
+	bindValue(a, "delay", &one.Delay, &many.Delays, func(r *Request) *time.Duration { return optional(r.Delay) })
+	bindValue(a, "scheduled_at", &one.ScheduledAt, &many.ScheduledAts, func(r *Request) *time.Time { return truncateTime(r.ScheduledAt) })
+	bindValue(a, "active_key", &one.ActiveKey, &many.ActiveKeys, func(r *Request) *string { return optional(r.ActiveKey) })
+	bindValue(a, "window_key", &one.WindowKey, &many.WindowKeys, func(r *Request) *string { return optional(r.WindowKey) })
+	bindValue(a, "window_length", &one.WindowLength, &many.WindowLengths, func(r *Request) *time.Duration { return optional(r.Window) })
+	bindValue(a, "on_duplicate", &one.OnDuplicate, &many.OnDuplicates, (*Request).onDuplicate)
+	bindValue(a, "delay_at_most", &one.DelayAtMost, &many.DelaysAtMost, func(r *Request) *time.Duration { return optional(r.DelayAtMost) })
+	bindValue(a, "max_attempts", &one.MaxAttempts, &many.MaxAttempts, func(r *Request) *int { return optional(r.MaxAttempts) })
+	bindValue(a, "backoff", &one.Backoff, &many.Backoffs, func(r *Request) *time.Duration { return optional(r.Backoff) })
+	bindValue(a, "max_backoff", &one.MaxBackoff, &many.MaxBackoffs, func(r *Request) *time.Duration { return optional(r.MaxBackoff) })
+	bindValue(a, "timeout", &one.Timeout, &many.Timeouts, func(r *Request) *time.Duration { return optional(r.Timeout) })
+	bindValue(a, "lease", &one.Lease, &many.Leases, func(r *Request) *time.Duration { return optional(r.Lease) })
+	bindValue(a, "fairness_key", &one.FairnessKey, &many.FairnessKeys, func(r *Request) *string { return optional(r.FairnessKey) })
+	bindValue(a, "sequence_key", &one.SequenceKey, &many.SequenceKeys, func(r *Request) *string { return optional(r.SequenceKey) })
+	bindValue(a, "continue_sequence", &one.ContinueSequence, &many.ContinueSequences,
 		func(r *Request) *bool { return optional(r.ContinueSequence) })
-	bindValue(a, "expires_at", &held.ExpiresAt, &many.ExpiresAts, func(r *Request) *time.Time { return truncateTime(r.ExpiresAt) })
-	bindValue(a, "expires_after", &held.ExpiresAfter, &many.ExpiresAfters, func(r *Request) *time.Duration { return optional(r.ExpiresAfter) })
-	bindValue(a, "window_key_only", &held.WindowKeyOnly, &many.WindowKeysOnly, func(r *Request) *bool { return optional(r.WindowKeyOnly) })
+	bindValue(a, "expires_at", &one.ExpiresAt, &many.ExpiresAts, func(r *Request) *time.Time { return truncateTime(r.ExpiresAt) })
+	bindValue(a, "expires_after", &one.ExpiresAfter, &many.ExpiresAfters, func(r *Request) *time.Duration { return optional(r.ExpiresAfter) })
+	bindValue(a, "window_key_only", &one.WindowKeyOnly, &many.WindowKeysOnly, func(r *Request) *bool { return optional(r.WindowKeyOnly) })
 	bindValue(a, "unique", new(*bool), &many.Uniques, func(r *Request) *bool { return optional(r.Unique) })
-	bindJSON(a, "payload", &held.Payload, &many.Payloads, func(r *Request) json.RawMessage { return r.Payload })
-	bindJSON(a, "metadata", &held.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
-	bindStrings(a, "resource_keys", &held.ResourceKeys, &many.ResourceKeys, func(r *Request) []string { return r.ResourceKeys })
+	bindJSON(a, "payload", &one.Payload, &many.Payloads, func(r *Request) json.RawMessage { return r.Payload })
+	bindJSON(a, "metadata", &one.Metadata, &many.Metadata, func(r *Request) json.RawMessage { return r.Metadata })
+	bindStrings(a, "resource_keys", &one.ResourceKeys, &many.ResourceKeys, func(r *Request) []string { return r.ResourceKeys })
 }
 
 func (r *Request) onDuplicate() *string {

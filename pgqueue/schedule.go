@@ -110,7 +110,7 @@ func (c *Client) logCronWarnings(ctx context.Context, all ...Schedule) {
 	warnings := map[times]*string{{}: nil} // an interval without a cron expression or zone has no warnings
 	for _, s := range all {
 		key := times{s.options.Cron, s.options.Zone}
-		if _, sentAt := warnings[key]; !sentAt {
+		if _, queried := warnings[key]; !queried {
 			warning, err := call(ctx, c, func(db gen.DB) (*string, error) {
 				return gen.CronWarning(ctx, db, gen.CronWarningParams{Cron: optional(key.cron), Zone: optional(key.zone)})
 			})

@@ -241,21 +241,21 @@ func RetryAfter(delay time.Duration, err error, closed ...string) error {
 	return withClosedKeys(retryAfter{cmp.Or(err, errNoReason), max(delay, 0)}, delay, closed)
 }
 
-// closeKeysError wraps a handler's error, and asks the worker to close resource keys for a time.
-type closeKeysError struct {
+// closes wraps a handler's error, and asks the worker to close resource keys for a time. Its type name appears in traces as error.type.
+type closes struct {
 	error
 
 	keys  []string
 	delay time.Duration
 }
 
-func (c closeKeysError) Unwrap() error { return c.error }
+func (c closes) Unwrap() error { return c.error }
 
 func withClosedKeys(err error, delay time.Duration, keys []string) error {
 	if len(keys) == 0 || delay <= 0 {
 		return err
 	}
-	return closeKeysError{err, keys, delay}
+	return closes{err, keys, delay}
 }
 
 // handler runs a claimed task.

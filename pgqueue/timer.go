@@ -96,8 +96,7 @@ func (w *Worker) queryNextDue(ctx context.Context, p gen.NextDueParams) time.Dur
 }
 
 // affectsClaims reports whether the worker should claim again after writing this run's outcome. That is so if the outcome frees resource
-// keys or returns the task to the queue, or if other tasks may be waiting for this one, because tasks that crashed together are retried one
-// at a time.
+// keys or returns the task to the queue, or if the task is suspected of a crash, since other suspects may be waiting for it to end.
 func (r *run) affectsClaims() bool {
 	return r.keyed() || r.err != nil || r.handedBack || r.mayHaveCrashed()
 }

@@ -113,7 +113,7 @@ func (a *app) printFindingsJSON(findings []pgqueue.Finding) error {
 
 // printFindings prints one line for each check that passed, then the problems with their remedies.
 func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
-	const limit = 3 // findings shown per check, which may have one for each of thousands of namespaces
+	const maxPerCheck = 3 // findings shown per check, which may have one for each of thousands of namespaces
 	width := a.readingWidth()
 	counts := map[pgqueue.Severity]int64{}
 	ofCheck := map[string]int{}
@@ -125,7 +125,7 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 			a.printf("%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(f.Description, width, 21))
 			continue
 		}
-		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > limit {
+		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > maxPerCheck {
 			continue
 		}
 		if f.Namespace != nil && *f.Namespace != "default" {
@@ -138,8 +138,8 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 	}
 	a.printf("%s\n", problems.String())
 	for name, n := range ofCheck {
-		if n > limit {
-			a.printf("%s: %d more, see them with --json\n", strings.ReplaceAll(name, "_", " "), n-limit)
+		if n > maxPerCheck {
+			a.printf("%s: %d more, see them with --json\n", strings.ReplaceAll(name, "_", " "), n-maxPerCheck)
 		}
 	}
 	if !thorough {
@@ -238,11 +238,11 @@ func summary(counts map[pgqueue.Severity]int64) string {
 
 // colorize wraps text in the ANSI color of a severity, if the output is a terminal that supports it.
 func (a *app) colorize(severity pgqueue.Severity, text string) string {
-	colours := map[pgqueue.Severity]int{pgqueue.SeverityOK: 32, pgqueue.SeverityUnknown: 36, pgqueue.SeverityWarning: 33, pgqueue.SeverityCritical: 31}
+	colors := map[pgqueue.Severity]int{pgqueue.SeverityOK: 32, pgqueue.SeverityUnknown: 36, pgqueue.SeverityWarning: 33, pgqueue.SeverityCritical: 31}
 	if !isTerminal(a.out) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
 		return text
 	}
-	return fmt.Sprintf("\x1b[%dm%s\x1b[m", colours[severity], text)
+	return fmt.Sprintf("\x1b[%dm%s\x1b[m", colors[severity], text)
 }
 
 // readingWidth returns the terminal's width, clamped to a range that keeps prose readable.

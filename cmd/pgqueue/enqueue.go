@@ -123,7 +123,7 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 		if m.usage == "" {
 			continue
 		}
-		f := flags.VarPF(&fieldFlag{member: m, request: given}, m.flag(), "", m.usage)
+		f := flags.VarPF(&fieldFlag{field: m, request: given}, m.flag(), "", m.usage)
 		if m.kind == kindBool {
 			f.NoOptDefVal = "true"
 		}
@@ -137,7 +137,7 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 
 // fieldFlag is a flag that sets one field of a request.
 type fieldFlag struct {
-	member  requestField
+	field   requestField
 	request request
 	text    string
 }
@@ -147,10 +147,10 @@ var _ pflag.Value = (*fieldFlag)(nil)
 func (f *fieldFlag) String() string { return f.text }
 
 func (f *fieldFlag) Type() string {
-	if f.member.kind == kindBool {
+	if f.field.kind == kindBool {
 		return "bool"
 	}
-	return f.member.kind
+	return f.field.kind
 }
 
 func (f *fieldFlag) Set(text string) error {
@@ -159,15 +159,15 @@ func (f *fieldFlag) Set(text string) error {
 		return errors.New("it is not valid UTF-8")
 	}
 	value := json.RawMessage(text)
-	if f.member.kind != kindJSON {
+	if f.field.kind != kindJSON {
 		quoted, err := json.Marshal(text)
 		if err != nil {
 			return err
 		}
 		value = quoted
 	}
-	f.request[f.member.name] = value
-	return f.member.set(&pgqueue.Request{}, value)
+	f.request[f.field.name] = value
+	return f.field.set(&pgqueue.Request{}, value)
 }
 
 // enqueueOut is the JSON form of an enqueue's result.

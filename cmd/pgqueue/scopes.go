@@ -98,8 +98,8 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	}
 	declare := options != pgqueue.ScopeOptions{}
 	changes := 0
-	for _, sentAt := range []bool{declare, f.forget, given("close"), f.open} {
-		if sentAt {
+	for _, requested := range []bool{declare, f.forget, given("close"), f.open} {
+		if requested {
 			changes++
 		}
 	}

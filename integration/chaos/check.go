@@ -75,7 +75,7 @@ type verdict struct {
 	successful, failed, lost, discarded int
 	settledOnce, ownOutcomeOnLost       int
 	unseen                              int // tasks whose producer got no receipt, and had no window key to find them again
-	executions, doubles, atOnce         int
+	executions, doubles, overlapping    int
 	lockWaits                           int
 	explained                           map[string]int // repeated executions, by the fault that explains them
 	problems                            []string

@@ -61,7 +61,7 @@ func (e *evidence) checkExecutions(all map[uuid.UUID][]*execution, v *verdict) {
 			}
 			v.doubles++
 			if next != nil && (x.end.IsZero() || x.end.After(next.begin)) && e.livedUntil(x).After(next.begin) {
-				v.atOnce++
+				v.overlapping++
 			}
 			if kind := e.explainingFault(x, until); kind != "" {
 				v.explained[kind]++

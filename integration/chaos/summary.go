@@ -67,7 +67,7 @@ func (s *summary) add(o summary) {
 		{&s.composition, &o.composition}, {&s.unanswered, &o.unanswered}, {&s.maybe, &o.maybe}, {&s.races, &o.races},
 		{&s.recovered, &o.recovered}, {&s.unseen, &o.unseen}, {&s.tasks, &o.tasks}, {&s.successful, &o.successful},
 		{&s.failed, &o.failed}, {&s.lost, &o.lost}, {&s.discarded, &o.discarded}, {&s.settledOnce, &o.settledOnce},
-		{&s.ownOutcomeOnLost, &o.ownOutcomeOnLost}, {&s.executions, &o.executions}, {&s.doubles, &o.doubles}, {&s.atOnce, &o.atOnce},
+		{&s.ownOutcomeOnLost, &o.ownOutcomeOnLost}, {&s.executions, &o.executions}, {&s.doubles, &o.doubles}, {&s.overlapping, &o.overlapping},
 		{&s.lockWaits, &o.lockWaits},
 	} {
 		*n[0] += *n[1]
@@ -115,7 +115,7 @@ func (s summary) write(out io.Writer) {
 	row("settled once", s.settledOnce, "successful %d, failed %d, lost with their last attempt %d; %d outcomes written onto LOST by their own execution",
 		s.successful, s.failed, s.lost, s.ownOutcomeOnLost)
 	row("executions", s.executions, "by the journals of the workers")
-	row("doubled", s.doubles, "%d of them while the next one ran", s.atOnce)
+	row("doubled", s.doubles, "%d of them while the next one ran", s.overlapping)
 	for _, kind := range faultPriority {
 		if n := s.explained[kind]; n > 0 {
 			row("  traced to", n, "%s", kind)

@@ -143,7 +143,7 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 	if closed := slices.IndexFunc(wait.Signals, m.closed); first < 0 && closed >= 0 {
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
-	if _, start := m.deadlines[wait.Name]; !start {
+	if _, started := m.deadlines[wait.Name]; !started {
 		// A reopened wait is already listed.
 		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait {
 			m.names = append(m.names, wait.Name)

@@ -25,7 +25,7 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 		problem = "notifications do not arrive, so new tasks wait for the next poll: "
 		remedy  = "set ListenConfig (--listen-url) to a direct connection to this database, or NoListen (--no-listen)"
 	)
-	if l.link.route.tracker.pooled(conn.PgConn()) {
+	if l.pools.route.tracker.pooled(conn.PgConn()) {
 		err := l.checkSession(ctx, conn)
 		if errors.Is(err, errSharedSession) {
 			l.outage.Log.Warn(problem + "LISTEN does not work through a transaction pooler; " + remedy)
@@ -61,7 +61,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 		}
 		return err
 	}
-	err := l.link.route.tracker.withConn(limited, l.config, func(other *pgx.Conn) (err error) {
+	err := l.pools.route.tracker.withConn(limited, l.config, func(other *pgx.Conn) (err error) {
 		for round := 0; round < 5 && err == nil; round++ {
 			err = errors.Join(expect(limited, other, false), expect(limited, conn, true))
 		}
@@ -85,7 +85,7 @@ func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool
 	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
 		return false, err
 	}
-	_, notSent := l.link.pool.Exec(ctx, "notify "+channel) //sql:connection
+	_, notSent := l.pools.pool.Exec(ctx, "notify "+channel) //sql:connection
 	if notSent != nil {
 		return true, nil
 	}

@@ -85,7 +85,7 @@ func (l *workerPools) listen(ctx context.Context, s *Subscription, direct *pgx.C
 
 // listener is one connection that receives notifications.
 type listener struct {
-	link   *workerPools
+	pools  *workerPools
 	config *pgxpool.Config
 	outage *Outage
 	stop   context.CancelFunc
@@ -99,7 +99,7 @@ type listener struct {
 }
 
 func (l *workerPools) startListener(log *slog.Logger, direct *pgx.ConnConfig) *listener {
-	started := &listener{link: l, config: l.application.Config(), interrupt: func() {}, outage: &Outage{
+	started := &listener{pools: l, config: l.application.Config(), interrupt: func() {}, outage: &Outage{
 		Log: log, Lost: "notification connection unavailable, falling back to polling", Back: "notifications restored",
 	}}
 	if direct != nil {
@@ -124,7 +124,7 @@ func (l *listener) run(ctx context.Context) {
 	listenerFailures := 0 // consecutive failures while the database was reachable
 	for failures := 1; ctx.Err() == nil; failures++ {
 		var connected time.Time
-		err := l.link.route.tracker.withConn(ctx, l.config, func(conn *pgx.Conn) error {
+		err := l.pools.route.tracker.withConn(ctx, l.config, func(conn *pgx.Conn) error {
 			connected = time.Now()
 			if err := l.checkDelivery(ctx, conn); err != nil {
 				return err
@@ -137,13 +137,13 @@ func (l *listener) run(ctx context.Context) {
 		if !connected.IsZero() && time.Since(connected) > listenCheckInterval && !errors.Is(err, errReadOnly) {
 			failures, listenerFailures = 1, 0
 		}
-		if listenerFailures++; !l.link.reachable(ctx) {
+		if listenerFailures++; !l.pools.reachable(ctx) {
 			listenerFailures = 0
 		}
 		if listenerFailures > 1 {
 			l.outage.Fail(time.Now(), err)
 		}
-		if !l.link.route.backoff(ctx, failures) {
+		if !l.pools.route.backoff(ctx, failures) {
 			return
 		}
 	}
@@ -193,7 +193,7 @@ func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string
 		checking, cancel := context.WithTimeout(ctx, listenCheckInterval)
 		defer cancel()
 		var writable bool
-		if writable, err = l.link.route.tracker.check(checking, conn.PgConn()); err == nil && !writable {
+		if writable, err = l.pools.route.tracker.check(checking, conn.PgConn()); err == nil && !writable {
 			err = errReadOnly
 		}
 	}
