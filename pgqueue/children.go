@@ -127,6 +127,7 @@ func (s *runSteps) spawn(ctx context.Context, client *Client, name string, reque
 
 // rejectedRequest reports whether an enqueue was rejected because of the request itself, which means that nothing was stored.
 func rejectedRequest(err error) bool {
+	// PQ001 to PQ007 are the errors that an enqueue raises for its request; see sentinels.
 	var rejected *Error
 	return unstorable(err) || errors.As(wrap(err), &rejected) && rejected.Code >= "PQ001" && rejected.Code <= "PQ007"
 }

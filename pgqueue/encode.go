@@ -17,7 +17,7 @@ const maxValueBytes = 1 << 20
 func marshal(what string, v any) (json.RawMessage, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return nil, &Error{Code: "22023", Message: fmt.Sprintf("%s cannot be encoded as JSON: %v", what, err), err: errors.Join(ErrInvalidArgument, err)}
+		return nil, &Error{Code: codeInvalidArgument, Message: fmt.Sprintf("%s cannot be encoded as JSON: %v", what, err), err: errors.Join(ErrInvalidArgument, err)}
 	}
 	return text, nil
 }

@@ -70,5 +70,5 @@ func (c *Client) tryEnqueue(ctx context.Context, db gen.DB, r Request) (gen.Rece
 }
 
 func invalidArgument(format string, args ...any) error {
-	return &Error{Code: "22023", Message: fmt.Sprintf(format, args...), err: ErrInvalidArgument}
+	return &Error{Code: codeInvalidArgument, Message: fmt.Sprintf(format, args...), err: ErrInvalidArgument}
 }

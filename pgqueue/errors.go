@@ -48,6 +48,13 @@ var (
 const (
 	codeUnknownTask       = "PQ008"
 	codeRace              = "40001"
+	codeInvalidArgument   = "22023"
+	codeLockTimeout       = "55P03"
+	codeInternal          = "XX000"
+	codeNoPrivilege       = "42501"
+	codeNoSchema          = "3F000"
+	codeNoFunction        = "42883"
+	codeNoTable           = "42P01"
 	codeDeadlock          = "40P01"
 	codeActiveTransaction = "25001"
 	codeReadOnly          = "25006"
@@ -57,7 +64,8 @@ const (
 var sentinels = map[string]error{
 	"PQ001": ErrConflict, "PQ002": ErrCompositionConflict, "PQ003": ErrKeyMismatch, "PQ004": ErrKeyRequired, "PQ005": ErrKeySelector,
 	"PQ006": ErrInvalidKey, "PQ007": ErrInvalidWindow, codeUnknownTask: ErrUnknownTask, "PQ009": ErrInvalidState, "PQ011": ErrLeaseLost,
-	"22023": ErrInvalidArgument, "22004": ErrInvalidArgument, "22P02": ErrInvalidArgument, "22P05": ErrInvalidArgument,
+	codeInvalidArgument: ErrInvalidArgument,
+	"22004":             ErrInvalidArgument, "22P02": ErrInvalidArgument, "22P05": ErrInvalidArgument, // null, bad syntax, untranslatable character
 	codeReadOnly: ErrStandby,
 }
 
@@ -147,7 +155,7 @@ func wrap(err error) error {
 // raceOnCitus reports whether an error is a serialization failure that a Citus node detected at commit, which arrives as an
 // internal error.
 func raceOnCitus(server *pgconn.PgError) bool {
-	return server.Code == "XX000" && strings.HasPrefix(server.Message, "could not commit transaction for shard")
+	return server.Code == codeInternal && strings.HasPrefix(server.Message, "could not commit transaction for shard")
 }
 
 // serverError returns the fields of a PostgreSQL error from any driver, or nil for other errors.
@@ -180,7 +188,7 @@ func serverError(err error) *pgconn.PgError {
 // isLockTimeout reports whether a call failed because it would have had to wait for a lock.
 func isLockTimeout(err error) bool {
 	server := serverError(err)
-	return server != nil && server.Code == "55P03"
+	return server != nil && server.Code == codeLockTimeout
 }
 
 // addRemedy adds the remedy to the error of an application's first call: migrate the schema, or grant a privilege. grant is the SQL
@@ -191,9 +199,9 @@ func addRemedy(err error, role, grant string) error {
 		return err
 	}
 	switch server.Code {
-	case "3F000", "42883", "42P01": // no such schema, function, table
+	case codeNoSchema, codeNoFunction, codeNoTable:
 		return fmt.Errorf("%w: it is missing or incomplete, run pgqueue migrate: %w", ErrSchema, err)
-	case "42501":
+	case codeNoPrivilege:
 		return fmt.Errorf("pgqueue: role %s lacks a privilege, which the schema owner can grant with: select pgqueue.%s('%s'): %w",
 			role, grant, strings.ReplaceAll(role, "'", "''"), err)
 	}

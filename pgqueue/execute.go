@@ -58,8 +58,8 @@ func (r *run) keyed() bool { return r.ResourceKeys != nil }
 // only their lease number shows it. A task's first claim has lease number 1. After a failover it has firstAfterFailover plus the timeline
 // in the low three bits; see pgqueue._next_lease_number.
 func (r *run) mayHaveCrashed() bool {
-	const firstAfterFailover = 1<<24 + 8
-	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^7 != firstAfterFailover
+	const firstAfterFailover, timelineBits = 1<<24 + 8, 0b111
+	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^timelineBits != firstAfterFailover
 }
 
 var (

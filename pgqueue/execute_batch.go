@@ -243,7 +243,8 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait for the deadlines that are
 		// nearly due, or each of them would interrupt another call.
-		limit := deadline.Add(took / 20)
+		const tolerance = 20 // nearly due means within 1/20 of the call's duration
+		limit := deadline.Add(took / tolerance)
 		for _, m := range members {
 			if own, ok := m.ctx.Deadline(); ok && !own.After(limit) && m.err != nil {
 				<-m.ctx.Done()

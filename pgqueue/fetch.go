@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// maxLeaseWait is the longest pause between claims while the worker has no lease.
+const maxLeaseWait = 100 * time.Millisecond
+
 // fetch claims tasks while there are free slots, until ctx ends. It claims one task per free slot, and prefetches more if tasks are short.
 // With ExitWhenEmpty it also returns when no work is left, or with an error if it cannot determine that.
 func (w *Worker) fetch(ctx context.Context) error {
@@ -44,7 +47,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 			return nil
 		case errors.Is(err, errNoLease):
 			// leases.maintain opens a new lease, and logs the error if it cannot.
-			w.claimNow.wait(ctx, min(w.config.Lease/10, 100*time.Millisecond))
+			w.claimNow.wait(ctx, min(w.config.Lease/10, maxLeaseWait))
 		case err != nil:
 			failures++
 			w.warn("claim", err)

@@ -121,20 +121,20 @@ func (l *leases) maintain(ctx context.Context) {
 	defer reconciler.Wait()
 	defer l.heartbeats.Wait()
 	reconciler.Go(func() { l.reconcile(ctx) })
-	usual, soon := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
-	for next := l.firstRenewal(usual); ; {
+	interval, retryInterval := l.w.config.Lease/3, min(l.w.config.Lease/10, time.Second)
+	for next := l.firstRenewal(interval); ; {
 		if l.needsAttention.wait(ctx, time.Until(next)); ctx.Err() != nil {
 			return
 		}
 		start := time.Now()
-		next = start.Add(usual)
+		next = start.Add(interval)
 		renewed := true
 		for _, held := range l.list() {
 			renewed = l.renew(ctx, held) && renewed
 		}
 		opened := l.forClaims() != nil || l.reopen(ctx)
 		if released := renewed && l.releaseRetired(ctx); !released || !opened {
-			next = start.Add(soon)
+			next = start.Add(retryInterval)
 		}
 	}
 }

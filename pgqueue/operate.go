@@ -126,7 +126,8 @@ func (c *Client) Prune(ctx context.Context, options PruneOptions) (total Pruned,
 
 // PruneBatch runs one batch of Prune and reports whether more tasks may remain.
 func (c *Client) PruneBatch(ctx context.Context, options PruneOptions) (part Pruned, more bool, err error) {
-	batch := 1000
+	const defaultMaxTasks = 1000
+	batch := defaultMaxTasks
 	if options.MaxTasks != nil {
 		batch = *options.MaxTasks
 	}

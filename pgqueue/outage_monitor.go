@@ -23,7 +23,8 @@ type outageMonitor struct {
 }
 
 func newOutageMonitor(w *Worker) *outageMonitor {
-	return &outageMonitor{w: w, failed: make(chan failedCall, 16)}
+	const maxQueuedFailures = 16
+	return &outageMonitor{w: w, failed: make(chan failedCall, maxQueuedFailures)}
 }
 
 // warn logs the error of one of the worker's own calls. It does not block.

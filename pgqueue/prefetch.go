@@ -6,6 +6,8 @@ const (
 	// prefetchTarget is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the
 	// prefetch size is halved. It bounds how long a task waits in one worker while another worker is idle.
 	prefetchTarget = 20 * time.Millisecond
+	// initialPrefetch is the size at which prefetching starts, before it doubles.
+	initialPrefetch = 50
 	// maxPrefetch is the prefetch limit. It bounds how many tasks lose an attempt in a crash without having run.
 	maxPrefetch = 1600
 	// maxPrefetchBytes limits the payloads and metadata of prefetched tasks. The database enforces it, because only it knows the next
@@ -52,7 +54,7 @@ func (a *prefetcher) nextSize(more bool) int {
 	case took > prefetchTarget || claiming > prefetchTimeout:
 		a.size /= 2
 	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
-		a.size = min(max(2*a.size, 50), maxPrefetch)
+		a.size = min(max(2*a.size, initialPrefetch), maxPrefetch)
 	}
 	// Stay well below the limit: the database has to claim and return the tasks that exceed it.
 	a.size = min(a.size, maxPrefetchBytes/2/max(a.taskBytes, 1))

@@ -133,14 +133,15 @@ func (c *Client) CopyTask(ctx context.Context, id TaskID, o CopyOptions) (Receip
 		return Receipt{}, err
 	}
 	// copy_task holds the original's lock, so it returns ErrRace instead of waiting for a busy key. Retry here, where no lock is held.
-	for pause := 5 * time.Millisecond; ; pause *= 2 {
+	const firstPause, maxPause = 5 * time.Millisecond, 2 * time.Second
+	for pause := firstPause; ; pause *= 2 {
 		receipt, err := receiptOrError(auditedCall(ctx, c, func(db gen.DB) (gen.Receipt, error) {
 			return gen.CopyTask(ctx, db, gen.CopyTaskParams{
 				TaskID: id, Payload: o.Payload, Patch: o.Patch, Options: o.Options, DiscardOriginal: optional(o.DiscardOriginal),
 				Namespace: &c.namespace,
 			})
 		}))
-		if !errors.Is(err, ErrRace) || pause > 2*time.Second || !sleep(ctx, jitter(pause)) {
+		if !errors.Is(err, ErrRace) || pause > maxPause || !sleep(ctx, jitter(pause)) {
 			return receipt, err
 		}
 	}

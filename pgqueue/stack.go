@@ -28,8 +28,9 @@ func (s stacks) of(r *run) string {
 
 // handlerStacks dumps all goroutines, which briefly stops the program. Handlers beyond the first 64 MiB of the dump are missing.
 func handlerStacks() stacks {
+	const firstSize, maxSize = 1 << 20, 64 << 20
 	var dump []byte
-	for size := 1 << 20; len(dump) == cap(dump) && size <= 64<<20; size *= 8 {
+	for size := firstSize; len(dump) == cap(dump) && size <= maxSize; size *= 8 {
 		dump = make([]byte, size)
 		dump = dump[:runtime.Stack(dump, true)]
 	}

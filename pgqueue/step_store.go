@@ -116,7 +116,8 @@ func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage
 	p := gen.SpawnChildrenParams{
 		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
 	}
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	const firstPause, maxPause = 10 * time.Millisecond, time.Second
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		receipts, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.Receipt, error) { return gen.SpawnChildren(ctx, db, p) })
 		if !errors.Is(err, ErrRace) || !sleep(ctx, rand.N(pause)) {
 			return receipts, addRemedy(err, s.client.db.Role, "grant_producer")

@@ -69,7 +69,8 @@ func (w *Worker) watch(ctx context.Context) {
 	if w.config.ForceAfter > 0 {
 		limit = min(limit, w.config.ForceAfter)
 	}
-	for sleep(ctx, max(limit/5, 50*time.Millisecond)) {
+	const scansPerLimit, minScanInterval = 5, 50 * time.Millisecond
+	for sleep(ctx, max(limit/scansPerLimit, minScanInterval)) {
 		d.checkPool()
 		for held, stuck := range d.scan(ctx, limit) {
 			if err := d.resolve(ctx, held, stuck); err != nil && ctx.Err() == nil {

@@ -65,7 +65,17 @@ type WorkerConfig struct {
 	Logger *slog.Logger
 }
 
+// The defaults of WorkerConfig.
 const (
+	defaultConcurrency  = 10
+	defaultLease        = 30 * time.Second
+	defaultPollInterval = 2 * time.Second
+	defaultReapInterval = 5 * time.Second
+	defaultDrainTimeout = 30 * time.Second
+)
+
+const (
+	maxCallTimeout = 10 * time.Second
 	defaultQueue   = "default"
 	everyQueue     = "*"
 	maxConcurrency = 10000
@@ -118,7 +128,7 @@ type Worker struct {
 
 // NewWorker creates a worker. Run validates the configuration.
 func NewWorker(client *Client, config WorkerConfig) *Worker {
-	config.Concurrency = cmp.Or(config.Concurrency, 10)
+	config.Concurrency = cmp.Or(config.Concurrency, defaultConcurrency)
 	if config.Name == "" {
 		host, err := os.Hostname()
 		if err != nil {
@@ -126,10 +136,10 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 		}
 		config.Name = fmt.Sprintf("%s:%d", host, os.Getpid())
 	}
-	config.Lease = cmp.Or(config.Lease, 30*time.Second)
-	config.PollInterval = cmp.Or(config.PollInterval, 2*time.Second)
-	config.ReapInterval = cmp.Or(config.ReapInterval, 5*time.Second)
-	config.DrainTimeout = cmp.Or(config.DrainTimeout, 30*time.Second)
+	config.Lease = cmp.Or(config.Lease, defaultLease)
+	config.PollInterval = cmp.Or(config.PollInterval, defaultPollInterval)
+	config.ReapInterval = cmp.Or(config.ReapInterval, defaultReapInterval)
+	config.DrainTimeout = cmp.Or(config.DrainTimeout, defaultDrainTimeout)
 	config.Logger = cmp.Or(config.Logger, client.log)
 	w := &Worker{client: client, config: config, log: config.Logger.With("worker", config.Name), handlers: make(map[string]registration), claimNow: newSignal()}
 	w.prefetchSize, w.tasksPerLease = (*prefetcher).nextSize, tasksPerLease
@@ -326,7 +336,7 @@ func (w *Worker) drain(draining context.Context) {
 
 // callTimeout is the timeout for one of the worker's own calls. A dead connection may never return an error, and the cap keeps a long lease
 // from stalling the worker for as long.
-func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, 10*time.Second) }
+func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
 // claimTimeout is how long a claim may take, and how long claims may fail before the worker is unhealthy.
 func (w *Worker) claimTimeout() time.Duration { return 3 * w.callTimeout() }

@@ -17,6 +17,9 @@ const (
 	maxOutcomes = 1000
 	// outcomeDelay is how long an outcome waits for others to share its write.
 	outcomeDelay = time.Millisecond
+	// The bounds of the pause before a locked outcome is tried again.
+	minLockPause = 20 * time.Millisecond
+	maxLockPause = time.Second
 	// lockWarning is how long an outcome waits for a lock before that is logged.
 	lockWarning = 5 * time.Second
 )
@@ -223,7 +226,7 @@ func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	}
 	if locked || len(from.runs) == 1 {
 		waited := time.Since(b.since)
-		b.due = b.due.Add(min(max(waited/4, 20*time.Millisecond), time.Second))
+		b.due = b.due.Add(min(max(waited/4, minLockPause), maxLockPause))
 		if waited > lockWarning && !b.logged {
 			b.logged = true
 			o.w.log.Warn("outcomes are waiting for a lock that an open transaction holds", "tasks", len(runs), "first", runs[0].ID)

@@ -238,7 +238,10 @@ func summary(counts map[pgqueue.Severity]int64) string {
 
 // colorize wraps text in the ANSI color of a severity, if the output is a terminal that supports it.
 func (a *app) colorize(severity pgqueue.Severity, text string) string {
-	colors := map[pgqueue.Severity]int{pgqueue.SeverityOK: 32, pgqueue.SeverityUnknown: 36, pgqueue.SeverityWarning: 33, pgqueue.SeverityCritical: 31}
+	const red, green, yellow, cyan = 31, 32, 33, 36
+	colors := map[pgqueue.Severity]int{
+		pgqueue.SeverityOK: green, pgqueue.SeverityUnknown: cyan, pgqueue.SeverityWarning: yellow, pgqueue.SeverityCritical: red,
+	}
 	if !isTerminal(a.out) || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
 		return text
 	}

@@ -14,6 +14,17 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
+// The SQLSTATEs that get their own message or hint.
+const (
+	codeNoDatabase  = "3D000"
+	codeNoSchema    = "3F000"
+	codeNoPrivilege = "42501"
+	codeNoColumn    = "42703"
+	codeNoFunction  = "42883"
+	codeNoTable     = "42P01"
+	codeRaised      = "P0001"
+)
+
 // problem is an error prepared for display, as text or JSON.
 type problem struct {
 	Code    string `json:"code,omitempty"`
@@ -110,12 +121,12 @@ func explain(err error) problem {
 		return explainConnect(connect, server)
 	case errors.Is(err, context.Canceled):
 		return problem{Message: "interrupted"}
-	case isServer && (server.Code == "3F000" || server.Code == "42883" || server.Code == "42P01" || server.Code == "42703"):
+	case isServer && (server.Code == codeNoSchema || server.Code == codeNoFunction || server.Code == codeNoTable || server.Code == codeNoColumn):
 		return problem{Code: server.Code, Message: "this database has no pgqueue schema, or it is incomplete or outdated (" + server.Message + ")", Hint: migrateHint}
-	case isServer && server.Code == "42501":
+	case isServer && server.Code == codeNoPrivilege:
 		hint := "This role lacks privileges on the queue. The schema owner or a superuser can grant them."
 		return problem{Code: server.Code, Message: server.Message, Hint: cmp.Or(server.Hint, hint)}
-	case isServer && server.Code == "P0001": // RAISE in one of our scripts, already worded for users
+	case isServer && server.Code == codeRaised: // RAISE in one of our scripts, already worded for users
 		return problem{Message: server.Message, Hint: server.Hint}
 	case isServer:
 		return problem{Code: server.Code, Message: "server error: " + server.Message, Hint: server.Hint}
@@ -133,7 +144,7 @@ func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
 	switch {
 	case server != nil:
 		p.Code, reason = server.Code, server.Message
-		if server.Code == "3D000" {
+		if server.Code == codeNoDatabase {
 			p.Hint = "Create the database first, for example with createdb."
 		}
 	case errors.As(err, &name):

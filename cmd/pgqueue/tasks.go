@@ -161,7 +161,8 @@ func (a *app) printTaskLines(tasks []pgqueue.TaskSummary) error {
 
 // printTaskTable prints one table per 10,000 tasks, because aligning a table needs all its rows in memory.
 func (a *app) printTaskTable(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) error {
-	for part := range slices.Chunk(ids, 10000) {
+	const maxRows = 10_000
+	for part := range slices.Chunk(ids, maxRows) {
 		var all []pgqueue.TaskSummary
 		err := bulk.Summaries(ctx, c, part, func(tasks []pgqueue.TaskSummary) error {
 			all = append(all, tasks...)

@@ -95,7 +95,8 @@ func (m *Memory) add(name string, step Step) error {
 }
 
 func rejected(format string, args ...any) error {
-	return &pgconn.PgError{Severity: "ERROR", Code: "22023", Message: fmt.Sprintf(format, args...)}
+	const codeInvalidArgument = "22023"
+	return &pgconn.PgError{Severity: "ERROR", Code: codeInvalidArgument, Message: fmt.Sprintf(format, args...)}
 }
 
 // DeleteErrors implements Store.

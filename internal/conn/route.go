@@ -253,9 +253,11 @@ func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
 		failures = 1 // the failover itself may have ended the last attempt
 	}
-	d := min(100*time.Millisecond<<min(failures-1, 10), 10*time.Second)
+	const firstPause, maxPause = 100 * time.Millisecond, 10 * time.Second
+	const maxDoublings = 10 // keeps the shift from overflowing
+	d := min(firstPause<<min(failures-1, maxDoublings), maxPause)
 	select {
-	case <-time.After(d - d/10 + rand.N(d/5)):
+	case <-time.After(d - d/10 + rand.N(d/5)): // 10% jitter
 	case <-r.failover.next().Done():
 	case <-ctx.Done():
 	}

@@ -20,6 +20,11 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
+const (
+	codeNoDatabase  = "3D000"
+	codeObjectInUse = "55006"
+)
+
 // operationTimeout is the timeout for each server operation. They take a second or less on an idle machine, but much longer on a busy one.
 const operationTimeout = 5 * time.Minute
 
@@ -181,7 +186,7 @@ func retryWhileInUse(ctx context.Context, pool *pgxpool.Pool, statement string) 
 	for {
 		_, err := pool.Exec(ctx, statement)
 		var failed *pgconn.PgError
-		if !errors.As(err, &failed) || failed.Code != "55006" {
+		if !errors.As(err, &failed) || failed.Code != codeObjectInUse {
 			return err
 		}
 		select {
@@ -199,7 +204,7 @@ func (s *server) drop(name string) error {
 		// Citus restarts its maintenance daemon after each failed drop. The daemon then waits for a connection that the next drop blocks,
 		// and fails that too.
 		err := s.execOnAll(ctx, "alter database "+name+" allow_connections false")
-		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != "3D000") {
+		if failed, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || failed.Code != codeNoDatabase) {
 			return err
 		}
 	}

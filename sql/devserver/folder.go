@@ -43,7 +43,9 @@ func usableBase(base string, user account) error {
 	} else if !info.IsDir() {
 		return fmt.Errorf("%s is not a folder", base)
 	}
-	if problem := socketProblem(filepath.Join(base, folderPrefix+"4294967295", "s"), 65535); problem != "" {
+	// Check the longest possible path: os.MkdirTemp appends a random 32-bit number.
+	const maxSuffix, maxPort = "4294967295", 65535
+	if problem := socketProblem(filepath.Join(base, folderPrefix+maxSuffix, "s"), maxPort); problem != "" {
 		return fmt.Errorf("%s %s", base, problem)
 	}
 	return user.canEnter(base)

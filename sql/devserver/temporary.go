@@ -64,7 +64,7 @@ func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 	if err := removeStale(base); err != nil {
 		return nil, fmt.Errorf("remove folders of dead servers: %w", err)
 	}
-	s := &Server{programs: programs, account: account, tcp: options.TCP, port: 5432}
+	s := &Server{programs: programs, account: account, tcp: options.TCP, port: devPort}
 	if err := s.create(ctx, base, options.Settings); err != nil {
 		return nil, errors.Join(err, s.Stop(context.WithoutCancel(ctx)))
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
+const codeDeadlock = "40P01"
+
 // run holds the state of a running stress test.
 type run struct {
 	options   Options
@@ -61,7 +63,7 @@ func (r *run) fail(err error) {
 	if errors.As(err, &server) && server.Where != "" {
 		err = fmt.Errorf("%w\n%s", err, server.Where)
 	}
-	if server != nil && server.Code == "40P01" {
+	if server != nil && server.Code == codeDeadlock {
 		r.summary.Deadlocks++
 	} else {
 		r.summary.Errors++
