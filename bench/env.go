@@ -155,6 +155,19 @@ func (e *env) instance(ctx context.Context, s system, label string) (*instance, 
 	return i, i.admin(ctx, s.install)
 }
 
+// emptyQueue empties a system's shared database and connects to it. The caller closes the pool.
+func (e *env) emptyQueue(ctx context.Context, s system, connections int) (*instance, *pgxpool.Pool, queue, error) {
+	i, err := e.instance(ctx, s, "")
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if err := i.empty(ctx); err != nil {
+		return nil, nil, nil, err
+	}
+	pool, q, err := i.connect(ctx, connections)
+	return i, pool, q, err
+}
+
 func (i *instance) admin(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, i.url)
 	if err != nil {

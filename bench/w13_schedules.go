@@ -40,14 +40,7 @@ func workload13() workload {
 // runDue makes many schedules due at the same time, and measures how late their tasks are created. Each must be created exactly once, even
 // if workers are killed.
 func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) (s sample, err error) {
-	i, err := e.instance(ctx, pgqueueSystem(), "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, 1)
+	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 1)
 	if err != nil {
 		return s, err
 	}
@@ -79,23 +72,15 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 	if _, err := pool.Exec(ctx, "update pgqueue.schedule set next_at = now() + interval '2 seconds', due_at = now() + interval '2 seconds'"); err != nil {
 		return s, err
 	}
-	for turn := 0; ; turn++ {
-		if err := pause(ctx, 500*time.Millisecond); err != nil {
-			return s, err
+	err = awaitSchedules(ctx, pool, func(turn int) error {
+		if !killing {
+			return nil
 		}
-		var left bool
-		if err := pool.QueryRow(ctx, "select exists (select from pgqueue.schedule where last_at is null)").Scan(&left); err != nil {
-			return s, err
-		}
-		if !left {
-			break
-		}
-		if w := turn % workers; killing {
-			running[w].kill()
-			if err := start(w); err != nil {
-				return s, err
-			}
-		}
+		running[turn%workers].kill()
+		return start(turn % workers)
+	})
+	if err != nil {
+		return s, err
 	}
 	if s, err = e.since(ctx, before, schedules, time.Since(before.at)); err != nil {
 		return s, err
@@ -112,6 +97,25 @@ func (e *env) runDue(ctx context.Context, schedules, workers int, killing bool) 
 		return s, err
 	}
 	return s, i.cleanUp(ctx, false)
+}
+
+// awaitSchedules polls until every schedule has run, and calls between after each poll that finds one that has not.
+func awaitSchedules(ctx context.Context, pool *pgxpool.Pool, between func(turn int) error) error {
+	for turn := 0; ; turn++ {
+		if err := pause(ctx, 500*time.Millisecond); err != nil {
+			return err
+		}
+		var left bool
+		if err := pool.QueryRow(ctx, "select exists (select from pgqueue.schedule where last_at is null)").Scan(&left); err != nil {
+			return err
+		}
+		if !left {
+			return nil
+		}
+		if err := between(turn); err != nil {
+			return err
+		}
+	}
 }
 
 // lateness returns how many seconds after their scheduled time the tasks were created.

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -24,14 +26,7 @@ func workload14() workload {
 }
 
 func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
-	i, err := e.instance(ctx, pgqueueSystem(), "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, 2)
+	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 2)
 	if err != nil {
 		return s, err
 	}
@@ -39,16 +34,9 @@ func (e *env) awaitAll(ctx context.Context) (s sample, err error) {
 	if err := q.load(ctx, e.awaited, false); err != nil {
 		return s, err
 	}
-	rows, _ := pool.Query(ctx, "select id from pgqueue.task") // rows.Err returns the error
-	var ids []pgqueue.TaskID
-	for rows.Next() {
-		var id pgqueue.TaskID
-		if err := rows.Scan(&id); err != nil {
-			return s, err
-		}
-		ids = append(ids, id)
-	}
-	if err := rows.Err(); err != nil {
+	rows, _ := pool.Query(ctx, "select id from pgqueue.task") // CollectRows returns the error
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[pgqueue.TaskID])
+	if err != nil {
 		return s, err
 	}
 	worker, err := startWorker(ctx, workerSpec{System: i.name, URL: i.url, Concurrency: workerConcurrency, Mark: e.awaited, Hold: awaitHold})

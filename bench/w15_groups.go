@@ -37,14 +37,7 @@ func workload15() workload {
 
 // completeSingly claims all tasks and then completes each in its own call, while another session works on a different queue.
 func (e *env) completeSingly(ctx context.Context, system system) (s sample, err error) {
-	i, err := e.instance(ctx, system, "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, completers+1)
+	i, pool, q, err := e.emptyQueue(ctx, system, completers+1)
 	if err != nil {
 		return s, err
 	}
@@ -67,12 +60,32 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 	if err != nil {
 		return s, err
 	}
+	end, otherLatencies, err := completeConcurrently(ctx, pool, tasks)
+	if err != nil {
+		return s, err
+	}
+	if s, err = e.since(ctx, start, len(tasks), end.Sub(start.at)); err != nil {
+		return s, err
+	}
+	slices.Sort(otherLatencies)
+	s.Extra = map[string]float64{"p99_ms": percentile(otherLatencies, 99)}
+	if err := checkReleased(ctx, pool, lease, e.members-len(tasks)); err != nil {
+		return s, err
+	}
+	if _, err := q.count(ctx); err != nil { // checks the invariants
+		return s, err
+	}
+	return s, i.cleanUp(ctx, false)
+}
+
+// completeConcurrently completes the tasks from several sessions, and returns when the last one ended. Meanwhile another session runs
+// tasks in a different queue, whose latencies it returns in milliseconds.
+func completeConcurrently(ctx context.Context, pool *pgxpool.Pool, tasks []claimed) (end time.Time, otherLatencies []float64, err error) {
 	var next atomic.Int64
 	errs := make([]error, completers+1)
-	var besides []float64
-	var ending, beside sync.WaitGroup
+	var completing, other sync.WaitGroup
 	for n := range completers {
-		ending.Go(func() {
+		completing.Go(func() {
 			for errs[n] == nil {
 				at := int(next.Add(1)) - 1
 				if at >= len(tasks) {
@@ -82,46 +95,40 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 			}
 		})
 	}
-	beside.Go(func() {
+	other.Go(func() {
 		for errs[completers] == nil && int(next.Load()) < len(tasks) {
-			startedAt := time.Now()
+			start := time.Now()
 			_, errs[completers] = pool.Exec(ctx, `do $$ declare v_task record; begin
 				perform pgqueue.enqueue('beside', queue => 'beside');
 				select * into strict v_task from pgqueue.claim((select id from pgqueue.lease limit 1), array['beside']);
 				perform pgqueue.complete(v_task.id, v_task.lease_number);
 			end $$`)
-			besides = append(besides, time.Since(startedAt).Seconds()*1000)
+			otherLatencies = append(otherLatencies, time.Since(start).Seconds()*1000)
 		}
 	})
-	ending.Wait()
-	took := time.Since(start.at)
-	beside.Wait()
-	if err := errors.Join(errs...); err != nil {
-		return s, err
-	}
-	if s, err = e.since(ctx, start, len(tasks), took); err != nil {
-		return s, err
-	}
-	slices.Sort(besides)
-	s.Extra = map[string]float64{"p99_ms": percentile(besides, 99)}
+	completing.Wait()
+	end = time.Now()
+	other.Wait()
+	return end, otherLatencies, errors.Join(errs...)
+}
+
+// checkReleased checks that exactly want tasks, which were waiting for their group, can now be claimed.
+func checkReleased(ctx context.Context, pool *pgxpool.Pool, lease string, want int) error {
 	// The group's task is released immediately or by the next wake_step, which workers call once a second. Force that call now.
 	if _, err := pool.Exec(ctx, "update pgqueue.chore set due_at = now()"); err != nil {
-		return s, err
+		return err
 	}
 	if _, err := pool.Exec(ctx, "select pgqueue.wake_step()"); err != nil {
-		return s, err
+		return err
 	}
 	last, err := claimAll(ctx, pool, lease)
 	if err != nil {
-		return s, err
+		return err
 	}
-	if len(tasks)+len(last) != e.members {
-		return s, errors.New("a task that waits was not released")
+	if len(last) != want {
+		return errors.New("a task that waits was not released")
 	}
-	if _, err := q.count(ctx); err != nil { // checks the invariants
-		return s, err
-	}
-	return s, i.cleanUp(ctx, false)
+	return nil
 }
 
 type claimed struct {

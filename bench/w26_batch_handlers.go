@@ -31,14 +31,7 @@ func workload26() workload {
 
 // drainInCalls measures the same number of calls for both handlers, from the worker's start until its last outcome is committed.
 func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err error) {
-	i, err := e.instance(ctx, pgqueueSystem(), "")
-	if err != nil {
-		return s, err
-	}
-	if err := i.empty(ctx); err != nil {
-		return s, err
-	}
-	pool, q, err := i.connect(ctx, 2)
+	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 2)
 	if err != nil {
 		return s, err
 	}

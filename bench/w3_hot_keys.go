@@ -97,18 +97,26 @@ func (e *env) withWorker(ctx context.Context, system system, p producers, hold t
 	made := 1 + warm.created + done.created
 	s.Extra = map[string]float64{"created_share": float64(done.created) / float64(done.sent), "started_share": float64(last.Tasks) / float64(made)}
 
-	found, err := q.count(ctx)
-	if err != nil {
+	if err := checkHandled(ctx, q, system.name, made, last.Tasks); err != nil {
 		return s, err
 	}
-	if found.pending != made-last.Tasks || found.settled != noHistory && found.settled != last.Tasks+warmTasks {
-		return s, fmt.Errorf("%s: %d tasks were made and %d handled, but %d are pending and %d settled",
-			system.name, made, last.Tasks, found.pending, found.settled)
-	}
-	if last.Tasks == 1 {
-		return s, errors.New("the worker did nothing")
-	}
 	return s, i.cleanUp(ctx, false)
+}
+
+// checkHandled compares the database with the numbers of tasks that were made and handled after the warm-up.
+func checkHandled(ctx context.Context, q queue, name string, made, handled int) error {
+	found, err := q.count(ctx)
+	if err != nil {
+		return err
+	}
+	if found.pending != made-handled || found.settled != noHistory && found.settled != handled+warmTasks {
+		return fmt.Errorf("%s: %d tasks were made and %d handled, but %d are pending and %d settled",
+			name, made, handled, found.pending, found.settled)
+	}
+	if handled == 1 {
+		return errors.New("the worker did nothing")
+	}
+	return nil
 }
 
 // hotCall picks keys from a Zipf distribution, using a table of cumulative weights.

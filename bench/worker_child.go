@@ -90,6 +90,28 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 		lines.Scan()
 		stop()
 	}()
+	handled, err := workAndReport(working, q, spec, events)
+	if err != nil {
+		return err
+	}
+	after, err := clientCPU()
+	if err != nil {
+		return err
+	}
+	node, err := childrenCPU()
+	if err != nil {
+		return err
+	}
+	now, peak, err := memory()
+	if err != nil {
+		return err
+	}
+	return events.Encode(event{Event: eventEnd, Tasks: handled, CPU: after - before, NodeCPU: node, Memory: now, Peak: peak})
+}
+
+// workAndReport runs tasks until ctx ends, and returns how many. A separate goroutine writes their events, so that handlers do not wait for
+// the pipe.
+func workAndReport(ctx context.Context, q queue, spec workerSpec, events *json.Encoder) (int, error) {
 	var handled atomic.Int64
 	marks := make(chan event, 1000)
 	marked := make(chan error, 1)
@@ -111,24 +133,10 @@ func workerMain(ctx context.Context, text string, in io.Reader, out io.Writer) e
 		config.sampleEvery = spec.SampleEvery
 		config.sample = func(number int) { marks <- event{Event: eventSample, Number: number, At: time.Now().UnixNano()} }
 	}
-	err = q.work(working, config)
+	err := q.work(ctx, config)
 	close(marks)
-	if err := errors.Join(err, <-marked); err != nil {
-		return err
-	}
-	after, err := clientCPU()
-	if err != nil {
-		return err
-	}
-	node, err := childrenCPU()
-	if err != nil {
-		return err
-	}
-	now, peak, err := memory()
-	if err != nil {
-		return err
-	}
-	return events.Encode(event{Event: eventEnd, Tasks: int(handled.Load()), CPU: after - before, NodeCPU: node, Memory: now, Peak: peak})
+	err = errors.Join(err, <-marked)
+	return int(handled.Load()), err
 }
 
 func warmWorker(ctx context.Context, q queue, spec workerSpec) error {

@@ -15,59 +15,81 @@ func (w *Worker) fetch(ctx context.Context) error {
 	// A cancelled claim may still commit, so it is cancelled only when a shutdown has no time left for it.
 	claiming, cancel := endsAfter(context.WithoutCancel(ctx), ctx, min(w.config.DrainTimeout, abandonTimeout))
 	defer cancel()
-	scheduler := newClaimScheduler(w)
-	d := drainer{w: w}
+	f := fetcher{w: w, scheduler: newClaimScheduler(w), drainer: drainer{w: w}}
 	if w.config.ExitWhenEmpty {
-		d.start(ctx)
+		f.drainer.start(ctx)
 	}
-	p := claimPacer{wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen, timer: dueTimer{query: w.nextDue}}
-	p.timer.batchWait = w.shortestBatchWait()
-	more := false
-	for failures := 0; ; {
-		if !w.awaitSlots(ctx, more) {
-			return nil
-		}
-		busy := w.leases.busy()
-		w.claimNow.reset()
-		start := time.Now()
-		claimed, err := scheduler.claim(ctx, claiming, &p)
-		more = claimed.more
-		// A claim does not report that a partial batch has started to wait, so with batch waits the next due time is always queried again.
-		if claimed.tasks > 0 || err != nil || p.timer.batchWait > 0 {
-			p.timer.forget()
-		}
-		if claimed.tasks > 0 || err != nil {
-			d.idleSince = time.Time{}
-		}
-		if err == nil {
-			failures = 0
-		}
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case errors.Is(err, errNoLease):
-			// leases.maintain opens a new lease, and logs the error if it cannot.
-			w.claimNow.wait(ctx, min(w.config.Lease/10, maxLeaseWait))
-		case err != nil:
-			failures++
-			w.warn("claim", err)
-			w.db.Backoff(ctx, failures)
-		case more:
-			p.found = time.Now()
-			p.countWake(claimed.tasks)
-			if claimed.prefetched {
-				// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
-				p.pause = streamPollInterval
-			}
-		case !w.config.ExitWhenEmpty:
-			p.next(ctx, start, claimed.tasks)
-		case claimed.tasks > 0:
-		default:
-			if done, err := d.finished(ctx, busy); done || err != nil {
-				return err
-			}
+	f.pacer = claimPacer{
+		wake: w.claimNow, poll: w.config.PollInterval, pause: w.config.PollInterval, noListen: w.config.NoListen,
+		timer: dueTimer{query: w.nextDue, batchWait: w.shortestBatchWait()},
+	}
+	for w.awaitSlots(ctx, f.last.more) {
+		claimErr := f.claim(ctx, claiming)
+		if done, err := f.waitAfterClaim(ctx, claimErr); done || err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// fetcher is the state of the fetch loop.
+type fetcher struct {
+	w         *Worker
+	scheduler *claimScheduler
+	pacer     claimPacer
+	drainer   drainer
+	failures  int // consecutive failed claims
+
+	last  claimSummary // the latest round of claims
+	start time.Time    // when it began
+	busy  bool         // the worker had unfinished tasks at that time
+}
+
+// claim makes one round of claims, and discards the timers that its result makes obsolete.
+func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
+	f.busy = f.w.leases.busy()
+	f.w.claimNow.reset()
+	f.start = time.Now()
+	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
+	// A claim does not report that a partial batch has started to wait, so with batch waits the next due time is always queried again.
+	if f.last.tasks > 0 || err != nil || f.pacer.timer.batchWait > 0 {
+		f.pacer.timer.forget()
+	}
+	if f.last.tasks > 0 || err != nil {
+		f.drainer.idleSince = time.Time{}
+	}
+	if err == nil {
+		f.failures = 0
+	}
+	return err
+}
+
+// waitAfterClaim pauses until the next claim is due, and reports whether the loop should end instead.
+func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool, err error) {
+	w := f.w
+	switch {
+	case ctx.Err() != nil:
+		return true, nil
+	case errors.Is(claimErr, errNoLease):
+		// leases.maintain opens a new lease, and logs the error if it cannot.
+		w.claimNow.wait(ctx, min(w.config.Lease/10, maxLeaseWait))
+	case claimErr != nil:
+		f.failures++
+		w.warn("claim", claimErr)
+		w.db.Backoff(ctx, f.failures)
+	case f.last.more:
+		f.pacer.found = time.Now()
+		f.pacer.countWake(f.last.tasks)
+		if f.last.prefetched {
+			// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
+			f.pacer.pause = streamPollInterval
+		}
+	case !w.config.ExitWhenEmpty:
+		f.pacer.next(ctx, f.start, f.last.tasks)
+	case f.last.tasks == 0:
+		return f.drainer.finished(ctx, f.busy)
+	}
+	return false, nil
 }
 
 // gatherTime is how long a claim may be delayed so that more slots become free.

@@ -213,6 +213,21 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	}
 	w.health.reset()
 	start := time.Now()
+	w.initRun(ctx)
+	db, release, err := w.client.db.ForWorker(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	w.db, w.outages = db, newOutageMonitor(w)
+	if err := w.register(ctx); err != nil {
+		return err
+	}
+	return w.serve(ctx, start)
+}
+
+// initRun resets the state of an earlier Run, since a worker can run more than once.
+func (w *Worker) initRun(ctx context.Context) {
 	w.resolveOnce.Do(w.resolveQueues)
 	w.ran.Store(0)
 	w.failed.Store(0)
@@ -220,12 +235,10 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	if w.observer = observe.From(ctx); w.observer != nil {
 		w.observer.Started(observe.Worker{DB: w.client.pool, Namespace: w.client.namespace, Queues: w.config.Queues, TaskNames: w.taskNames})
 	}
-	db, release, err := w.client.db.ForWorker(ctx)
-	if err != nil {
-		return err
-	}
-	defer release()
-	w.db, w.outages = db, newOutageMonitor(w)
+}
+
+// register checks the worker's task types against the database, opens its first lease and logs the start.
+func (w *Worker) register(ctx context.Context) error {
 	if err := w.checkFailureTypes(ctx); err != nil {
 		return addRemedy(err, w.db.Role, "grant_worker")
 	}
@@ -238,34 +251,26 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	}
 	w.log.Info("worker started", "namespace", w.client.namespace, "queues", w.config.Queues, "task_types", types, "concurrency", w.config.Concurrency,
 		"version", version())
+	return nil
+}
 
-	// These goroutines must keep running during a graceful shutdown, so their context does not end with ctx.
+// serve claims and runs tasks until ctx ends, and then shuts down gracefully. start is when Run began, for the log.
+func (w *Worker) serve(ctx context.Context, start time.Time) error {
+	// A shutdown ends three contexts in turn: fetching immediately, draining after DrainTimeout or Abandon, and background once the last
+	// outcomes are written.
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	var helpers sync.WaitGroup
-	helpers.Go(func() { w.leases.maintain(background) })
-	helpers.Go(func() { w.watch(background) })
-	helpers.Go(func() { w.outages.watch(background) })
-	helpers.Go(func() { w.outcomes.write(background) })
+	w.startBackground(background, &helpers)
 	fetching, stopFetching := context.WithCancel(ctx)
 	defer stopFetching()
 	draining, stopDraining := endsAfter(w.abandoned, fetching, w.config.DrainTimeout)
 	defer stopDraining()
 	drainEnded := make(chan time.Time, 1)
 	context.AfterFunc(draining, func() { drainEnded <- time.Now() })
-	for _, c := range w.maintenanceJobs() {
-		helpers.Go(func() { w.runPeriodically(fetching, c) })
-	}
-	helpers.Go(func() { w.vacuum(fetching) })
-	if !w.config.NoListen {
-		helpers.Go(func() {
-			w.db.Listen(fetching, &conn.Subscription{
-				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.claimNow.notify, Direct: w.config.ListenConfig, Log: w.log,
-			})
-		})
-	}
+	w.startJobsAndListener(fetching, &helpers)
 
-	err = w.fetch(fetching)
+	err := w.fetch(fetching)
 	stopFetching()
 	w.health.draining.Store(true)
 	prefetched := w.handBack()
@@ -282,6 +287,29 @@ func (w *Worker) work(ctx context.Context, untilEmpty bool) error {
 	w.log.Info("worker ended", "tasks", w.ran.Load(), "failed", w.failed.Load(), "handed_back", handedBack+int64(prefetched),
 		"after", time.Since(start).Round(time.Millisecond).String())
 	return errors.Join(err, closeErr)
+}
+
+// startBackground starts the goroutines that running tasks depend on, which must keep running during a graceful shutdown.
+func (w *Worker) startBackground(ctx context.Context, helpers *sync.WaitGroup) {
+	helpers.Go(func() { w.leases.maintain(ctx) })
+	helpers.Go(func() { w.watch(ctx) })
+	helpers.Go(func() { w.outages.watch(ctx) })
+	helpers.Go(func() { w.outcomes.write(ctx) })
+}
+
+// startJobsAndListener starts the goroutines that are needed only while the worker claims tasks.
+func (w *Worker) startJobsAndListener(ctx context.Context, helpers *sync.WaitGroup) {
+	for _, job := range w.maintenanceJobs() {
+		helpers.Go(func() { w.runPeriodically(ctx, job) })
+	}
+	helpers.Go(func() { w.vacuum(ctx) })
+	if !w.config.NoListen {
+		helpers.Go(func() {
+			w.db.Listen(ctx, &conn.Subscription{
+				Channel: "pgqueue:" + w.client.namespace, Payloads: w.config.Queues, Wake: w.claimNow.notify, Direct: w.config.ListenConfig, Log: w.log,
+			})
+		})
+	}
 }
 
 // RunUntilEmpty is Run with ExitWhenEmpty set for this call, for tests and batch jobs.

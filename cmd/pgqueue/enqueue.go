@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -16,15 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-func newEnqueueCommand(a *app) *cobra.Command {
-	given := request{}
-	var file string
-	var failFast bool
-	var resourceKeys []string
-	cmd := &cobra.Command{
-		Use:   "enqueue [TASK]",
-		Short: "Enqueue a task, or one for each line of a file",
-		Long: `Enqueues a task and prints CREATED with its ID. For a duplicate it prints
+const enqueueHelp = `Enqueues a task and prints CREATED with its ID. For a duplicate it prints
 REUSED, the existing task's ID, the key that matched (ACTIVE, WINDOW or BOTH)
 and its state. With --latest, REPLACED means a waiting task got the new payload.
 
@@ -50,7 +43,22 @@ transaction, and each prints one of:
   ERROR line N: MESSAGE
 
 Empty lines are numbered but skipped. An error does not stop the import unless
---fail-fast is set. The exit code is 1 if any line failed.`,
+--fail-fast is set. The exit code is 1 if any line failed.`
+
+// enqueueOptions holds the flags of pgqueue enqueue.
+type enqueueOptions struct {
+	given        request // the request's fields; with a file, the defaults for its lines
+	resourceKeys []string
+	file         string
+	failFast     bool
+}
+
+func newEnqueueCommand(a *app) *cobra.Command {
+	o := enqueueOptions{given: request{}}
+	cmd := &cobra.Command{
+		Use:   "enqueue [TASK]",
+		Short: "Enqueue a task, or one for each line of a file",
+		Long:  enqueueHelp,
 		Example: `  pgqueue enqueue send_invoice --payload '{"order":42}' --active-key order:42
   pgqueue enqueue report --unique --delay 10m --priority 5
   pgqueue enqueue charge --payload - --window-key "$ID" --window 24h < body.json
@@ -62,59 +70,10 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				if !utf8.ValidString(args[0]) || args[0] == "" {
-					return usagef("TASK must be a name in UTF-8")
-				}
-				name, err := json.Marshal(args[0])
-				if err != nil {
-					return err
-				}
-				given["task"] = name
+			if err := o.collect(args, a.in); err != nil {
+				return err
 			}
-			if len(resourceKeys) > 0 {
-				if !utf8.ValidString(strings.Join(resourceKeys, " ")) {
-					return usagef("--resource-key: it is not valid UTF-8")
-				}
-				keys, err := json.Marshal(resourceKeys)
-				if err != nil {
-					return err
-				}
-				given["resource_keys"] = keys
-			}
-			if string(given["payload"]) == "-" {
-				if file == "-" {
-					return usagef("--payload - and --ndjson - cannot both read stdin")
-				}
-				payload, err := parse.Text(a.in)
-				if err != nil {
-					return fmt.Errorf("read stdin: %w", err)
-				}
-				given["payload"] = payload
-			}
-			for _, m := range requestFields {
-				if value := given[m.name]; value != nil && !json.Valid(value) {
-					return usagef("--%s: %v", m.flag(), syntaxError(value))
-				}
-			}
-			if file == "" && cmd.Flags().Changed("ndjson") {
-				return usagef("--ndjson needs the name of a file, or -")
-			}
-			if file != "" {
-				return a.enqueueLines(cmd.Context(), file, given, failFast)
-			}
-			if given["task"] == nil {
-				return usagef("expected a TASK, or --ndjson with a file of tasks")
-			}
-			if failFast {
-				return usagef("--fail-fast requires --ndjson")
-			}
-			r, err := given.build()
-			if err != nil {
-				name, rule, _ := strings.Cut(err.Error(), ":")
-				return usagef("--%s:%s", strings.ReplaceAll(name, "_", "-"), rule)
-			}
-			return a.enqueueOne(cmd.Context(), r)
+			return a.runEnqueue(cmd, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -123,16 +82,78 @@ Empty lines are numbered but skipped. An error does not stop the import unless
 		if m.usage == "" {
 			continue
 		}
-		f := flags.VarPF(&fieldFlag{field: m, request: given}, m.flag(), "", m.usage)
+		f := flags.VarPF(&fieldFlag{field: m, request: o.given}, m.flag(), "", m.usage)
 		if m.kind == kindBool {
 			f.NoOptDefVal = "true"
 		}
 	}
-	flags.StringArrayVar(&resourceKeys, "resource-key", nil, "a `key` whose concurrency and rate limits apply; repeat for several")
-	flags.StringVar(&file, "ndjson", "", "enqueue a task for each line or array item of this `file`, or of stdin (-)")
+	flags.StringArrayVar(&o.resourceKeys, "resource-key", nil, "a `key` whose concurrency and rate limits apply; repeat for several")
+	flags.StringVar(&o.file, "ndjson", "", "enqueue a task for each line or array item of this `file`, or of stdin (-)")
 	complete(cmd, "queue", a.queueNames)
-	flags.BoolVar(&failFast, "fail-fast", false, "with --ndjson, stop at the first line that fails")
+	flags.BoolVar(&o.failFast, "fail-fast", false, "with --ndjson, stop at the first line that fails")
 	return cmd
+}
+
+// collect adds the task name, the resource keys and a payload from stdin to o.given, and checks that every field is valid JSON.
+func (o *enqueueOptions) collect(args []string, stdin io.Reader) error {
+	if len(args) == 1 {
+		if !utf8.ValidString(args[0]) || args[0] == "" {
+			return usagef("TASK must be a name in UTF-8")
+		}
+		name, err := json.Marshal(args[0])
+		if err != nil {
+			return err
+		}
+		o.given["task"] = name
+	}
+	if len(o.resourceKeys) > 0 {
+		if !utf8.ValidString(strings.Join(o.resourceKeys, " ")) {
+			return usagef("--resource-key: it is not valid UTF-8")
+		}
+		keys, err := json.Marshal(o.resourceKeys)
+		if err != nil {
+			return err
+		}
+		o.given["resource_keys"] = keys
+	}
+	if string(o.given["payload"]) == "-" {
+		if o.file == "-" {
+			return usagef("--payload - and --ndjson - cannot both read stdin")
+		}
+		payload, err := parse.Text(stdin)
+		if err != nil {
+			return fmt.Errorf("read stdin: %w", err)
+		}
+		o.given["payload"] = payload
+	}
+	for _, m := range requestFields {
+		if value := o.given[m.name]; value != nil && !json.Valid(value) {
+			return usagef("--%s: %v", m.flag(), syntaxError(value))
+		}
+	}
+	return nil
+}
+
+// runEnqueue enqueues the lines of a file or, without one, a single task.
+func (a *app) runEnqueue(cmd *cobra.Command, o enqueueOptions) error {
+	if o.file == "" && cmd.Flags().Changed("ndjson") {
+		return usagef("--ndjson needs the name of a file, or -")
+	}
+	if o.file != "" {
+		return a.enqueueLines(cmd.Context(), o.file, o.given, o.failFast)
+	}
+	if o.given["task"] == nil {
+		return usagef("expected a TASK, or --ndjson with a file of tasks")
+	}
+	if o.failFast {
+		return usagef("--fail-fast requires --ndjson")
+	}
+	r, err := o.given.build()
+	if err != nil {
+		name, rule, _ := strings.Cut(err.Error(), ":")
+		return usagef("--%s:%s", strings.ReplaceAll(name, "_", "-"), rule)
+	}
+	return a.enqueueOne(cmd.Context(), r)
 }
 
 // fieldFlag is a flag that sets one field of a request.

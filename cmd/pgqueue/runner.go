@@ -94,25 +94,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 	if err != nil {
 		return nil, err
 	}
-	cmd.Env = append(slices.Clip(r.environment),
-		"PGQUEUE_TASK_ID="+t.ID.String(),
-		"PGQUEUE_TASK_NAME="+t.Name,
-		"PGQUEUE_QUEUE="+t.Queue,
-		fmt.Sprintf("PGQUEUE_ATTEMPT=%d", t.Attempt),
-		fmt.Sprintf("PGQUEUE_MAX_ATTEMPTS=%d", t.MaxAttempts),
-		fmt.Sprintf("PGQUEUE_LEASE_NUMBER=%d", t.LeaseNumber),
-		"PGQUEUE_METADATA="+string(t.Metadata),
-	)
-	cmd.Stdin = bytes.NewReader(t.Payload)
-	cmd.Stderr = stderr
-	switch {
-	case r.options.result:
-		cmd.Stdout = stdout
-	case r.app.json: // stdout is reserved for the JSON outcomes
-		cmd.Stdout = r.app.errOut
-	default:
-		cmd.Stdout = os.Stdout
-	}
+	r.attach(cmd, t, stdout, stderr)
 	cmd.SysProcAttr = newProcessGroup()
 	stopped := make(chan time.Time, 1)
 	cmd.Cancel = func() error {
@@ -120,22 +102,8 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		return signalGroup(cmd.Process, syscall.SIGTERM)
 	}
 	cmd.WaitDelay = killGrace
-	err = cmd.Start()
-	if closeErr := started(); closeErr != nil {
-		r.app.log.Warn("the command's gate", "error", closeErr)
-	}
-	if err != nil {
-		_ = open() // only closes the pipe, since the command did not start
-		if errors.Is(err, syscall.E2BIG) {
-			return nil, fmt.Errorf("the metadata has %d bytes, too many for an environment variable: %w", len(t.Metadata), err)
-		}
-		return nil, fmt.Errorf("start the command: %w", err)
-	}
-	if err := r.guard.add(cmd.Process.Pid); err != nil {
-		r.app.log.Warn("the command may keep running if this worker is killed", "task", t.ID, "error", err)
-	}
-	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: the command was stopped before it passed the gate
-		r.app.log.Warn("the command's gate", "error", err)
+	if err := r.startGuarded(cmd, t, started, open); err != nil {
+		return nil, err
 	}
 	err = cmd.Wait()
 	select {
@@ -158,6 +126,51 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		err = nil // the command succeeded, but a child process kept its stderr open
 	}
 	return cmd.ProcessState, err
+}
+
+// attach gives a command the task's environment variables, its payload on stdin, and its output streams.
+func (r *runner) attach(cmd *exec.Cmd, t *task, stdout *capture, stderr *tail) {
+	cmd.Env = append(slices.Clip(r.environment),
+		"PGQUEUE_TASK_ID="+t.ID.String(),
+		"PGQUEUE_TASK_NAME="+t.Name,
+		"PGQUEUE_QUEUE="+t.Queue,
+		fmt.Sprintf("PGQUEUE_ATTEMPT=%d", t.Attempt),
+		fmt.Sprintf("PGQUEUE_MAX_ATTEMPTS=%d", t.MaxAttempts),
+		fmt.Sprintf("PGQUEUE_LEASE_NUMBER=%d", t.LeaseNumber),
+		"PGQUEUE_METADATA="+string(t.Metadata),
+	)
+	cmd.Stdin = bytes.NewReader(t.Payload)
+	cmd.Stderr = stderr
+	switch {
+	case r.options.result:
+		cmd.Stdout = stdout
+	case r.app.json: // stdout is reserved for the JSON outcomes
+		cmd.Stdout = r.app.errOut
+	default:
+		cmd.Stdout = os.Stdout
+	}
+}
+
+// startGuarded starts a command from gatedShell, and lets it run only once the guard knows its process group.
+func (r *runner) startGuarded(cmd *exec.Cmd, t *task, started, open func() error) error {
+	err := cmd.Start()
+	if closeErr := started(); closeErr != nil {
+		r.app.log.Warn("the command's gate", "error", closeErr)
+	}
+	if err != nil {
+		_ = open() // only closes the pipe, since the command did not start
+		if errors.Is(err, syscall.E2BIG) {
+			return fmt.Errorf("the metadata has %d bytes, too many for an environment variable: %w", len(t.Metadata), err)
+		}
+		return fmt.Errorf("start the command: %w", err)
+	}
+	if err := r.guard.add(cmd.Process.Pid); err != nil {
+		r.app.log.Warn("the command may keep running if this worker is killed", "task", t.ID, "error", err)
+	}
+	if err := open(); err != nil && !errors.Is(err, syscall.EPIPE) { // EPIPE: the command was stopped before it passed the gate
+		r.app.log.Warn("the command's gate", "error", err)
+	}
+	return nil
 }
 
 // setResult stores the command's stdout as the task's result. Output that cannot be stored does not fail the task.

@@ -169,61 +169,15 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 	if t.Status == pgqueue.Running {
 		out.LeaseExpiresAt = t.LeaseExpiresAt
 	}
-	if t.ActiveKey != nil {
-		keys, err := c.ExplainKey(ctx, t.Name, *t.ActiveKey, "")
-		if err != nil {
-			return err
-		}
-		if keys[0].Held {
-			out.KeyHolderID = keys[0].TaskID
-		}
-	}
-	windows, err := c.TaskWindows(ctx, id)
-	if err != nil {
+	if err := readKeysOfTask(ctx, c, &out); err != nil {
 		return err
 	}
-	for _, w := range windows {
-		out.Windows = append(out.Windows, windowOut(w))
-	}
-	attempts, err := c.Attempts(ctx, id)
-	if err != nil {
+	if err := readHistory(ctx, c, &out); err != nil {
 		return err
 	}
-	for _, f := range attempts {
-		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
-	}
-	if out.Steps, out.StepErrors, err = listSteps(ctx, c, id); err != nil {
+	if err := readDependencies(ctx, c, &out); err != nil {
 		return err
 	}
-	if out.Children, out.childrenByStep, err = listChildren(ctx, c, id); err != nil {
-		return err
-	}
-	explained, err := c.ExplainTask(ctx, id)
-	if err != nil {
-		return err
-	}
-	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
-	if explained.FairnessKey != "" {
-		out.FairnessKey = &explained.FairnessKey
-	}
-	links, err := c.FailureLinks(ctx, []pgqueue.TaskID{id})
-	if err != nil {
-		return err
-	}
-	for _, l := range links {
-		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, optional(l.FailureTaskStatus)
-		out.FailedTaskID, out.FailedTaskRetried = l.FailedTaskID, l.Outdated
-	}
-	sequence, err := c.ExplainSequence(ctx, id)
-	if err != nil {
-		return err
-	}
-	out.Sequence = (*sequenceOut)(sequence)
-	expiry, err := c.Expiry(ctx, id)
-	if err != nil {
-		return err
-	}
-	out.ExpiresAt, out.Expired = expiry.At, expiry.Expired
 	if err := readRepairs(ctx, c, &out); err != nil {
 		return err
 	}
@@ -240,6 +194,76 @@ func (a *app) showTask(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID
 		return err
 	}
 	a.printTask(out, reasons)
+	return nil
+}
+
+// readKeysOfTask adds the holder of the task's active key, and its open windows.
+func readKeysOfTask(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
+	if out.ActiveKey != nil {
+		keys, err := c.ExplainKey(ctx, out.Name, *out.ActiveKey, "")
+		if err != nil {
+			return err
+		}
+		if keys[0].Held {
+			out.KeyHolderID = keys[0].TaskID
+		}
+	}
+	windows, err := c.TaskWindows(ctx, out.ID)
+	if err != nil {
+		return err
+	}
+	for _, w := range windows {
+		out.Windows = append(out.Windows, windowOut(w))
+	}
+	return nil
+}
+
+// readHistory adds the task's unsuccessful attempts, its steps and its children.
+func readHistory(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
+	attempts, err := c.Attempts(ctx, out.ID)
+	if err != nil {
+		return err
+	}
+	for _, f := range attempts {
+		out.Attempts = append(out.Attempts, attemptOut{f.Attempt, f.LeaseNumber, string(f.Outcome), f.Worker, f.StartedAt, f.FinishedAt, f.Error, f.ErrorType, f.ErrorTrace})
+	}
+	if out.Steps, out.StepErrors, err = listSteps(ctx, c, out.ID); err != nil {
+		return err
+	}
+	if out.Children, out.childrenByStep, err = listChildren(ctx, c, out.ID); err != nil {
+		return err
+	}
+	return nil
+}
+
+// readDependencies adds what the task waits for, its fairness key, failure links, place in a sequence and expiry.
+func readDependencies(ctx context.Context, c *pgqueue.Client, out *taskOut) error {
+	explained, err := c.ExplainTask(ctx, out.ID)
+	if err != nil {
+		return err
+	}
+	out.WaitsForAll, out.SupersededBy = append([]string{}, explained.WaitsFor...), explained.SupersededBy
+	if explained.FairnessKey != "" {
+		out.FairnessKey = &explained.FairnessKey
+	}
+	links, err := c.FailureLinks(ctx, []pgqueue.TaskID{out.ID})
+	if err != nil {
+		return err
+	}
+	for _, l := range links {
+		out.FailureTaskID, out.FailureTaskStatus = l.FailureTaskID, optional(l.FailureTaskStatus)
+		out.FailedTaskID, out.FailedTaskRetried = l.FailedTaskID, l.Outdated
+	}
+	sequence, err := c.ExplainSequence(ctx, out.ID)
+	if err != nil {
+		return err
+	}
+	out.Sequence = (*sequenceOut)(sequence)
+	expiry, err := c.Expiry(ctx, out.ID)
+	if err != nil {
+		return err
+	}
+	out.ExpiresAt, out.Expired = expiry.At, expiry.Expired
 	return nil
 }
 

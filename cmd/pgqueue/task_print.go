@@ -44,11 +44,6 @@ const fieldColumn = 14
 // printTask prints a task as text. reasons describe what it waits for.
 func (a *app) printTask(t taskOut, reasons []string) {
 	line := a.printField
-	moment := func(name string, at *time.Time) {
-		if at != nil {
-			line(name, "%s", formatTime(*at))
-		}
-	}
 	document := func(name string, text json.RawMessage) {
 		if text != nil {
 			line(name, "%s", pretty(text))
@@ -60,21 +55,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	if t.Namespace != "default" {
 		line("namespace", "%s", t.Namespace)
 	}
-	status := string(t.Status)
-	// The status line itself shows why the task was discarded, or its group if that is all it waits for.
-	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
-		status, reasons = taskState(t.Status, t.WaitsFor), nil
-	}
-	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
-		status += ", due " + formatTime(t.RunAfter)
-	}
-	if t.Expired {
-		status = string(t.Status) + ", expired: no attempt could start any more"
-	}
-	a.printWrappedField("status", status)
-	for _, reason := range reasons {
-		a.printWrappedField("waits for", reason)
-	}
+	a.printStatus(t, reasons)
 	if t.SupersededBy != nil {
 		a.printWrappedField("superseded by", t.SupersededBy.String()+". A retry would run this task's old payload.")
 	}
@@ -94,22 +75,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	for _, w := range t.Windows {
 		line("window key", "%s, for this task until %s", w.WindowKey, formatTime(w.ExpiresAt))
 	}
-	moment("created", &t.CreatedAt)
-	moment("expiry", t.ExpiresAt)
-	moment("started", t.StartedAt)
-	moment("finished", t.FinishedAt)
-	switch t.Status {
-	case pgqueue.Discarded:
-		moment("cancelled", t.CancelRequestedAt)
-	case pgqueue.Running:
-		moment("to be stopped", t.CancelRequestedAt)
-	default:
-		moment("asked to stop", t.CancelRequestedAt)
-	}
-	if t.Worker != nil && t.Status == pgqueue.Running {
-		line("worker", "%s", *t.Worker)
-		moment("lease until", t.LeaseExpiresAt)
-	}
+	a.printTimes(t)
 	if len(t.ResourceKeys) > 0 {
 		line("resources", "%s", strings.Join(t.ResourceKeys, ", "))
 	}
@@ -130,6 +96,50 @@ func (a *app) printTask(t taskOut, reasons []string) {
 	}
 	for _, at := range t.Attempts {
 		a.printAttempt(at)
+	}
+}
+
+// printStatus prints a task's status, and a line for each of the reasons why it waits.
+func (a *app) printStatus(t taskOut, reasons []string) {
+	status := string(t.Status)
+	// The status line itself shows why the task was discarded, or its group if that is all it waits for.
+	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
+		status, reasons = taskState(t.Status, t.WaitsFor), nil
+	}
+	if t.Status == pgqueue.Ready && time.Until(t.RunAfter) > 0 {
+		status += ", due " + formatTime(t.RunAfter)
+	}
+	if t.Expired {
+		status = string(t.Status) + ", expired: no attempt could start any more"
+	}
+	a.printWrappedField("status", status)
+	for _, reason := range reasons {
+		a.printWrappedField("waits for", reason)
+	}
+}
+
+// printTimes prints a task's timestamps and, while it runs, its worker and lease.
+func (a *app) printTimes(t taskOut) {
+	printTime := func(name string, at *time.Time) {
+		if at != nil {
+			a.printField(name, "%s", formatTime(*at))
+		}
+	}
+	printTime("created", &t.CreatedAt)
+	printTime("expiry", t.ExpiresAt)
+	printTime("started", t.StartedAt)
+	printTime("finished", t.FinishedAt)
+	switch t.Status {
+	case pgqueue.Discarded:
+		printTime("cancelled", t.CancelRequestedAt)
+	case pgqueue.Running:
+		printTime("to be stopped", t.CancelRequestedAt)
+	default:
+		printTime("asked to stop", t.CancelRequestedAt)
+	}
+	if t.Worker != nil && t.Status == pgqueue.Running {
+		a.printField("worker", "%s", *t.Worker)
+		printTime("lease until", t.LeaseExpiresAt)
 	}
 }
 

@@ -25,14 +25,7 @@ type workOptions struct {
 	lease, poll, reap, drainInterval    duration
 }
 
-func newWorkCommand(a *app) *cobra.Command {
-	o := workOptions{
-		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainInterval: duration(30 * time.Second),
-	}
-	cmd := &cobra.Command{
-		Use:   "work --exec COMMAND",
-		Short: "Run a shell command for each task",
-		Long: `Claims tasks and runs sh -c COMMAND for each, with the payload on stdin and
+const workHelp = `Claims tasks and runs sh -c COMMAND for each, with the payload on stdin and
 these environment variables:
 
   PGQUEUE_TASK_ID  PGQUEUE_TASK_NAME  PGQUEUE_QUEUE  PGQUEUE_METADATA
@@ -63,7 +56,16 @@ With --drain, the worker also reclaims the tasks of dead workers, runs due
 schedules, archives and prunes, so it can be a queue's only worker.
 
 Delivery is at least once, so commands must be idempotent. PGQUEUE_LEASE_NUMBER
-increases with every run of a task.`,
+increases with every run of a task.`
+
+func newWorkCommand(a *app) *cobra.Command {
+	o := workOptions{
+		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainInterval: duration(30 * time.Second),
+	}
+	cmd := &cobra.Command{
+		Use:   "work --exec COMMAND",
+		Short: "Run a shell command for each task",
+		Long:  workHelp,
 		Example: `  pgqueue work --exec 'jq .'
   pgqueue work --queue mail --queue bulk --concurrency 4 --exec './send-mail'
   pgqueue work --env DATABASE_URL --exec './import && pgqueue enqueue report'

@@ -72,7 +72,27 @@ func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 }
 
 func (s *Server) create(ctx context.Context, base string, settings map[string]string) error {
-	var err error
+	if err := s.makeDirs(base); err != nil {
+		return err
+	}
+	if err := initdb(ctx, s.programs, s.account, s.dataDir(), "--no-sync"); err != nil {
+		return err
+	}
+	if err := s.writeConfig(settings); err != nil {
+		return err
+	}
+	if err := s.startOnFreePort(ctx); err != nil {
+		return err
+	}
+	s.URL = socketURL(s.socketDir(), s.port)
+	if s.tcp {
+		s.TCPURL = tcpURL(s.port)
+	}
+	return nil
+}
+
+// makeDirs creates and locks the server's directory in base, with subdirectories for the data and the socket.
+func (s *Server) makeDirs(base string) (err error) {
 	if s.dir, err = os.MkdirTemp(base, folderPrefix); err != nil {
 		return err
 	}
@@ -89,9 +109,11 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 			return err
 		}
 	}
-	if err := initdb(ctx, s.programs, s.account, s.dataDir(), "--no-sync"); err != nil {
-		return err
-	}
+	return nil
+}
+
+// writeConfig writes the configuration file. settings override the defaults, but not where the server listens.
+func (s *Server) writeConfig(settings map[string]string) error {
 	// GMT is the only time zone that needs no time zone file.
 	all := map[string]string{
 		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "timezone": "GMT", "log_timezone": "GMT",
@@ -118,6 +140,11 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 			return err
 		}
 	}
+	return nil
+}
+
+// startOnFreePort starts the server. With TCP it picks a free port, up to portTries times.
+func (s *Server) startOnFreePort(ctx context.Context) (err error) {
 	for try := 1; ; try++ {
 		if s.tcp {
 			if s.port, err = freePort(); err != nil {
@@ -127,20 +154,12 @@ func (s *Server) create(ctx context.Context, base string, settings map[string]st
 		err = s.Start(ctx)
 		// Another process may take the port between freePort and the server's start.
 		if err == nil || !s.tcp || try == portTries || !strings.Contains(err.Error(), "Address already in use") {
-			break
+			return err
 		}
 		if err := os.Truncate(s.LogFile(), 0); err != nil {
 			return err
 		}
 	}
-	if err != nil {
-		return err
-	}
-	s.URL = socketURL(s.socketDir(), s.port)
-	if s.tcp {
-		s.TCPURL = tcpURL(s.port)
-	}
-	return nil
 }
 
 func (s *Server) dataDir() string    { return filepath.Join(s.dir, "data") }

@@ -91,15 +91,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.JSON {
 		out = o.Log
 	}
-	if o.worker == nil {
-		self, err := os.Executable()
-		if err != nil {
-			return fmt.Errorf("find this executable to start a worker: %w", err)
-		}
-		o.worker = append([]string{self}, WorkerArgs...)
-	}
-	if o.logs == nil {
-		o.logs = packageLogs
+	if err := o.setDefaults(); err != nil {
+		return err
 	}
 	in, err := choose(o, o.logs)
 	if err != nil {
@@ -152,6 +145,26 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return interrupted(ctx, err)
 	}
+	return s.report(out, o)
+}
+
+// setDefaults fills in the options that only tests set.
+func (o *Options) setDefaults() error {
+	if o.worker == nil {
+		self, err := os.Executable()
+		if err != nil {
+			return fmt.Errorf("find this executable to start a worker: %w", err)
+		}
+		o.worker = append([]string{self}, WorkerArgs...)
+	}
+	if o.logs == nil {
+		o.logs = packageLogs
+	}
+	return nil
+}
+
+// report prints the summary to out, and also as JSON if o asks for that. It returns ErrNotOK if a check has failed.
+func (s summary) report(out io.Writer, o Options) error {
 	s.write(out)
 	if o.JSON {
 		if err := s.writeJSON(o.Out); err != nil {
