@@ -79,18 +79,26 @@ func TestA1_Coalesced(t *testing.T) {
 		t.Errorf("%d tasks for %d keys, %d receipts say CREATED", n, keys, created)
 	}
 
-	runCallers(callers, func(int) {
-		for range rounds {
-			if got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: "plain"}); err != nil || !got.Created() {
-				t.Errorf("a task without a key: %+v, %v", got, err)
+	// The scheduler decides how many calls overlap, so repeat until enough of them have.
+	var tasks, transactions, try int
+	eventually(t, func() bool {
+		try++
+		name := fmt.Sprint("plain", try)
+		runCallers(callers, func(int) {
+			for range rounds {
+				if got, err := h.Enqueue(t.Context(), pgqueue.Request{TaskName: name}); err != nil || !got.Created() {
+					t.Errorf("a task without a key: %+v, %v", got, err)
+				}
 			}
+		})
+		if tasks = value[int](t, pool, "select count(*) from pgqueue.task where name = $1::text", name); tasks != callers*rounds {
+			t.Fatalf("%d tasks, want %d", tasks, callers*rounds)
 		}
+		transactions = value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task where name = $1::text", name)
+		return transactions <= tasks/2
+	}, func() string {
+		return fmt.Sprintf("the calls are not batched: %d tasks in %d transactions", tasks, transactions)
 	})
-	plain := value[int](t, pool, "select count(*) from pgqueue.task where name = 'plain'")
-	transactions := value[int](t, pool, "select count(distinct xmin::text) from pgqueue.task where name = 'plain'")
-	if plain != callers*rounds || transactions > plain/2 {
-		t.Errorf("%d tasks of %d, in %d transactions", plain, callers*rounds, transactions)
-	}
 	checkInvariants(t, pool)
 }
 

@@ -137,17 +137,18 @@ var functionRules = map[string]string{
 		select signature from function where proleakproof`,
 }
 
+// PostgreSQL caches only 32 compiled patterns, so a rule must not build a different pattern for each pair of rows.
 var bodyRules = map[string]string{
 	"tables are named with their schema": functionsSQL + `
-		select format('%s: %s', f.signature, c.relname) from function f, pg_class c
-		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
-			and f.prosrc ~ ('\m(from|join|into|update|using)\s+(only\s+)?' || c.relname || '\M(?!\.)')`,
+		select format('%s: %s', f.signature, c.relname) from pg_class c,
+			lateral (select * from function where prosrc ~ ('\m(from|join|into|update|using)\s+(only\s+)?' || c.relname || '\M(?!\.)') offset 0) f
+		where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')`,
 	"functions are called with their schema": functionsSQL + `
-		select format('%s: %s', f.signature, g.name) from function f, function g
-		where f.prosrc ~ ('(^|[^.\w])' || g.name || '\(') and (g.name ~ '^_' or g.name ~ '_.*_')`,
+		select format('%s: %s', f.signature, g.name) from function f, regexp_matches(f.prosrc, '[.\w]+(?=\()', 'g') called, function g
+		where called[1] = g.name and (g.name ~ '^_' or g.name ~ '_.*_')`,
 	"types are named with their schema": functionsSQL + `
-		select format('%s: %s', f.signature, y.typname) from function f, pg_type y
-		where y.typnamespace = 'pgqueue'::regnamespace and f.prosrc ~ ('::\s*' || y.typname || '\M(?!\.)')`,
+		select format('%s: %s', f.signature, y.typname) from function f, regexp_matches(f.prosrc, '::\s*(\w+)\M(?!\.)', 'g') cast_to, pg_type y
+		where y.typnamespace = 'pgqueue'::regnamespace and cast_to[1] = y.typname`,
 	"only _end_tasks and the two completions end a task": functionsSQL + `
 		select f.signature from function f where f.prosrc ~ '\mfinished_at = (?!null|excluded)' and f.name not in ('_end_tasks', 'complete', 'complete_many')`,
 	"who ends a task hands it to _on_ended": functionsSQL + `
@@ -178,16 +179,16 @@ var bodyRules = map[string]string{
 		where f.name <> '_now' and f.prosrc ~* '\m(now\(\)|(clock|statement|transaction)_timestamp\(|current_(timestamp|time|date)|localtime)'`,
 	"a write to a table names one namespace": functionsSQL + `
 		select format('%s: %s', f.signature, c[1]) from function f,
-			regexp_matches(f.prosrc, '\m((?:update|delete from) pgqueue\.\w+ \w+\M(?:(?!;).)*)', 'g') c
+			regexp_matches(f.prosrc, '\m((?:update|delete from) pgqueue\.\w+ \w+\M[^;]*)', 'g') c
 		where c[1] !~ 'namespace = (v_namespace|p_namespace|p_lease\.namespace|p_schedule\.namespace|coalesce\(\w+\.namespace, ''default''\))'`,
 	"no volatile function in a set list": functionsSQL + `
 		select f.signature from function f, regexp_matches(f.prosrc, '\m(update pgqueue\.(?:(?!\mwhere\M|\mfrom\M|;).)*)', 'g') c, function g
-		where g.provolatile = 'v' and c[1] ~ ('pgqueue\.' || g.name || '\(')`,
+		where g.provolatile = 'v' and strpos(c[1], 'pgqueue.' || g.name || '(') > 0`,
 	"advisory locks and notifications are for public functions, and what they call directly": functionsSQL + `
 		select f.signature from function f where not f.public and f.prosrc ~ '\mpg_(notify|(try_)?advisory)'
 			and f.name <> '_take_rotation' -- it never waits, and takes its lock in a statement without tables
 			and f.name not in ('_mark_claim', '_is_latest_version') -- they never wait, and run on the node that has the row
-			and exists (select from function g where not g.public and g.prosrc ~ ('pgqueue\.' || f.name || '\(')
+			and exists (select from function g where not g.public and strpos(g.prosrc, 'pgqueue.' || f.name || '(') > 0
 				and g.name not in ('_enqueue_failure_tasks', '_withdraw_failure_task') -- their callers know only the tasks that they were given
 				and (g.name, f.name) <> ('_replace_tasks', '_notify')) -- a receipt cannot say that the start moved earlier`,
 	"nobody looks at the name of a constraint or a table": functionsSQL + `

@@ -27,7 +27,7 @@ func TestExampleConformance(t *testing.T) {
 		t.Skipf("needs Python and Node: set %s=all", languagesEnv)
 	}
 	programs := t.TempDir()
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-o", programs, "./conformance").CombinedOutput(); err != nil {
+	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", programs, "./conformance").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	const shortLease = "LEASE_SECONDS=6" // for scenarios that wait for a heartbeat

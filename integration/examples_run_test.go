@@ -410,7 +410,7 @@ func exampleService(t *testing.T, s exampleEnv) {
 // exampleGORM: an order that GORM writes commits or rolls back together with its task.
 func exampleGORM(t *testing.T, s exampleEnv) {
 	t.Helper()
-	if out, err := osexec.Command("go", "build", "-C", "../examples/go/gorm", "-buildvcs=false", "-o", s.programs).CombinedOutput(); err != nil {
+	if out, err := osexec.Command("go", "build", "-C", "../examples/go/gorm", "-buildvcs=false", "-ldflags=-s -w", "-o", s.programs).CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	if got := s.succeeds(t, "go run ./examples/go/gorm", "888"); !strings.HasPrefix(got, "CREATED ") {

@@ -118,7 +118,7 @@ type exampleEnv struct {
 func buildExamples(t *testing.T) (programs string) {
 	t.Helper()
 	programs = t.TempDir()
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-o", programs, "../examples/go/...").CombinedOutput(); err != nil {
+	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", programs, "../examples/go/...").CombinedOutput(); err != nil {
 		t.Fatalf("build the examples: %v\n%s", err, out)
 	}
 	return programs

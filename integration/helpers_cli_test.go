@@ -24,7 +24,7 @@ var buildCLI = sync.OnceValues(func() (path string, err error) {
 	if cliDir, err = os.MkdirTemp("", "pgqueue-cli-"); err != nil {
 		return "", err
 	}
-	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-o", cliDir, "../cmd/pgqueue").CombinedOutput(); err != nil {
+	if out, err := osexec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", cliDir, "../cmd/pgqueue").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the CLI: %w\n%s", err, out)
 	}
 	return osexec.LookPath(filepath.Join(cliDir, "pgqueue")) // adds .exe on Windows

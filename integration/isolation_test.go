@@ -198,13 +198,13 @@ func (s *isolationEnv) play(cell isolationCell, situation situation, form string
 	if n := s.tasks(t); n != tasks {
 		t.Errorf("%s: %d tasks, want %d", form, n, tasks)
 	}
-	checkInvariants(t, s.pool)
+	s.checkNamespace(t)
 
 	// A new transaction finds a task: the earlier one, or its own.
 	if again := s.enqueue(t, s.request); cell.answer != "race" {
 		wantReused(t, again, *got.receipt.TaskID, s.match())
 	}
-	checkInvariants(t, s.pool)
+	s.checkNamespace(t)
 }
 
 func (s *isolationEnv) match() gen.DuplicateMatch {

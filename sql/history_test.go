@@ -43,7 +43,7 @@ func checkout(t testing.TB, version int) string {
 func build(t testing.TB, dir, pkg string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), filepath.Base(pkg))
-	command(t, dir, "go", "build", "-buildvcs=false", "-o", program, pkg)
+	command(t, dir, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, pkg)
 	return program
 }
 
