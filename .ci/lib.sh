@@ -16,6 +16,9 @@ parallel=$((2 * $(nproc)))
 # shellcheck disable=SC2034
 test_timeout=30m
 
+# The scripts do the long run (package internal/slow), unless their caller says otherwise or they use clean_env.
+export PGQUEUE_TEST_LONG=${PGQUEUE_TEST_LONG:-1}
+
 say() { printf '\n==> %s\n' "$*"; }
 
 die() {

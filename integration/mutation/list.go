@@ -10,7 +10,7 @@ var All = append([]Mutation{
 			{"_transfer_key", "and t.status in ('READY', 'RUNNING');", "and false;"},
 			{"_transfer_key", "and t.status in ('READY', 'RUNNING'));", "and false);"},
 		},
-		Tests: "TestA14_",
+		Tests: "TestA14_RetriedHolderIsNotLocked",
 	},
 	{
 		Name:  "holder locked at READ COMMITTED",
@@ -112,7 +112,7 @@ var All = append([]Mutation{
 	{
 		Name:  "worker that claims what it can't run",
 		Edits: []Edit{{"_claim_queue", "t.name = any (p_task_names) and ", ""}},
-		Tests: "TestL13_",
+		Tests: "TestL13_ClaimPassesOverOtherTypes",
 	},
 	{
 		Name:  "position that forgets transactions in progress",
@@ -155,17 +155,17 @@ var All = append([]Mutation{
 			{"_take_keys", "(key, id) order by i.key", "(key, id) order by i.id"},
 			{"_batch", "order by i.key;", "order by i.id;"},
 		},
-		Tests: "TestB4_",
+		Tests: "TestB4_StaleKeyVanishes|TestB4_Case45_OppositeOrders",
 	},
 	{
 		Name:  "type ignored by a single enqueue",
 		Edits: []Edit{{"_enqueue", "and t.name = r.task_name;", "and false;"}},
-		Tests: "TestD1_",
+		Tests: "TestD1_B3_",
 	},
 	{
 		Name:  "types ignored by a batch",
 		Edits: []Edit{{"_resolve_all", "t.name = n.name", "false"}},
-		Tests: "TestD1_",
+		Tests: "TestD1_B3_",
 	},
 	{
 		Name:  "attempts of a task that was LOST left behind when it is deleted",
@@ -175,7 +175,7 @@ var All = append([]Mutation{
 	{
 		Name:  "batch that inserts a task without its key",
 		Edits: []Edit{{"_take_batch_keys", " and (i.lock_key is null or i.got_key)", ""}},
-		Tests: "TestB4_",
+		Tests: "TestB4_BatchAndSingleWithBothKeys",
 	},
 	{
 		Name:  "batch that takes a key out of order",
@@ -205,7 +205,7 @@ var All = append([]Mutation{
 			{"release_stale", "and t.id = k.task_id and t.status in ('READY', 'RUNNING'))", "and t.id = k.task_id and t.status = 'RUNNING')"},
 			{"_apply_by_ctid", "i.id and t.status in ('READY', 'RUNNING')", "i.id and t.status = 'RUNNING'"},
 		},
-		Tests: "TestCase21_Case22_|TestA11_",
+		Tests: "TestA11_ReleaseStale",
 	},
 	{
 		Name:  "chore that two sessions do at once",
@@ -310,7 +310,7 @@ var All = append([]Mutation{
 	{
 		Name:  "outcome that waits for who has locked a waiting task",
 		Edits: []Edit{{"_wake_first", "for no key update skip locked", "for no key update"}},
-		Tests: "TestS5_",
+		Tests: "TestS5_EndsWaitForNobody",
 	},
 	{
 		Name:  "place that nobody gets because its task waits for another key",
@@ -335,12 +335,12 @@ var All = append([]Mutation{
 	{
 		Name:  "fence that follows the clock alone",
 		Edits: []Edit{{"_take_resource_keys", "greatest(max(l.fence), ", "greatest("}},
-		Tests: "TestS13_",
+		Tests: "TestS13_Fence",
 	},
 	{
 		Name:  "guard that holds nothing",
 		Edits: []Edit{{"guard", "\n\tfor share", ""}},
-		Tests: "TestS13_",
+		Tests: "TestS13_Guard",
 	},
 	{
 		Name:  "later time that an earlier one replaces",

@@ -5,7 +5,7 @@ var fairness = []Mutation{
 	{
 		Name:  "turn that is forgotten between claims",
 		Edits: []Edit{{"_claim_round_robin", "if v_remaining < p_limit then", "if false then"}},
-		Tests: "TestJ1_",
+		Tests: "TestJ1_WeightedRoundRobin",
 	},
 	{
 		Name:  "class weight that is ignored",
@@ -30,7 +30,7 @@ var fairness = []Mutation{
 	{
 		Name:  "retried task that stays in its key's lane",
 		Edits: []Edit{{"_end_tasks", "pgqueue._lane(t.fairness_key, false)", "t.lane"}},
-		Tests: "TestJ5_",
+		Tests: "TestJ5_PostponedTasks",
 	},
 	{
 		Name:  "replacement that keeps the old fairness key",

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/memdir"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
@@ -82,7 +83,7 @@ func (s *server) initialize(ctx context.Context) error {
 	given := os.Getenv(ServerEnv)
 	if given == "" {
 		var err error
-		if s.local, err = devserver.StartTemporary(ctx, devserver.Options{Dir: memoryDir(), Settings: Settings()}); err != nil {
+		if s.local, err = devserver.StartTemporary(ctx, devserver.Options{Dir: memdir.Path(), Settings: Settings()}); err != nil {
 			return fmt.Errorf("the tests need a PostgreSQL server: %w", err)
 		}
 		given = s.local.URL

@@ -20,10 +20,12 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/mutation"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
 const (
-	patience    = "30m"
+	testTimeout = "30m"
 	concurrency = 2
 )
 
@@ -51,16 +53,27 @@ func run(ctx context.Context, names []string) (err error) {
 	if out, err := exec.CommandContext(ctx, "go", "test", "-c", "-o", tests, "./integration").CombinedOutput(); err != nil {
 		return fmt.Errorf("build the tests: %w\n%s", err, out)
 	}
+	servers := make(chan *server, concurrency)
+	for range concurrency {
+		s := &server{}
+		defer func() { err = errors.Join(err, s.stop(ctx)) }()
+		servers <- s
+	}
+	test := func(name, pattern string) result {
+		s := <-servers
+		defer func() { servers <- s }()
+		return runTests(ctx, s, tests, name, pattern)
+	}
 	// Run the tests without a mutation first: a test that always fails would seem to detect every mutation.
 	var patterns []string
 	for _, m := range chosen {
 		patterns = append(patterns, m.Tests)
 	}
 	slices.Sort(patterns)
-	if r := runTests(ctx, tests, "", strings.Join(slices.Compact(patterns), "|")); r.err != nil || r.ran == 0 {
+	if r := test("", strings.Join(slices.Compact(patterns), "|")); r.err != nil || r.ran == 0 {
 		return fmt.Errorf("without a mutation: %w\n%s", r.problem(), r.output)
 	}
-	return checkMutations(ctx, tests, chosen)
+	return checkMutations(ctx, chosen, test)
 }
 
 func choose(names []string) ([]mutation.Mutation, error) {
@@ -79,17 +92,12 @@ func choose(names []string) ([]mutation.Mutation, error) {
 }
 
 // checkMutations tests the mutations concurrently, and prints one line for each, in order.
-func checkMutations(ctx context.Context, tests string, chosen []mutation.Mutation) error {
+func checkMutations(ctx context.Context, chosen []mutation.Mutation, test func(name, pattern string) result) error {
 	results := make([]chan result, len(chosen))
-	slots := make(chan struct{}, concurrency)
 	var all sync.WaitGroup
 	for i, m := range chosen {
 		results[i] = make(chan result, 1)
-		all.Go(func() {
-			slots <- struct{}{}
-			results[i] <- runTests(ctx, tests, m.Name, m.Tests)
-			<-slots
-		})
+		all.Go(func() { results[i] <- test(m.Name, m.Tests) })
 	}
 	defer all.Wait()
 	alive := 0
@@ -104,7 +112,7 @@ func checkMutations(ctx context.Context, tests string, chosen []mutation.Mutatio
 			alive++
 			fmt.Printf("%s: SURVIVED %s\n", m.Name, m.Tests)
 		default:
-			fmt.Printf("%s: killed by %s\n", m.Name, strings.Join(r.failed, ", "))
+			fmt.Printf("%s: killed by %s (%.0f s)\n", m.Name, strings.Join(r.failed, ", "), r.took.Seconds())
 		}
 	}
 	fmt.Printf("%d mutations, %d survived\n", len(chosen), alive)
@@ -118,6 +126,7 @@ type result struct {
 	ran    int
 	failed []string
 	output string
+	took   time.Duration
 	err    error
 }
 
@@ -133,17 +142,23 @@ var (
 	broken  = regexp.MustCompile(`(?m)^--- FAIL: (Test\w+) |^\t+(Test\w+) \(\d`) // the second form matches the tests listed after a timeout
 )
 
-func runTests(ctx context.Context, tests, name, pattern string) result {
-	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", patience)
+func runTests(ctx context.Context, s *server, tests, name, pattern string) result {
+	url, err := s.url(ctx)
+	if err != nil {
+		return result{err: err}
+	}
+	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", testTimeout)
 	cmd.Dir = "integration"
-	cmd.Env = append(os.Environ(), mutation.Env+"="+name)
-	// Interrupt rather than kill, so that the tests stop their server.
+	// The long run, because a skipped test detects nothing.
+	cmd.Env = append(os.Environ(), mutation.Env+"="+name, pgqueuetest.ServerEnv+"="+url, slow.LongEnv+"=1")
+	// Interrupt rather than kill, so that the tests drop their databases and stop their own servers.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = time.Minute
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
+	start := time.Now()
 	r := result{err: cmd.Run()}
-	r.output = output.String()
+	r.output, r.took = output.String(), time.Since(start)
 	r.ran = len(started.FindAllString(r.output, -1))
 	for _, match := range broken.FindAllStringSubmatch(r.output, -1) {
 		r.failed = append(r.failed, match[1]+match[2])

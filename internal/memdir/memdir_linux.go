@@ -1,14 +1,14 @@
-package pgqueuetest
+package memdir
 
 import (
 	"os"
 	"syscall"
 )
 
-// memoryDir returns an in-memory directory for the temporary server. Every test creates a database, which is many times faster there than
+// Path returns an in-memory directory for the temporary server. Every test creates a database, which is many times faster there than
 // on most disks. It returns "", meaning the system's temporary directory, if TMPDIR is set or /dev/shm is not world-writable or has under 2
 // GiB free, as in containers, which get 64 MB.
-func memoryDir() string {
+func Path() string {
 	const dir, enough, open = "/dev/shm", 2 << 30, 0o777
 	if os.Getenv("TMPDIR") != "" {
 		return ""

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/pgqueue/pgqueue/internal/memdir"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
+	"github.com/pgqueue/pgqueue/sql/devserver"
+)
+
+// server serves one run of the tests after another, because starting a server costs more than most mutations' tests.
+type server struct{ running *devserver.Server }
+
+// url returns the server for the next run: the one that the environment names, or else a temporary one. That is replaced if the
+// previous run left a database behind, whose transactions could fail the next run's tests and so seem to detect its mutation.
+func (s *server) url(ctx context.Context) (string, error) {
+	if given := os.Getenv(pgqueuetest.ServerEnv); given != "" {
+		return given, nil
+	}
+	if s.running != nil {
+		clean, err := isClean(ctx, s.running.URL)
+		if err != nil {
+			return "", fmt.Errorf("inspect the server: %w", err)
+		}
+		if clean {
+			return s.running.URL, nil
+		}
+		if err := s.stop(ctx); err != nil {
+			return "", err
+		}
+	}
+	var err error
+	if s.running, err = devserver.StartTemporary(ctx, devserver.Options{Dir: memdir.Path(), Settings: pgqueuetest.Settings()}); err != nil {
+		return "", err
+	}
+	return s.running.URL, nil
+}
+
+func isClean(ctx context.Context, url string) (clean bool, err error) {
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		return false, err
+	}
+	err = conn.QueryRow(ctx, "select not exists (select from pg_database where not datistemplate and datname <> current_database())").Scan(&clean)
+	return clean, errors.Join(err, conn.Close(ctx))
+}
+
+func (s *server) stop(ctx context.Context) error {
+	if s.running == nil {
+		return nil
+	}
+	return s.running.Stop(context.WithoutCancel(ctx))
+}

@@ -1,0 +1,2 @@
+// Package memdir finds an in-memory directory for the data of test servers.
+package memdir
