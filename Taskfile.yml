@@ -1,4 +1,4 @@
-# task --list tells what there is. Without task installed:
+# task --list lists the tasks. Without task installed:
 #   go tool -modfile=tools/go.mod task --list
 version: "3"
 
@@ -13,8 +13,12 @@ tasks:
     cmd: bash .ci/run {{.CLI_ARGS}}
 
   test:
-    desc: Run all tests
+    desc: Run the default tests
     cmd: go test {{.CLI_ARGS}} ./...
+
+  test:long:
+    desc: Run all tests, with every generated case, upgrade matrix and page
+    cmd: PGQUEUE_TEST_LONG=1 go test -count=1 -timeout 30m {{.CLI_ARGS}} ./...
 
   test:alone:
     desc: Run the demo and some tests where there is no PostgreSQL, or another command (task test:alone -- go test ./...); on Debian, as root
@@ -71,11 +75,11 @@ tasks:
     cmd: bash .ci/pg-cron
 
   mutations:
-    desc: Break the SQL functions on purpose, one slip at a time, and fail if no test notices (task mutations -- "NAME")
+    desc: Introduce bugs into the SQL functions, one at a time, and fail if no test detects one (task mutations -- "NAME")
     cmd: go run ./integration/mutation/check {{.CLI_ARGS}}
 
   race:
-    desc: Run all tests under the race detector
+    desc: Run the default tests under the race detector
     cmd: go test -race {{.CLI_ARGS}} ./...
 
   generate:
@@ -87,7 +91,7 @@ tasks:
     cmd: go run ./gen/generate -check
 
   docs:
-    desc: Write the generated pages anew, from the functions' comments and the tests' tables
+    desc: Regenerate the generated pages from the functions' comments and the tests' tables
     cmd: go test -count=1 -run Documents ./cmd/pgqueue ./integration ./integration/documents -update
 
   docs:test:
@@ -137,7 +141,7 @@ tasks:
     cmd: go run ./cmd/pgqueue demo {{.CLI_ARGS}}
 
   bench:
-    desc: Measure the queue beside River, gue and bare SQL (task bench -- --quick, --only W1,W5; bench/README.md)
+    desc: Compare the queue with River, gue and bare SQL (task bench -- --quick, --only W1,W5; bench/README.md)
     dir: bench
     cmd: go run . {{.CLI_ARGS}}
 
@@ -150,6 +154,6 @@ tasks:
     cmd: go test -count=1 ./integration/stall -all {{.CLI_ARGS}}
 
   chaos:
-    desc: Kill, stop and cut all there is under load, and look that no task is lost or settled twice (task chaos -- --short, --long --duration 30m, --seed 7)
+    desc: Inject process, server and network faults under load, and check that no task is lost or finished twice (task chaos -- --short, --long --duration 30m, --seed 7)
     dir: integration/chaos
     cmd: go run . {{.CLI_ARGS}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/interleave"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 const historyRowsRead = `select pg_stat_get_xact_tuples_returned(indrelid) + sum(pg_stat_get_xact_tuples_returned(indexrelid))::bigint
@@ -56,6 +57,7 @@ func TestM4_ArchivedTasksLookTheSame(t *testing.T) {
 }
 
 func TestM4_ChangeDuringArchiving(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const id = "'01900000-0000-7000-8000-000000000001'"
 	steps := []interleave.Step{{Name: "read", SQL: "select status from pgqueue.task"}}
@@ -86,6 +88,7 @@ func TestM4_ChangeDuringArchiving(t *testing.T) {
 }
 
 func TestM5_CountsAreExact(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	// Kept tasks by status, outcomes by status, then creations and outcomes in the activity.

@@ -221,6 +221,7 @@ func TestB4_BatchAndSingleWithBothKeys(t *testing.T) {
 
 // B1, B4: if a stale key is deleted while a batch waits for another key, the batch still takes it, and creates no task twice.
 func TestB4_StaleKeyVanishes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	// The batch has seen the stale key, but waits before it reaches it.

@@ -14,6 +14,7 @@ import (
 
 // Case24: the reaper needs no task, key or leader election. If it is interrupted, the next call does all its work.
 func TestReaperIsNoTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	dead := e.lease(t, time.Hour)

@@ -33,6 +33,7 @@ func runParents(t *testing.T, cases map[string]func(*parentEnv, clock)) {
 }
 
 func TestE12_E16_ChildrenInSQL(t *testing.T) {
+	slow.Test(t)
 	runParents(t, map[string]func(*parentEnv, clock){
 		"E12 once":                     spawnsOnce,
 		"E12 concurrent calls":         spawnsOnceConcurrently,

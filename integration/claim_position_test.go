@@ -154,6 +154,7 @@ func TestL32_NoFullScanWhileTheSnapshotLasts(t *testing.T) {
 }
 
 func TestL32_ClaimFromManyQueues(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	q := oldSnapshotEnv{newFairnessEnv(t)}
 	exec(t, q.pool, `select count(*) from pgqueue.enqueue_arrays(array_fill('t'::text, '{600}'),
@@ -277,7 +278,7 @@ func TestL33_SameTasksWithoutAPosition(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	base := newFairnessEnv(t)
-	for seed := range uint64(3) {
+	for seed := range slow.Size[uint64](1, 3) {
 		q, random := newOldSnapshotEnv(t, base, `jsonb_build_object('priority', 2)`), rand.New(rand.NewPCG(seed, 0))
 		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 		exec(t, q.pool, "select pgqueue.declare_scope('one', capacity => 1, namespace => $1::text)", q.ns)

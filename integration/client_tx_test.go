@@ -12,10 +12,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 func TestCallsInTheCallersTransaction(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	daily := func(name, zone string, options ...pgqueue.EnqueueOption) pgqueue.Schedule {
 		return plainJob.Schedule(pgqueue.ScheduleOptions{Name: name, Cron: "0 2 * * *", Zone: zone}, job{}, options...)

@@ -183,6 +183,7 @@ func TestG2_EveryJoinCounts(t *testing.T) {
 
 // G14: a cycle is reported with exactly its tasks, and discarding one of them resolves it.
 func TestG14_Cycles(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	waitsFor := map[string][]string{"a": {"b"}, "b": {"c", "open"}, "c": {"a"}, "outside": {"a"}, "self": {"self"}}

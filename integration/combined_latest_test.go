@@ -14,6 +14,7 @@ const latestItem = `"task_name": "send", "active_key": "k", "on_duplicate": "LAT
 
 // F7: LATEST keeps the dependencies of the request and of the holder.
 func TestF7_LatestWithDependencies(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	scenarios(t, map[string]func(*testing.T, *env){
 		"a follower waits for its approval": func(t *testing.T, e *env) {

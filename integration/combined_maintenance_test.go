@@ -46,6 +46,7 @@ func TestG13_BoundedCascade(t *testing.T) {
 
 // G2, G14: without workers, diagnose reports a group that needs maintenance, and maintain releases it.
 func TestG14_NoMaintenance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

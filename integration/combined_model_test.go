@@ -6,6 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // G9: members join in the order of their items, whatever their ids and their order in "after".
@@ -26,6 +27,7 @@ func TestG9_AfterKeepsOrder(t *testing.T) {
 
 // F7, G12: a retried task whose group is opened again reports the missing seal, not a member that has succeeded since.
 func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	ids := e.enqueueItems(t, `[{"task_name": "extract"}, {`+latestItem+`, "after": [1]}]`)
@@ -42,6 +44,7 @@ func TestG12_ReopenedGroupNamesItsSeal(t *testing.T) {
 
 // G5: a follower replaces a superseded member even if it finishes and is deleted before maintenance runs.
 func TestG5_FollowerFinishesBeforeMaintenance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const first = `{` + latestItem + `, "window_key": "w", "window_length": "1 hour"}`
 	const withDependent = `[` + first + `, {"task_name": "report", "after": [1]}]`
@@ -83,6 +86,7 @@ func TestS3_ReplacedResourceKeyIsFree(t *testing.T) {
 
 // S8, S9: a task with several keys loses its precedence when it no longer competes for them.
 func TestS9_PrecedenceEndsWithTheWait(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const both = latestItem + `, "priority": 1, "resource_keys": ["a", "b"]`
 	replacedBy := func(items string) func(*testing.T, *env) {

@@ -8,10 +8,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // The repairs of migration 006 fix rows as schema 4 left them. Each case writes such rows by hand.
 func TestRepairOfSchema4Rows(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it updates all namespaces in one statement")
 	t.Parallel()
 	set := func(t *testing.T, e *env, id uuid.UUID, columns string) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // hostileSchemaSQL fills a schema that precedes pg_catalog in the session's search_path. It shadows every function and operator that the queue's
@@ -50,6 +51,7 @@ $$`
 // R2, Case61: a search_path that shadows functions, operators and tables changes nothing, and neither do temporary tables with the queue's
 // names.
 func TestR2_HostilePath(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "create schema trap")

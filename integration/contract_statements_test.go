@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 var (
@@ -69,6 +70,7 @@ func mixedStatements(t *testing.T, db gen.DB) (found []string) {
 // the node has a different clock. So a statement either names tables or calls functions that do. SQL functions cost nothing extra, because
 // the server inlines them.
 func TestN2_StatementContract(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, found := range mixedStatements(t, e.pool) {

@@ -41,6 +41,7 @@ func TestDemoCommand(t *testing.T) {
 		}
 	})
 	t.Run("given database", func(t *testing.T) {
+		slow.Long(t) // the whole file of deliveries
 		t.Parallel()
 		db := pgtest.New(t)
 		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", "../cmd/pgqueue/demo/webhooks.ndjson")

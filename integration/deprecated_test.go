@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/cmd/pgqueue/ui"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -32,6 +33,7 @@ func hookedClient(t *testing.T, e *env, hooks pgqueue.Hooks) *pgqueue.Client {
 }
 
 func TestDeprecatedEnqueueHooks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, ctx := newEnv(t), t.Context()
 	trace := map[string]string{"traceparent": "hook"}

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // The failure rate includes successes that were deleted, and those of the past do not hide an outage.
 func TestDiagnose_FailuresBesideDeletedSuccesses(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	q := newFairnessEnv(t)
 	q.keepNothing(t, "")

@@ -32,6 +32,8 @@
 // A helper named want... asserts, and one named await... polls until a condition holds or waitTimeout passes. To order concurrent sessions,
 // use env.startBlockedEnqueue, pgtest.WaitBlocked or package interleave. Do not sleep, and do not assert on elapsed time.
 //
+// Package internal/slow has the switches for tests that take long; see "Test tiers" in CONTRIBUTING.md.
+//
 // # Where the tests are
 //
 // File names start with the area:

@@ -71,6 +71,7 @@ func TestA13_DuplicateHoldsOffNothing(t *testing.T) {
 
 // A13 in reverse: a transaction that writes the holder without finishing it does not block a duplicate.
 func TestA13_WriterOfTheHolderDoesNotHoldOffDuplicates(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.active("k"))
@@ -112,6 +113,7 @@ var race40001 = map[interleave.Isolation]string{interleave.RepeatableRead: "4000
 // A14, A18: an operator returns a finished holder to READY, by pgqueue.retry or a direct update, while an enqueue takes over the key. In
 // both commit orders, the second transaction acts on what the first committed.
 func TestA14_RetryRacesTakeover(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, retry := range map[string]string{
 		"retry":   "select (pgqueue.retry('" + oldHolder + "')).holds_key",
@@ -176,6 +178,7 @@ func TestA14_RetryRacesTakeover(t *testing.T) {
 
 // A13, A14: an enqueue that finds that a retry was faster gets a duplicate like any other: it leaves no lock on the holder's row.
 func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.create(t, e.active("k"))
@@ -198,6 +201,7 @@ func TestA14_RetriedHolderIsNotLocked(t *testing.T) {
 
 // A14: a LOST holder's late outcome also races with the takeover. It waits for it, and then changes only its own row.
 func TestA14_LateOutcomeRacesTakeover(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	old := e.create(t, e.active("k"))

@@ -161,6 +161,7 @@ func TestP1_ZerosWrittenOut(t *testing.T) {
 
 // P2: a handler receives the stored JSON value, and numbers keep their digits.
 func TestP2_DigitsAreKept(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

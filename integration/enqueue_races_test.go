@@ -35,6 +35,7 @@ type traffic struct {
 // A1, A10, A11, A18, Case04: 16 producers use 10 keys while workers claim, complete and fail. Every call returns exactly one row with an
 // ID, no two pending tasks share a key, and the counts match.
 func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, level := range levels {
 		for _, kind := range []string{"active", "window and active"} {

@@ -15,6 +15,7 @@ var settled = []gen.TaskStatus{gen.TaskStatusSuccessful, gen.TaskStatusFailed, g
 // A2, Case18, Case11: a task holds its key continuously while it is waiting, scheduled, running, snoozed, in backoff, handed back or
 // retried. A duplicate does not change the holder.
 func TestA2_HeldWhilePending(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	r := e.active("k")
@@ -168,6 +169,7 @@ func TestA4_DeadWorkerHoldsUntilReaped(t *testing.T) {
 
 // Case21, Case22: maintenance in a loop never frees the key of a task whose worker renews, however long it runs.
 func TestCase21_Case22_MaintenanceNeverFreesALiveKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -211,6 +213,7 @@ func TestA11_ReleaseStaleIsHygiene(t *testing.T) {
 
 // A11, L7: at the stricter levels release_stale has an old snapshot, and must not free the key of a task that has been retried since.
 func TestA11_ReleaseStaleWithAnOldSnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, level := range levels[1:] {
@@ -250,6 +253,7 @@ func TestA12_NoForeignKey(t *testing.T) {
 
 // A19, Case13: release is by (key, task id): nothing that happens to an old holder frees a key that moved on.
 func TestA19_OldHolderNeverFreesAMovedKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, happen := range map[string]func(t *testing.T, e *env, old uuid.UUID, late gen.ClaimedTask){

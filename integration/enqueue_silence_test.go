@@ -11,12 +11,14 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
 
 // A6, Case50, Case55: a suppressed duplicate sends no notification, takes no id from a sequence, burns no transaction id,
 // writes no row version (not even one that is rolled back), and leaves no line in the server's log.
 func TestA6_DuplicatesLeaveNoTrace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	both := e.window("both", time.Hour)

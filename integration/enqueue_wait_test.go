@@ -105,6 +105,7 @@ func runWaits(t *testing.T, setup ...string) {
 
 // A18, Case12: the same orders over a settled holder and over one that is gone: two enqueuers that take over one key.
 func TestA18_TwoTakeovers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, setup := range map[string][]string{
 		"settled": settledHolder,
@@ -235,6 +236,7 @@ func TestA16_PreparedTransaction(t *testing.T) {
 // A10, A16: while an enqueue waits for its key, a task with that key is created and finishes. Neither the new task nor its ID may be older
 // than that finish, so that the history shows no overlap.
 func TestA16_CreatedAfterTheWait(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, r := range map[string]request{"active": e.active("k"), "both": e.both("k", "w")} {
@@ -270,10 +272,11 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)
 	const sessions = 8
+	calls := orOnCitus(slow.Size(300, 3000), 300)
 	pool := e.db.Pool(t, atLevel(readCommitted), withStatementTimeout(), pgtest.MaxConns(sessions))
 	refused := make([]int, sessions)
 	runCallers(sessions, func(session int) {
-		for i := range orOnCitus(3000, 300) {
+		for i := range calls {
 			r := e.active(fmt.Sprint(session, " ", i))
 			r.Wait = ptr(false)
 			got, err := gen.TryEnqueueUnique(t.Context(), pool, gen.TryEnqueueUniqueParams(r))
@@ -287,7 +290,7 @@ func TestA16_BusyMeansHeld(t *testing.T) {
 	})
 	for session, n := range refused {
 		if n > 0 {
-			t.Errorf("session %d: %d of 3000 keys were refused as busy, and nobody had them", session, n)
+			t.Errorf("session %d: %d of %d keys were rejected as busy, although no transaction held them", session, n, calls)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 
 // TestExamples runs the programs of examples/. Each language consumes the tasks that the others produce.
 func TestExamples(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	var spoken []language
 	switch wanted := os.Getenv(languagesEnv); wanted {

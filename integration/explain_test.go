@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // explain calls explain_key for one key, and requires exactly one row.
@@ -28,6 +29,7 @@ func (e *env) explain(t *testing.T, p gen.ExplainKeyParams) gen.KeyExplanation {
 
 // A2, A3, A4: in every state of the holder, explain_key agrees with enqueue about whether an active key is held.
 func TestA3_ExplainActiveKey(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -165,6 +167,7 @@ func TestW1_ExplainWindowKey(t *testing.T) {
 // A10: check_invariants reports each broken rule with its task, and nothing for intact data. The test corrupts rows directly, and fails if
 // the function has a rule that it does not cover.
 func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const update = "update pgqueue.task set %s where namespace = $1::text and id = $2::uuid"

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // J1: keys that are prefixes of each other, or that look like internal lanes, take one turn each wherever a claim begins or ends.
 func TestJ1_KeysNextToEachOther(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		round := []string{"a", "a ", "aa", "k", "l", "t", "u", "ü", "none"}

@@ -51,6 +51,7 @@ func TestJ1_WeightedRoundRobin(t *testing.T) {
 }
 
 func TestJ1_PriorityComesFirst(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		q.load(t, "-", 1, `"priority": 100`)
@@ -98,6 +99,7 @@ func TestJ2_WeightsApplyToTheBacklog(t *testing.T) {
 
 // J3: an uncommitted claim blocks neither claims nor enqueues, and hides no delayed tasks.
 func TestJ3_OpenTransactions(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, base fairnessEnv) {
 		for _, level := range []string{readCommitted, repeatableRead, serializable} {
@@ -176,6 +178,7 @@ func TestJ5_PostponedTasks(t *testing.T) {
 }
 
 func TestJ5_ManyTasksBecomeDue(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	q := newFairnessEnv(t)
 	q.load(t, "a", 1500, `"delay": "1 minute"`)
@@ -234,6 +237,7 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 
 // J5: plans made for a few tasks do not scan a backlog that has grown since.
 func TestJ5_PlansSuitABacklog(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		conn := q.session(t, readCommitted)
@@ -260,6 +264,7 @@ func TestJ5_PlansSuitABacklog(t *testing.T) {
 
 // J1: during an online upgrade the claim index has no lanes yet.
 func TestJ1_BeforeTheIndexIsRebuilt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withAndWithoutWeights(t, func(t *testing.T, q fairnessEnv) {
 		exec(t, q.pool, "drop index pgqueue.task_claim_idx")

@@ -15,6 +15,7 @@ import (
 // I4: at REPEATABLE READ and SERIALIZABLE, a holder that changed after the snapshot is read again on another connection. If it is still
 // pending the result is REUSED, and otherwise a race.
 func TestFreshRead(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it calls functions in a query over the tables")
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {

@@ -74,7 +74,7 @@ func TestB4_Case45_Hammer(t *testing.T) {
 // S1, S3, S4, S5, S9, S14: sessions claim tasks with hot and new resource keys, while others are killed, delete tasks and change limits.
 // For an hour: pgqueue hammer --limits --duration 1h.
 func TestS1_S5_HammerLimits(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	out, err := runHammer(t, hammer.Options{Sessions: 16, Keys: 10, Limits: true, Backlog: 500, Duration: 5 * time.Second * time.Duration(*long)})
 	if err != nil || !hammerLine.MatchString(out) || !strings.Contains(out, ", deadlocks 0, ") {
@@ -84,7 +84,7 @@ func TestS1_S5_HammerLimits(t *testing.T) {
 
 // The stress test must detect each of these injected faults, or passing it would prove nothing.
 func TestHammerFindsFaults(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	byKey := hammer.Options{Sessions: 8, Keys: 3, Workers: 4, Duration: time.Minute, FailFast: true}
 	batches := hammer.Options{Sessions: 8, Keys: 6, Workers: 4, Batches: true, Rounds: 3000, FailFast: true}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -77,6 +78,7 @@ func TestInspect_ExpandID(t *testing.T) {
 }
 
 func TestInspect_FindTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // An enqueue makes a task's ID before it sets created_at, and the ID holds only milliseconds.
 func TestInspect_FindByCreationTime(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	c := e.client(t)

@@ -147,6 +147,7 @@ func runIsolation(t *testing.T, e *env, clock clock, table []isolationCell, all 
 			t.Errorf("%s: no situation", cell.state)
 		}
 	}
+	checkInvariants(t, e.pool)
 }
 
 // play runs one cell, and checks its result and the remaining rows.

@@ -14,6 +14,7 @@ import (
 // W4, Case33: the same key with another request is a conflict that names the task, also after it settled or was pruned, until
 // the window ends.
 func TestW4_Conflict(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -164,6 +165,7 @@ func TestW5_Same(t *testing.T) {
 
 // W6, Case34: a difference only in policy is drift: the existing task is returned and keeps its own policy.
 func TestW6_PolicyDrift(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for field, change := range map[string]func(*request){

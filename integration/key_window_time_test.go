@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 var noon = time.Date(2030, 6, 15, 12, 0, 0, 0, time.UTC)
 
 // W1, W8, Case37, Case38: the window returns its task for its whole length, whatever happens to the task.
 func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, status := range settled {
@@ -46,6 +48,7 @@ func TestW1_W8_TheWindowOutlivesItsTask(t *testing.T) {
 
 // W2, Case35, Case36: the window is half open, counts from the first acceptance and does not slide.
 func TestW2_HalfOpenAndFixed(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	const length = time.Minute
@@ -108,6 +111,7 @@ func TestW2_TheFirstLengthCounts(t *testing.T) {
 // W2: a window starts when the request is accepted, not when the call or its transaction starts. For an enqueue that waited for another
 // transaction, that is the end of the wait.
 func TestW2_CountsFromTheAcceptance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	for name, before := range map[string]func(e *env){

@@ -62,6 +62,7 @@ var stops = map[string]func(t testing.TB, e *env, task gen.ClaimedTask, again ge
 // F1, F2, F3, O30, O32: a waiting task takes the newest payload. While a task runs, one follower is created. The follower starts once the
 // running task has stopped, which is then not retried.
 func TestF2_OneRunsOneWaits(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, stop := range stops {
@@ -147,6 +148,7 @@ func TestF4_Debounce(t *testing.T) {
 
 // F5: an open transaction with a LATEST enqueue blocks no outcome, renewal or reap.
 func TestF5_OpenTransaction(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for name, stop := range stops {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // openTransaction starts a transaction in a new session, and takes its snapshot.
@@ -54,6 +55,7 @@ func (e *env) wantAllLeasesClosed(t testing.TB) {
 
 // L26: a claim that commits after the snapshot of close_lease or reap_lost stays reclaimable, also if no call ever uses READ COMMITTED.
 func TestL26_ClaimAfterSnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	database := newEnv(t)
 	for _, level := range []string{repeatableRead, serializable} {
@@ -117,6 +119,7 @@ func TestL26_OrphanedTasks(t *testing.T) {
 
 // L27: a locked task delays only its own release.
 func TestL27_LockedTask(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	database := newEnv(t)
 	for call, attempts := range map[string]int{"close_lease": 0, "reap_lost": 1} {
@@ -146,6 +149,7 @@ func TestL27_LockedTask(t *testing.T) {
 
 // L27: a session that is stalled in a claim or a heartbeat does not protect the other tasks of its lease.
 func TestL27_LockedLease(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	database := newEnv(t)
 	for _, stalledIn := range []string{"claim", "heartbeat"} {
@@ -209,6 +213,7 @@ func TestCloseLeaseWithKeptTasksWaitsForClaim(t *testing.T) {
 
 // A21: SKIP LOCKED queries keep away from the rows of an open claim, which may commit at any moment, but not from rows that are only pinned.
 func TestA21_RowsOfAnOpenClaim(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "the test reads system columns")
 	t.Parallel()
 	database := newEnv(t)

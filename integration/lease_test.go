@@ -8,10 +8,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // L15: the name of the worker stays with its tasks when its session has ended, by itself or by the reaper, until they are pruned.
 func TestL15_WorkersNameStays(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

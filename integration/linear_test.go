@@ -49,7 +49,7 @@ func TestLinearizable(t *testing.T) {
 // The same check while the server crashes and restarts. Every call that got a reply must survive, and every other call must be applied
 // completely or not at all.
 func TestLinearizable_Restarts(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, conn := startOwnServer(t, map[string]string{"synchronous_commit": "on", "max_connections": "50"})
 	if err := mutation.FromEnv(t.Context(), conn); err != nil {

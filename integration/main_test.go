@@ -17,17 +17,22 @@ import (
 
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
 // Case53: .ci/pooler runs all tests of this package behind PgBouncer too.
 func TestMain(m *testing.M) {
-	if err := flag.Set("rapid.seed", "1"); err != nil { // -rapid.seed=0 picks a random one
-		panic(err)
-	}
-	// Many tests wait for leases and timeouts, which would leave a small machine idle.
-	if err := flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))); err != nil {
-		panic(err)
+	// Defaults, which the command line overrides.
+	for name, value := range map[string]string{
+		"rapid.seed":   "1", // 0 picks a random one
+		"rapid.checks": slow.Size("20", "100"),
+		// Many tests wait for leases and timeouts, which would leave a small machine idle.
+		"test.parallel": strconv.Itoa(max(4, runtime.GOMAXPROCS(0))),
+	} {
+		if err := flag.Set(name, value); err != nil {
+			panic(err)
+		}
 	}
 	pgtest.Failed = printPromises
 	pgtest.Main(m, pgtest.Options{Migrate: migrate, After: func() error { return errors.Join(checkGoroutineLeaks(), removeCLI()) }})

@@ -127,6 +127,7 @@ func TestM6_BadBatches(t *testing.T) {
 
 // diagnose does not say that maintenance is not running while a substitute does the work of a stalled session.
 func TestDiagnoseKnowsSubstitutes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

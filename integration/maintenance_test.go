@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // settled makes a task of each settled status.
@@ -37,6 +38,7 @@ func (e *env) settled(t testing.TB) map[gen.TaskStatus]uuid.UUID {
 
 // L10: by default, prune deletes SUCCESSFUL tasks after 7 days and others after 30. It never deletes a pending task.
 func TestPruneRetention(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -89,6 +91,7 @@ func TestPruneRetention(t *testing.T) {
 // L10: batches are bounded, last_id continues the scan, and rows that another session has locked are skipped, so a second pruner never
 // waits. Case57.
 func TestPruneInBatches(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	exec(t, e.pool, "select pgqueue.discard((r).task_id, $1::text) from (select pgqueue.enqueue('work', namespace => $1::text) as r from generate_series(1, 250) offset 0) s", e.ns)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -48,6 +49,7 @@ func TestRunNow_Spread(t *testing.T) {
 
 // Q2: run_now changes only the due time.
 func TestRunNow_Combined(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	scenarios(t, map[string]func(t *testing.T, e *env){
 		"group": func(t *testing.T, e *env) {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // L8: an outcome waits for a concurrent cancellation of its task, and is then still written.
 func TestL8_OutcomeBesideACancel(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for call, want := range map[string]gen.TaskStatus{

@@ -9,11 +9,13 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
 // V1: producers and workers follow a task by its id, from the first attempt to its pruning, and never see its payload.
 func TestV1_Result(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	id := e.add(t, gen.EnqueueParams{Payload: []byte(`"secret"`)})

@@ -105,6 +105,7 @@ func TestM1_OneAtATime(t *testing.T) {
 
 // M1: a step finds expired tasks without reading those that are kept, even older ones.
 func TestM1_ManyKeptTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.addFinishedTasks(t, 3000, gen.TaskStatusFailed, 20*24*time.Hour)

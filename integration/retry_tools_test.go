@@ -12,6 +12,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/retry"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
@@ -90,6 +91,7 @@ func cliRetrySuperseded(t *testing.T, bin string) {
 }
 
 func TestUI_RetryGraph(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})

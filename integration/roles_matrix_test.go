@@ -73,6 +73,7 @@ func TestR1_FunctionsByRole(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	t.Run("superuser", func(t *testing.T) {
+		slow.Long(t)
 		t.Parallel()
 		checkRoles(t, newEnv(t))
 	})

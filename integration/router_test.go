@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -29,6 +30,7 @@ func (e *env) routed(t *testing.T, config pgqueue.RouterConfig) (*pgqueue.Client
 
 // N3: a router follows namespace_node, and uses the pool when there is no reachable node. Here a node is a database of its own, which shows where a task went.
 func TestN3_Router(t *testing.T) {
+	slow.Test(t)
 	notOnCitus(t, "it replaces namespace_node")
 	t.Parallel()
 	const unreachable = 3

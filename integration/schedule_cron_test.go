@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -75,6 +76,7 @@ func randomCronField(r *rand.Rand, least, most int, name func(int) string) (old,
 
 // T8: expressions that schema 4 accepts keep their times, and newer spellings of them give the same times.
 func TestT8_CronKeepsReleasedTimes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p, r := newCronParsers(t), rand.New(rand.NewPCG(8, 8))
 	number := func(n int) string { return fmt.Sprintf("%02d", n) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // schedule declares one and returns its next time.
@@ -173,6 +174,7 @@ func TestT5_CatchUp(t *testing.T) {
 
 // T6: runs that are missed during a pause are not caught up. Declaring the schedule again does not resume it.
 func TestT6_Pause(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)
@@ -244,6 +246,7 @@ func TestT7_BusyKey(t *testing.T) {
 // T11, O15, O16: an application declares all its schedules at startup, possibly from many processes concurrently. Those that it no longer
 // lists end, and other schedules stay.
 func TestT11_Owner(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.schedule(t, gen.DeclareScheduleParams{Name: "by hand", Cron: ptr("@daily")})

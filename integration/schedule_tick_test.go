@@ -29,6 +29,7 @@ type tickVector struct {
 
 // T8, T9, T10, O10, O11, O12: the published vectors.
 func TestT10_Vectors(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	text, err := os.ReadFile("testdata/next_tick_vectors.json")
@@ -83,7 +84,7 @@ func TestT9_ChangesOfClocks(t *testing.T) {
 		}
 		for _, change := range changes(zone) {
 			for _, cron := range expressions {
-				if n++; *long == 1 && n%41 > 0 {
+				if n++; *long == 1 && n%slow.Size(41*4, 41) > 0 {
 					continue
 				}
 				from, to := change.Add(-27*time.Hour), change.Add(27*time.Hour)

@@ -15,6 +15,7 @@ import (
 
 // S1: a key runs as many tasks as its capacity, which defaults to 1, and does not limit other tasks.
 func TestS1_Capacity(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for _, c := range []struct{ declared, want int }{{-1, 1}, {0, 0}, {1, 1}, {3, 3}, {1000, 5}} {
@@ -193,6 +194,7 @@ func (e *env) endAttempt(t *testing.T, conn gen.DB, task gen.ClaimedTask, how in
 // S11, Case76, Case84, Case89, Case97: limits are stored in the database, for a key or a class, and a change applies immediately to tasks
 // that are already waiting.
 func TestS11_LimitsChangeLive(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for range 10 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 func (e *env) guard(t testing.TB, db gen.DB, task gen.ClaimedTask) error {
@@ -46,6 +47,7 @@ func TestS13_GuardKeepsThePlace(t *testing.T) {
 // S13: a guard waits for a concurrent reaper, and then fails. At a stricter level it fails with 40001 if the task has changed since the
 // snapshot.
 func TestS13_GuardBesideTheReaper(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	for level, code := range map[string]string{readCommitted: "PQ011", repeatableRead: "40001", serializable: "40001"} {

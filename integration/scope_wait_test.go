@@ -33,6 +33,7 @@ func TestS2_OnlyRunningTasksTakePlaces(t *testing.T) {
 // and names the key that it waits for. Its row is written once however often workers poll, and writes under its old lease number are still
 // rejected.
 func TestS6_WaitingIsNoAttempt(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	lease := e.lease(t, time.Hour)

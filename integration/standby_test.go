@@ -13,14 +13,15 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/memdir"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// requireLocalBinaries skips a test that starts its own server from the local binaries when the run targets another server or a pooler. It would
-// only repeat what other runs show.
+// requireLocalBinaries skips a test that starts its own server from the local binaries when the run targets another server or a pooler.
+// It would only repeat what other runs show.
 func requireLocalBinaries(t *testing.T) {
 	t.Helper()
 	if os.Getenv(pgtest.ImageEnv) != "" || os.Getenv(pgtest.PoolerURLEnv) != "" {
@@ -32,7 +33,7 @@ func requireLocalBinaries(t *testing.T) {
 func startOwnServer(t *testing.T, settings map[string]string) (*devserver.Server, *pgx.Conn) {
 	t.Helper()
 	requireLocalBinaries(t)
-	server, err := devserver.StartTemporary(t.Context(), devserver.Options{Settings: settings})
+	server, err := devserver.StartTemporary(t.Context(), devserver.Options{Dir: memdir.Path(), Settings: settings})
 	if err != nil {
 		t.Fatalf("the test needs PostgreSQL's programs on this machine, besides what serves the other tests: %v", err)
 	}

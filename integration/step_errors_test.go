@@ -152,6 +152,7 @@ func TestE10_JoinedFailureIsRecorded(t *testing.T) {
 }
 
 func TestE8_StoredErrorKeepsItsType(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	w := h.newWorker()

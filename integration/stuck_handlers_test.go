@@ -22,6 +22,7 @@ func (e *env) wantStuck(t *testing.T, thorough bool, causes string) {
 }
 
 func TestL23_L24_StuckHandlersInSQL(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
 func TestUI_Outage(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	var texts []string

@@ -314,6 +314,7 @@ func TestUI_Rates(t *testing.T) {
 // Failed tasks are grouped by cause, and retrying one cause affects only its tasks. A bulk action on a search likewise affects only the
 // matching tasks.
 func TestUI_Errors(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	e := newEnv(t)
 	const each = 20

@@ -118,6 +118,7 @@ func TestL16_LevelsInLog(t *testing.T) {
 // By default a worker serves its handlers' queues with equal priority. If it is given other queues, it logs which handler will get no
 // tasks.
 func TestWorkerServesItsHandlers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	done := func(context.Context, *pgqueue.Task[job]) error { return nil }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
@@ -142,6 +143,7 @@ func TestMiddlewareHandle(t *testing.T) {
 
 // An enqueue commits or rolls back with a database/sql transaction, and a handler can complete its task in one.
 func TestSQLTx(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	db := stdlib.OpenDBFromPool(h.db.Pool(t))

@@ -116,6 +116,7 @@ func TestS11_S16_ScopesFromGo(t *testing.T) {
 
 // S5: workers find waiting tasks that were never woken, because the holder was deleted manually or the key was reopened.
 func TestS5_WorkersWake(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	first := h.enqueue(t, 1, pgqueue.WithResourceKeys("a"))

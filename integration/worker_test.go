@@ -213,6 +213,7 @@ func TestWorkerExitedHandler(t *testing.T) {
 
 // Each of many tasks runs once when several workers compete for them.
 func TestWorkersShareTasks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := newClientEnv(t)
 	const tasks = 2000

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
 )
@@ -262,6 +263,7 @@ func TestHandBackPassesALockedTask(t *testing.T) {
 
 // L17: the first claim asks for 1,600 tasks beyond its 100 slots, as it would after many small ones.
 func TestPrefetchIsBoundedInBytes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, metadata := range map[string]string{
 		"compressed in the row": "repeat('x', 50000)",

@@ -94,6 +94,9 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 		"no privileges":           {dumps: []string{"--no-acl"}, remedy: noPrivileges},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "plain" && name != "data only" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			s := newDatabase(t)
 			conn := s.connect(t)
@@ -145,6 +148,9 @@ func TestU2_VersionRowsDoNotDecide(t *testing.T) {
 		{newest, remove, ""}, {newest, "insert into pgqueue.schema_migration values (4)", "rows copied from schema 4"},
 	} {
 		t.Run(fmt.Sprint(test.version, " ", test.damage), func(t *testing.T) {
+			if test.version != 13 || test.note == "" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			s := newDatabase(t)
 			conn := s.connect(t)

@@ -99,7 +99,7 @@ func (s site) pooler(t *testing.T, size int) func() *pgx.Conn {
 }
 
 func TestMigrateThroughATransactionPooler(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s, direct := newDatabase(t), newDatabase(t)
 	connect := s.pooler(t, 2)

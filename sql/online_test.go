@@ -83,6 +83,9 @@ func TestU1_CallsWaitAndRunInTheNewFunctions(t *testing.T) {
 		"extension": "alter extension pgqueue update; select pgqueue.renew_grants()",
 	} {
 		t.Run(way, func(t *testing.T) {
+			if way != "migrate" {
+				slow.Long(t)
+			}
 			s := newDatabase(t)
 			conn, holder := s.connect(t), s.connect(t)
 			if way == "extension" {
@@ -159,6 +162,9 @@ func TestKilledMigrationRunsAgain(t *testing.T) {
 		"repair": "select pg_advisory_lock(1)",
 	} {
 		t.Run(phase, func(t *testing.T) {
+			if phase != "index" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			next := slices.Clone(next)
 			if phase == "tables" {
@@ -285,7 +291,7 @@ language sql`)
 }
 
 func TestMigrateUnderAPublication(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for from := range 5 {
 		s := newDatabase(t)

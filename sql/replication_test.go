@@ -83,6 +83,9 @@ func TestU2_LogicalReplica(t *testing.T) {
 	t.Parallel()
 	for _, publication := range []string{"for all tables", "for all tables with (publish_via_partition_root)", "for tables in schema pgqueue"} {
 		t.Run(publication, func(t *testing.T) {
+			if publication != "for all tables" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			publisher, subscriber := newDatabase(t), newDatabase(t)
 			conn := publisher.connect(t)

@@ -15,7 +15,7 @@ import (
 // R1: a restore without ACLs leaves every function executable by any role that can use the schema. However privileges are then restored, no
 // producer can make itself an admin, and renew_grants restores the original privileges.
 func TestR1_RestoreWithoutACLs(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	s := newDatabase(t)
 	if err := Migrate(t.Context(), s.connect(t)); err != nil {
 		t.Fatal(err)

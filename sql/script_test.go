@@ -104,6 +104,9 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "psql" && name != "tern" && name != "extension" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			s := newDatabase(t)
 			install(t, s)
@@ -114,7 +117,7 @@ func TestEveryWayMakesTheSameSchema(t *testing.T) {
 
 // A script that cannot run reports the problem and the fix, once.
 func TestScriptsRefuse(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	installed := func(then string) func(*testing.T, site) {
 		return func(t *testing.T, s site) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/internal/memdir"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -76,7 +77,7 @@ func (l *localServer) start(ctx context.Context) error {
 	if err := l.relocate(ctx, installed); err != nil {
 		return fmt.Errorf("copy the installation of PostgreSQL: %w", err)
 	}
-	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Settings: map[string]string{
+	l.server, err = devserver.StartTemporary(ctx, devserver.Options{Programs: l.programs, Dir: memdir.Path(), Settings: map[string]string{
 		"max_prepared_transactions": "5",
 		// For logical replication between its databases.
 		"wal_level": "logical", "max_wal_senders": "40", "max_replication_slots": "40", "max_worker_processes": "40",

@@ -33,7 +33,7 @@ alter table pgqueue.task add column made_up integer;`
 
 // All three ways to upgrade a database in use give the same result, including rows and role privileges (R1).
 func TestEveryWayUpgradesTheSame(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	loaded, err := load()
 	if err != nil {
 		t.Fatal(err)

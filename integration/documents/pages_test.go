@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,7 +47,12 @@ func TestPages(t *testing.T) {
 				notRun++
 			}
 		}
-		t.Run(path, func(t *testing.T) { d.run(t) })
+		t.Run(path, func(t *testing.T) {
+			if path != "README.md" && slices.ContainsFunc(d.blocks, block.buildsGo) {
+				slow.Long(t)
+			}
+			d.run(t)
+		})
 	}
 	if notRun > mostNotRun {
 		t.Errorf("%d blocks are marked %s, at most %d may be: rewrite one so that it runs", notRun, markNotRun, mostNotRun)
@@ -101,6 +107,13 @@ func (b block) commands() bool {
 		return false
 	}
 	return b.language == "sh" || b.language == "sql" || b.language == "go" && strings.HasPrefix(b.text, "package ")
+}
+
+var goCommand = regexp.MustCompile(`\bgo (-C \S+ )?(run|build|install|test)\b`)
+
+// buildsGo reports whether running a block links a Go program, which takes seconds.
+func (b block) buildsGo() bool {
+	return b.commands() && (b.language == "go" || goCommand.MatchString(b.text))
 }
 
 // matches compares an output with the page's expected output, in which … matches anything.

@@ -43,6 +43,7 @@ func race(orders ...Order) Spec {
 }
 
 func TestUniqueRace(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	serializationFailure := map[Isolation]string{RepeatableRead: "40001", Serializable: "40001"}
 	spec := race(
@@ -206,6 +207,7 @@ func TestDifferencesAreReported(t *testing.T) {
 }
 
 func TestStepThatGoesAway(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	spec := Spec{Sessions: []Session{{Name: "a", Steps: []Step{
 		{Name: "error", Do: func(context.Context, *pgx.Conn) error { return errors.New("plain") }},

@@ -1,7 +1,7 @@
 // Package model_test checks random histories of all features together against a reference model of docs/guarantees.md.
 //
-// The default run is short and has a fixed seed. With -v it prints the number of operations and how often each combination
-// was reached. For a long run, choose the number of histories and a seed (0 for a random one):
+// The seed is fixed, and PGQUEUE_TEST_LONG=1 plays more histories. With -v the test prints the number of operations and how often each
+// combination was reached. To search further, choose the number of histories and a seed (0 for a random one):
 //
 //	go test ./integration/model -v -timeout 0 -rapid.checks 10000 -rapid.seed 0
 //
@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 var (
@@ -27,7 +28,7 @@ var (
 
 func TestMain(m *testing.M) {
 	// Defaults, which the command line overrides.
-	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": "40", "rapid.steps": "130", "rapid.nofailfile": "true"} {
+	for name, value := range map[string]string{"rapid.seed": "1", "rapid.checks": slow.Size("6", "40"), "rapid.steps": "130", "rapid.nofailfile": "true"} {
 		must(flag.Set(name, value))
 	}
 	pgtest.Main(m, pgtest.Options{})

@@ -118,6 +118,9 @@ func TestPlans(t *testing.T) {
 	}
 	for name, prepare := range states {
 		t.Run(name, func(t *testing.T) {
+			if name != "empty" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			db := pgtest.New(t, pgtest.WithIsolation("read committed"))
 			admin := connect(t, db)

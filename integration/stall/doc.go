@@ -4,7 +4,7 @@
 //     with a concurrent commit at each statement that locks rows.
 //   - TestL29_FrozenWorker freezes a Go worker at each protocol message of its connections.
 //
-// By default both run a seeded sample. To run other cases:
+// By default both run a seeded sample, and with PGQUEUE_TEST_LONG=1 every case. To run other cases:
 //
 //	go test ./integration/stall -all
 //	go test ./integration/stall -seed 7

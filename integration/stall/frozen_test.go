@@ -40,7 +40,7 @@ func TestL29_FrozenWorker(t *testing.T) {
 							t.Errorf("the worker did not reach %d of %d points", missed.Load(), len(points))
 						}
 					})
-					for _, point := range sample(points, 2) {
+					for _, point := range sample(points, 1) {
 						t.Run(point, func(t *testing.T) {
 							t.Parallel()
 							if !slices.Contains((&frozenCase{pool: pool, bytes: bytes}).run(t, point), point) {

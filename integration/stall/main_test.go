@@ -16,11 +16,12 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/integration/mutation"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
 var (
-	all      = flag.Bool("all", false, "run every case instead of a sample")
+	all      = flag.Bool("all", slow.IsLong(), "run every case instead of a sample")
 	seed     = flag.Uint64("seed", 1, "selects the sample")
 	patience = flag.Duration("patience", pgtest.WaitTimeout, "how long to wait for something that must happen")
 )

@@ -1,7 +1,17 @@
-// Package slow marks the tests that go test -short skips.
+// Package slow sorts tests into three tiers:
+//
+//	go test -short ./...                           skips the tests that call Test or Long
+//	go test ./...                                  skips those that call Long, and runs generated tests on a sample
+//	PGQUEUE_TEST_LONG=1 go test -count=1 ./...     runs everything at full size, as CI does
 package slow
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
+
+// LongEnv is the environment variable that selects the long run when it is 1.
+const LongEnv = "PGQUEUE_TEST_LONG"
 
 // Test skips t under -short. Use it in tests that take more than about half a second.
 func Test(t testing.TB) {
@@ -9,4 +19,24 @@ func Test(t testing.TB) {
 	if testing.Short() {
 		t.Skip("slow: run without -short")
 	}
+}
+
+// Long skips t except in the long run. Use it in tests and cases that compute for seconds, if other tests cover their guarantees.
+func Long(t testing.TB) {
+	t.Helper()
+	Test(t)
+	if !IsLong() {
+		t.Skip("long: set " + LongEnv + "=1")
+	}
+}
+
+// IsLong reports whether this is the long run.
+func IsLong() bool { return os.Getenv(LongEnv) == "1" }
+
+// Size returns full in the long run, and otherwise sample.
+func Size[T any](sample, full T) T {
+	if IsLong() {
+		return full
+	}
+	return sample
 }

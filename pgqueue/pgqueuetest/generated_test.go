@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	programs         = flag.Int("programs", 45, "generated handlers to run in memory")
-	databasePrograms = flag.Int("database-programs", 3, "generated handlers to run with a worker")
+	programs         = flag.Int("programs", slow.Size(10, 45), "generated handlers to run in memory")
+	databasePrograms = flag.Int("database-programs", slow.Size(1, 3), "generated handlers to run with a worker")
 )
 
 var generated = pgqueue.Define("generated", pgqueue.TaskOptions[int]{MaxAttempts: 100})

@@ -58,7 +58,7 @@ var progressLine = regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`)
 func (t tree) test(args ...string) error {
 	cmd := exec.Command("go", append([]string{"test", "-count=1", "-v", "-vet=off", "-timeout=30m"}, args...)...)
 	// With -mod=mod, examples that are modules of their own can follow the working tree's dependencies.
-	cmd.Dir, cmd.Env = string(t), append(os.Environ(), "GOFLAGS=-mod=mod -buildvcs=false", "PGQUEUE_TEST_LANGUAGES=all")
+	cmd.Dir, cmd.Env = string(t), append(os.Environ(), "GOFLAGS=-mod=mod -buildvcs=false", "PGQUEUE_TEST_LANGUAGES=all", "PGQUEUE_TEST_LONG=1")
 	out, err := cmd.CombinedOutput()
 	switch text := string(out); {
 	case err != nil:

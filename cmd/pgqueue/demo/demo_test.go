@@ -110,6 +110,9 @@ func TestCheckFinds(t *testing.T) {
 			"(select namespace, key from pgqueue.unique_window where namespace = $1 limit 1)", "1 window keys point to tasks that do not exist"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "a lost task" {
+				slow.Long(t)
+			}
 			t.Parallel()
 			db := pgtest.New(t)
 			var out strings.Builder
