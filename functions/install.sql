@@ -354,6 +354,7 @@
 {{ template "claim/_claim_types.sql" . }}
 {{ template "claim/_batch_due.sql" . }}
 {{ template "claim/_unsafe_to_prefetch.sql" . }}
+{{ template "claim/_claim_error.sql" . }}
 {{ template "claim/claim.sql" . }}
 {{ template "claim/next_due.sql" . }}
 {{ template "scope/_any_key_opening.sql" . }}

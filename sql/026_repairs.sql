@@ -15,9 +15,6 @@ comment on column pgqueue.task_view.waits_for is
 comment on column pgqueue.task_summary.waits_for is
 'The first thing that blocks the task, apart from its due time: task ID, member ID, group ID open, group ID success, group ID end, sequence K, key K, pause type NAME or pause fairness KEY. Null for none.';
 
-alter type pgqueue._claimed add attribute paused boolean;
-comment on column pgqueue._claimed.paused is 'True if a pause may apply to one of the tasks.';
-
 alter table pgqueue.chore add column pause_position uuid, add column pause_hash bigint, add column pause_rescan_at timestamptz;
 comment on column pgqueue.chore.pause_position is 'The last task that the current pass has compared with the pauses; null if there is no pass.';
 comment on column pgqueue.chore.pause_hash is 'A hash of the pauses when that pass began.';

@@ -87,8 +87,12 @@ begin
 		perform pgqueue._add_members(v_namespace, enqueue_arrays.group_id, v_receipts);
 	end if;
 	perform pgqueue._notify(v_namespace, q)
-	from (select r.queue, min(r.created_at) as created_at, min(r.run_after) as run_after
-		from unnest(v_receipts) r where r.disposition = 'CREATED' group by r.queue) c
+	from (
+		select (i.r).queue, min((i.r).created_at) as created_at, min((i.r).run_after) as run_after
+		from (select unnest(v_receipts)) i (r)
+		where (i.r).disposition = 'CREATED'
+		group by 1
+	) c
 	cross join lateral pgqueue._queues_to_notify(v_namespace, c.queue, c.created_at, c.run_after) q;
 	return query select r.* from unnest(v_receipts) r;
 end

@@ -16,8 +16,10 @@ begin
 		v_key := v_key + coalesce(hashtextextended(v_queue, 0) >> 20, 0);
 	end loop;
 	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
-	if p.ranges is null then
+	if not found then
 		p.key := v_key;
+		return p;
+	elsif p.ranges is null then
 		p.searched_from := null;
 		return p;
 	end if;

@@ -15,20 +15,19 @@ begin
 		from unnest(p_ctids) with ordinality p (row_id, ordinal)
 		where t.namespace = p_namespace and t.ctid = p.row_id
 		returning row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority, t.attempt, t.max_attempts, t.lease_number,
-				(t.policy ->> 'timeout')::bigint * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null
+				(t.policy ->> 'timeout')::float8 * interval '1 millisecond', t.run_after, t.scheduled_at, t.created_at, t.started_at, null
 			)::pgqueue.claimed_task as task,
 			t.resource_keys is not null as limited, t.crash_limit is not null as suspect,
 			t.attempt >= t.max_attempts or pgqueue._expires_soon(t.expires_at, t.started_at) as last_attempt,
-			array[t.name, t.fairness_key] as names, p.ordinal, pgqueue._mark_claim(t.xmin)
+			p.ordinal, pgqueue._mark_claim(t.xmin)
 	)
-	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean,
-		(select true from pgqueue.pause u where u.namespace = p_namespace and u.key = any (array_agg(s.names)) limit 1)
+	select array_agg(s.task order by s.ordinal), bool_or(s.limited), bool_or(s.suspect), bool_or(s.last_attempt), null::boolean
 	into v_claimed
 	from started s;
 	if p_claimed.tasks is null then
 		return v_claimed;
 	end if;
 	return row(p_claimed.tasks || v_claimed.tasks, p_claimed.limited or v_claimed.limited, p_claimed.suspects or v_claimed.suspects,
-		p_claimed.last_attempts or v_claimed.last_attempts, p_claimed.promoted, p_claimed.paused or v_claimed.paused)::pgqueue._claimed;
+		p_claimed.last_attempts or v_claimed.last_attempts, p_claimed.promoted)::pgqueue._claimed;
 end
 $$;

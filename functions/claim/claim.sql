@@ -30,8 +30,8 @@ declare
 	v_max integer := coalesce(claim.max_tasks, 1);
 	v_remaining integer := v_max;
 	v_now timestamptz := pgqueue._now();
-	v_name text;
 	v_queue text;
+	v_rotating boolean; -- the named queues are done, and v_queue is one of those that * stands for
 	v_retries integer;
 	v_position pgqueue.claim_position;
 	v_ranges pgqueue._claim_range[];
@@ -43,32 +43,29 @@ declare
 	v_task pgqueue.claimed_task;
 	v_woken text[];
 	v_suspects uuid[];
+	v_has_pauses boolean;
 	v_suspect_floor integer;
 	v_stop_at integer := 0; -- the claim ends when no more than this many tasks are left to find
 	v_prefetch record;
-	v_bytes bigint := claim.prefetch_bytes;
 	v_polling boolean;
 begin
-	if v_remaining not between 1 and 10000 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s, it must be from 1 to 10000', v_remaining);
-	elsif claim.prefetch not between 0 and v_max then
-		raise exception using errcode = '22023', message = format('prefetch is %s, it must be from 0 to max_tasks (%s)', claim.prefetch, v_max);
-	elsif v_bytes < 0 then
-		raise exception using errcode = '22023', message = format('prefetch_bytes is %s, it must not be negative', v_bytes);
+	if v_max not between 1 and 10000 or claim.prefetch > v_max or least(claim.prefetch, claim.prefetch_bytes) < 0 then
+		raise exception using errcode = '22023', message = pgqueue._claim_error(v_max, claim.prefetch, claim.prefetch_bytes);
 	end if;
 	-- The row lock keeps the reaper from removing the lease before this claim is committed; it does not hold off a renewal.
-	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.batch_names, l.suspects
-	into v_queues, v_task_names, v_batch_names, v_suspects
+	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.batch_names, l.suspects,
+		exists (select from pgqueue.pause p where p.namespace = v_namespace)
+	into v_queues, v_task_names, v_batch_names, v_suspects, v_has_pauses
 	from pgqueue.lease l
 	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
 	order by l.id desc -- the newest version first
 	limit 1
 	for key share;
-	if not found then
-		raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
-			hint = 'Open a new one with pgqueue.open_lease().';
-	elsif num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- rare cases share one test
-		if v_suspects is not null then
+	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- rare cases share one test
+		if not found then
+			raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
+				hint = 'Open a new one with pgqueue.open_lease().';
+		elsif v_suspects is not null then
 			select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_suspect_floor
 			from pgqueue._running_suspects(v_namespace, claim.lease_id, null) s;
 			if v_suspect_floor = 0 then -- they have all ended; later claims need not check again
@@ -81,7 +78,7 @@ begin
 		v_task_names := pgqueue._claim_types(v_task_names, v_batch_names, claim.batch_of, claim.batch_wait);
 		if claim.batch_of is not null and claim.prefetch > 0 then
 			raise exception using errcode = '22023', message = 'a batch cannot be prefetched: pass either batch_of or prefetch';
-		elsif claim.batch_of is not null and v_bytes is not null then
+		elsif claim.batch_of is not null and claim.prefetch_bytes is not null then
 			prefetch := v_max - 1; -- the byte limit applies to all but the first task
 		end if;
 		if claim.batch_wait > interval '0' then
@@ -99,36 +96,39 @@ begin
 	v_ranges := v_position.ranges;
 	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
 	<<queues>>
-	foreach v_name in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
-		v_queue := nullif(v_name, '*');
+	foreach v_queue in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_retries := 0;
 		loop
 			exit queues when v_remaining <= v_stop_at;
-			if v_name = '*' and v_retries = 0 then
-				if v_queue is null then
+			if v_rotating or v_queue = '*' then
+				if v_rotating is null then
+					v_rotating := true;
+					v_queue := null;
 					v_rotation := pgqueue._take_rotation(v_namespace, '*', 0, v_task_names);
 				end if;
-				v_queue := pgqueue._next_queue(v_namespace, v_queue, v_rotation.lane, v_ranges, v_now);
-				exit when v_queue is null;
+				if v_retries = 0 then
+					v_queue := pgqueue._next_queue(v_namespace, v_queue, v_rotation.lane, v_ranges, v_now);
+					exit when v_queue is null;
+				end if;
 			end if;
 			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_suspect_floor, v_remaining, v_now, v_ranges,
 				current_setting('transaction_isolation') <> 'read committed');
 			v_tasks := coalesce(v_found.tasks, '{}');
 			if cardinality(v_tasks) > v_remaining - claim.prefetch then
-				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_remaining - claim.prefetch, 0), v_bytes,
+				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_remaining - claim.prefetch, 0), claim.prefetch_bytes,
 					claim.batch_of is not null);
-				v_bytes := v_prefetch.bytes_left;
+				prefetch_bytes := v_prefetch.bytes_left;
 				if v_prefetch.ids is not null then
 					v_stop_at := claim.prefetch;
 					v_tasks := pgqueue._unclaim_some(v_namespace, v_tasks, v_prefetch.ids);
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
-			if v_found.promoted or v_found.paused or v_found.suspects or v_found.limited then -- rare cases share one test
+			if v_found.promoted or v_has_pauses or v_found.suspects or v_found.limited then -- rare cases share one test
 				if v_found.promoted then
 					perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 				end if;
-				if v_found.paused then
+				if v_has_pauses and v_found.tasks is not null then
 					select h.tasks, h.woken into v_tasks, v_woken from pgqueue._unclaim_paused(v_namespace, v_tasks) h;
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
@@ -144,7 +144,7 @@ begin
 					end if;
 				end if;
 				if v_found.limited then
-					select a.tasks, coalesce(a.woken, case when v_found.paused then v_woken end) into v_tasks, v_woken
+					select a.tasks, coalesce(a.woken, case when v_has_pauses then v_woken end) into v_tasks, v_woken
 					from pgqueue._admit(v_namespace, v_tasks, v_now) a;
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
@@ -157,24 +157,25 @@ begin
 				return query select t.* from unnest(v_tasks) t;
 			end if;
 			v_remaining := v_remaining - cardinality(v_tasks);
-			if v_name = '*' and v_found.tasks is not null then
+			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
 			-- Tasks that may not start have made way for others. Look for these, unless the queue was exhausted, but only ten times.
-			if cardinality(v_tasks) < cardinality(v_found.tasks)
-				and (cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null) then
-				v_retries := v_retries + 1;
-				if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- this claim has requeued tasks
-					v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
+			if cardinality(v_tasks) < cardinality(v_found.tasks) then
+				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
+					v_retries := v_retries + 1;
+					if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- this claim has requeued tasks
+						v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
+					end if;
+					continue when v_retries < 10;
+					perform pgqueue._notify(v_namespace, v_queue);
 				end if;
-				continue when v_retries < 10;
-				perform pgqueue._notify(v_namespace, v_queue);
 			end if;
-			exit when v_name is distinct from '*';
+			exit when v_rotating is null;
 			v_retries := 0;
 		end loop;
 	end loop;
-	if v_served <> v_rotation.lane then
+	if v_served is not null and v_served <> v_rotation.lane then -- reading a field of an unset record has a cost
 		v_rotation.lane := v_served;
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
 	end if;

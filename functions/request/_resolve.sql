@@ -10,7 +10,7 @@ declare
 	v_key text;
 	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
-		and concat(p_namespace, r.task_name, r.active_key) !~ E'[\u0001-\u001f\u007f-\u009f]'
+		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
 		and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
 begin
 	if num_nonnulls(r.queue, r.priority, r.max_attempts, y.queue, y.priority, y.max_attempts) > 0 then
@@ -26,8 +26,8 @@ begin
 	if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 		if y.policy is not null then
 			-- Reuse the type's policy if no setting differs. Compare bytes, because = treats the invalid '1 month' as equal to '30 days'.
-			r.policy := case when array_send(array[y.backoff, y.max_backoff, y.timeout, y.lease]) = array_send(array[coalesce(r.backoff, y.backoff),
-				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease)]) then y.policy end;
+			r.policy := case when record_image_eq(row(y.backoff, y.max_backoff, y.timeout, y.lease), row(coalesce(r.backoff, y.backoff),
+				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
 		end if;
 		if r.policy is null then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout),

@@ -19,7 +19,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "claims ignore pauses",
-		Edits: []Edit{{"claim", "if v_found.paused then\n", "if false then\n"}},
+		Edits: []Edit{{"claim", "if v_has_pauses and v_found.tasks is not null then\n", "if false then\n"}},
 		Tests: "TestQ15_",
 	},
 	{
