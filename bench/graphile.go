@@ -229,7 +229,7 @@ func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
 	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = in.Close() })() // it stops when its stdin closes
+	defer context.AfterFunc(ctx, func() { _ = in.Close() })() // the Node process stops when its stdin closes
 	lines := bufio.NewScanner(out)
 	for lines.Scan() {
 		text, sampled := strings.CutPrefix(lines.Text(), "#")

@@ -16,7 +16,7 @@ type graphileClient struct {
 	mu      sync.Mutex
 	in      io.Writer
 	calls   int
-	waiting map[int]chan int // by call number; receives how many jobs the call created
+	waiting map[int]chan int // pending calls by number; each channel receives how many jobs its call created
 	ended   chan struct{}
 }
 

@@ -82,7 +82,7 @@ func pgqueueTenantsSystem() system {
 	return pgqueueSending(", tenant limits", kind)
 }
 
-// pgqueueSending is pgqueue with another request than the headline one.
+// pgqueueSending returns a pgqueue system that sends the given kind of request instead of the headline one.
 func pgqueueSending(suffix string, kind requestKind) system {
 	s := pgqueueSystem()
 	s.name += suffix

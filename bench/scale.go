@@ -35,7 +35,7 @@ type scale struct {
 // longScale is the size of the workloads that run for minutes, W17 and W24.
 type longScale struct {
 	length     time.Duration // per system; 0 skips them
-	peerLength time.Duration // for the other queues, and for retention 0
+	peerLength time.Duration // run length for the other queues, and for retention 0
 	history    int           // W17
 	baseline   time.Duration // W24, before the snapshot
 	rate       int           // W24, tasks per second

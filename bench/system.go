@@ -44,7 +44,7 @@ type workConfig struct {
 	// These are only for the systems of W17 and W24.
 	sample      func(number int) // if set, called when a task starts whose number is a multiple of sampleEvery
 	sampleEvery int
-	retention   time.Duration // of finished tasks; 0 for the default
+	retention   time.Duration // how long finished tasks are kept; 0 for the default
 }
 
 // start is the handler for the task with this number.

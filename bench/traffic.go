@@ -23,7 +23,7 @@ type traffic struct {
 	progress chan struct{} // signalled when a batch of tasks has started
 
 	mu      sync.Mutex
-	sentAt  []time.Time // by batch
+	sentAt  []time.Time // when each batch was sent
 	started int
 	waits   []float64 // waits of the sampled tasks since the last point, in ms
 }

@@ -28,7 +28,8 @@ const pastTasks = ` from (
 // steadySystems send requests without options or metadata, like the tasks of the preloaded history.
 func steadySystems() []steadySystem {
 	graphile := graphileTunedSystem()
-	graphile.open = graphileSQLSystem().open // its faster way to enqueue; the worker process finds the tuned system by name
+	// Enqueue through SQL, which is faster. The worker process still finds the tuned system by name.
+	graphile.open = graphileSQLSystem().open
 	own, river := pgqueueSystem(), riverTunedSystem()
 	own.open, river.open = pgqueueNoOptionsSystem().open, riverWith(riverTunedName, riverOptions{cooldown: riverMinCooldown, untraced: true}).open
 	deleting := pgqueueZeroRetentionSystem()

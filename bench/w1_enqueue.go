@@ -17,7 +17,7 @@ func workload1() workload {
 			g := group{Name: newSingles + p.String(), rounds: e.rounds}
 			for _, s := range e.available(p.systems(pgqueueSystem(), riverSystem(), bareSystem(), graphileSystem(), pgqueueSQLSystem(), bareInsertSystem())) {
 				if e.budget > 0 && s.name == bareInsertSystem().name {
-					continue // it differs little from bare, so skip it to save time
+					continue // this system differs little from bare, so skip it to save time
 				}
 				g.Variants = append(g.Variants, e.enqueueVariant(newKeysCell(s, p)))
 			}

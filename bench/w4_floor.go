@@ -7,7 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// insertsOnlySystem shows the floor for a batch of new keys. It writes the same two rows per task, with no validation, duplicate handling or receipts.
+// insertsOnlySystem shows the floor for a batch of new keys. It writes the same two rows per task, with no validation, duplicate handling
+// or receipts.
 func insertsOnlySystem() system {
 	s := pgqueueSystem()
 	s.name = "pgqueue, inserts only"

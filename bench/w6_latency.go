@@ -44,7 +44,7 @@ func (e *env) latency(ctx context.Context, system system, gap func(took time.Dur
 	return e.latencyOf(ctx, gap, system)
 }
 
-// latencyOf is latency for a system and optionally a peer, which take turns.
+// latencyOf measures the latency of one system, or of two that take turns.
 func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -161,7 +161,7 @@ func batchGroup(requests []Request) (group *TaskID, err error) {
 	first := -1
 	for i := range requests {
 		switch r := &requests[i]; {
-		case r.err != nil: // it is rejected anyway, and its options may not have been applied
+		case r.err != nil: // this request is rejected anyway, and its options may not have been applied
 		case r.NoWait:
 			return nil, invalidArgument("item %d: NoWait is an option of the whole batch", i+1)
 		case first < 0:

@@ -91,7 +91,7 @@ func (h *Hooks) wrapHandler(worker string, next handler) handler {
 			Metadata: r.Metadata, Waited: r.ClaimedAt.Sub(r.RunAfter),
 		})
 		start := time.Now()
-		err = errExited // unless the handler returns or panics
+		err = errExited // remains only if the handler calls runtime.Goexit
 		defer func() {
 			if p := recover(); p != nil {
 				err = r.panicked(p)

@@ -97,7 +97,7 @@ func (w *Worker) execute(r *run) {
 	r.phase.Store(phaseRunning)
 	defer w.finish(r)
 	r.invoke(func() {
-		r.err = errExited // unless the handler returns or panics
+		r.err = errExited // remains only if the handler calls runtime.Goexit
 		defer func() {
 			if p := recover(); p != nil {
 				r.err = r.panicked(p)

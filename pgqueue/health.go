@@ -87,7 +87,7 @@ func (w *Worker) recordClaim(err error) {
 		v.claimsReported = false
 		return
 	}
-	if server := serverError(err); server != nil { // only the code, because health endpoints are often public
+	if server := serverError(err); server != nil { // report the SQLSTATE but not the message, because health endpoints are often public
 		v.claimError.Store(new(" (SQLSTATE " + server.Code + ")"))
 	}
 	if !v.claimsReported && w.cannotClaim() && !w.outages.outage.Load() {

@@ -19,7 +19,7 @@ func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }
 
-// checkJSONSize is checkJSON with a limit on the size, which it counts as the database does.
+// checkJSONSize is like checkJSON, and also limits the size, which it counts as the database does.
 func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	if text == nil {
 		return nil

@@ -306,7 +306,7 @@ func (l *leases) endClaim() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inUse != l.current {
-		l.needsAttention.notify() // it has retired and can be closed now
+		l.needsAttention.notify() // the lease has retired and can be closed now
 	}
 	l.inUse = nil
 }
@@ -392,7 +392,7 @@ func (l *leases) forget(runs ...*run) {
 	for _, r := range runs {
 		delete(l.runs, r)
 		if r.lease != l.current {
-			l.needsAttention.notify() // it may be ready to close
+			l.needsAttention.notify() // the run's lease may be ready to close
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (c *Client) withMiddleware(ctx context.Context, requests []Request, send En
 	return outcomes, err
 }
 
-// withMiddlewareOne is withMiddleware for a single request.
+// withMiddlewareOne sends a single request through the middleware.
 func (c *Client) withMiddlewareOne(ctx context.Context, r Request, send func(context.Context, Request) (Receipt, error)) (Receipt, error) {
 	hooked := c.hooks.wrapEnqueue(send)
 	if len(c.middleware) == 0 {

@@ -44,8 +44,8 @@ func (l *leases) reconcile(ctx context.Context) {
 	}
 }
 
-// verifyClaims cancels the runs whose task is not running under their lease number. It returns those that it could not check, because the task is
-// locked or the database is unavailable.
+// verifyClaims cancels the runs whose task is not running under their lease number. It returns those that it could not check, because the
+// task is locked or the database is unavailable.
 func (l *leases) verifyClaims(ctx context.Context, runs []*run) (unchecked []*run) {
 	runs = slices.DeleteFunc(runs, func(r *run) bool { return r.ctx.Err() != nil })
 	unchecked, free, err := l.w.splitLocked(ctx, runs)

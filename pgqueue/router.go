@@ -18,8 +18,8 @@ import (
 // pgxpool.NewWithConfig.
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
-// txError is wrap for a call in the caller's transaction. It also starts a failover check if the error suggests one, because an application
-// that only makes such calls would otherwise never detect it.
+// txError converts the error of a call in the caller's transaction, as wrap does. It also starts a failover check if the error suggests
+// one, because an application that only makes such calls would otherwise never detect it.
 func (c *Client) txError(ctx context.Context, err error) error {
 	if err = wrap(err); errors.Is(err, ErrStandby) || errors.Is(err, context.DeadlineExceeded) {
 		c.db.SuspectFailover(ctx)

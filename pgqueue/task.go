@@ -170,7 +170,7 @@ var (
 
 type snooze struct {
 	delay      time.Duration
-	suspension bool // it comes from a sleep or a wait, not from Snooze
+	suspension bool // the snooze comes from a sleep or a wait, not from Snooze
 }
 
 func (s snooze) Error() string { return fmt.Sprintf("snooze for %s", s.delay) }

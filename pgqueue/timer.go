@@ -30,7 +30,7 @@ type dueTimer struct {
 
 func (d *dueTimer) forget() { d.at = time.Time{} }
 
-// wait is signal.wait, but also returns when a task is due. claimed is when the last claim began.
+// wait blocks until wake is notified, limit has passed or a task is due. claimed is when the last claim began.
 func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, limit time.Duration) (woken bool) {
 	end := time.Now().Add(limit)
 	idle := min(idleAfter, cmp.Or(d.batchWait/2, idleAfter))

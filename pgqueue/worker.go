@@ -104,7 +104,7 @@ type Worker struct {
 	abandoned context.Context // ended by Abandon
 	abandon   context.CancelFunc
 
-	db       *conn.DB // with the worker's own connections
+	db       *conn.DB // includes the worker's own connection pools
 	outages  *outageMonitor
 	leases   *leases
 	slots    *slots

@@ -126,7 +126,7 @@ func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 		limit = time.Until(o.delayed[0].due)
 	}
 	if o.signal.wait(ctx, limit) && !o.urgent() {
-		o.signal.wait(ctx, outcomeDelay) // or until pending is full
+		o.signal.wait(ctx, outcomeDelay) // ends early if pending becomes full
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -11,7 +11,8 @@ const legacyVersion = 3
 
 var statement = regexp.MustCompile(`(?m)^(?:create|comment on) (?:--.*|'[^']*'|[^;'])*;`)
 
-// schema4 returns the statements of schema 4's frozen migrations whose beginning matches a pattern, so that legacy.sql need not repeat them.
+// schema4 returns the statements of schema 4's frozen migrations whose beginning matches a pattern, so that legacy.sql need not repeat
+// them.
 func schema4(pattern string) (string, error) {
 	wanted, err := regexp.Compile(`^` + pattern + `\s`)
 	if err != nil {

@@ -22,8 +22,8 @@ const (
 	lockNotAvailable, deadlockDetected = "55P03", "40P01"
 )
 
-// retryOnLockTimeout retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but only until
-// the blocking sessions are gone. It reports those sessions to notify, or to slog if notify is nil.
+// retryOnLockTimeout retries a schema change until it gets its locks. After each failed try it backs off so that the queue can work, but
+// only until the blocking sessions are gone. It reports those sessions to notify, or to slog if notify is nil.
 func retryOnLockTimeout(ctx context.Context, conn *pgx.Conn, notify func(text string), try func() error) (err error) {
 	notify = orLog(ctx, notify)
 	blocked := ""
@@ -58,8 +58,8 @@ func orLog(ctx context.Context, notify func(text string)) func(text string) {
 	return func(text string) { slog.WarnContext(ctx, "pgqueue: "+text) }
 }
 
-// blockingSessions describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none. It takes
-// that long, which also paces the polling in retryOnLockTimeout.
+// blockingSessions describes the transactions that hold locks on the queue's tables for at least 200 ms, or returns "" if there are none.
+// It takes that long, which also paces the polling in retryOnLockTimeout.
 func blockingSessions(ctx context.Context, conn *pgx.Conn) (sessions string, err error) {
 	query, err := script{}.render("in the way")
 	if err != nil {

@@ -120,7 +120,8 @@ func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, cha
 	return f(conn)
 }
 
-// applyConnDefaults sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two minutes.
+// applyConnDefaults sets defaults for the connection settings that the URL omits. Without a connect timeout, pgx's pool would wait two
+// minutes.
 func applyConnDefaults(config *pgx.ConnConfig) {
 	conn.LimitHosts(config)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)

@@ -214,7 +214,7 @@ var (
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 
-// escapeUnsafeInSQL is escapeUnsafe for a string literal from quote_literal. The literal keeps its value.
+// escapeUnsafeInSQL escapes the unsafeRunes in a string literal from quote_literal, without changing the literal's value.
 func escapeUnsafeInSQL(literal string) string {
 	if !unsafeRunes.MatchString(literal) {
 		return literal

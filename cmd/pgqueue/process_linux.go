@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel kill
-// the command if the worker dies.
+// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel
+// kill the command if the worker dies.
 func newProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -177,8 +177,8 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	return err
 }
 
-// handleSignals handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the second
-// interrupts the running tasks.
+// handleSignals handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the
+// second interrupts the running tasks.
 func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, stopSignals()...)

@@ -105,14 +105,14 @@ func (e *evidence) livedUntil(x *execution) time.Time {
 	return x.begin
 }
 
-// faultPriority ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops and
-// CPU overload explain nothing, unless they cause a measured stall.
+// faultPriority ranks the fault kinds for when several could explain an execution: those that hit a single process come first. Brief stops
+// and CPU overload explain nothing, unless they cause a measured stall.
 var faultPriority = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
 
-// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease length
-// before the execution began and until.
+// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease
+// length before the execution began and until.
 func (e *evidence) explainingFault(x *execution, until time.Time) string {
 	best := len(faultPriority)
 	for _, f := range e.faults {

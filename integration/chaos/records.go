@@ -19,7 +19,7 @@ const (
 	endedOK          = "ok"
 	endedFail        = "fail"
 	endedSnooze      = "snooze"
-	endedInterrupted = "broken" // its context ended
+	endedInterrupted = "broken" // the handler's context ended
 )
 
 // journal is a worker process's log of its executions, kept outside the database. Each line is one write(2), so none is lost if the process

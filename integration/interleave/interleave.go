@@ -107,7 +107,8 @@ type At struct {
 	RowsAt map[Isolation][]string
 	// Tag is the command tag that SQL must end with, like "UPDATE 0". Empty checks nothing.
 	Tag string
-	// Patience limits a lock wait that should end by itself, as through lock_timeout, in a step without Blocks. Zero means pgtest.WaitTimeout.
+	// Patience limits a lock wait that should end by itself, as through lock_timeout, in a step without Blocks. Zero means
+	// pgtest.WaitTimeout.
 	Patience time.Duration
 }
 

@@ -22,7 +22,7 @@ type runner struct {
 	t       testing.TB
 	ctx     context.Context
 	state   *State
-	conns   map[string]*pgx.Conn // by step name: the connection of its session
+	conns   map[string]*pgx.Conn // the connection of each step's session, by step name
 	steps   map[string]Step
 	pending []*pending // blocked steps, in the order of their start
 }

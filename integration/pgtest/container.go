@@ -59,7 +59,7 @@ func connectDocker(ctx context.Context) (d docker, err error) {
 	return docker{found.Client}, nil
 }
 
-// startIfPresent is startContainer for an image that the daemon already has. It never contacts a registry.
+// startIfPresent starts a container only if the daemon already has the image. It never contacts a registry.
 func startIfPresent(ctx context.Context, image string) (_ server, err error) {
 	quick, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()

@@ -1,5 +1,5 @@
-// Package bulk applies an operator's action to many tasks, for the CLI and the web UI. [Find] selects the tasks, [Prepare] plans the action,
-// [Plan.Preview] describes it, and [Plan.Apply] performs it in short transactions that share one entry in the audit log.
+// Package bulk applies an operator's action to many tasks, for the CLI and the web UI. [Find] selects the tasks, [Prepare] plans the
+// action, [Plan.Preview] describes it, and [Plan.Apply] performs it in short transactions that share one entry in the audit log.
 package bulk
 
 import (
@@ -25,8 +25,8 @@ type Action struct {
 	plan func(context.Context, *Plan) error
 }
 
-// Narrow restricts a filter to the tasks that the action applies to. If none of the filter's states fits, the result has no Statuses and must
-// not be searched.
+// Narrow restricts a filter to the tasks that the action applies to. If none of the filter's states fits, the result has no Statuses and
+// must not be searched.
 func (a Action) Narrow(filter pgqueue.TaskFilter) pgqueue.TaskFilter {
 	if len(filter.Statuses) == 0 {
 		filter.Statuses = a.Default

@@ -51,7 +51,7 @@ func sendSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Resul
 	}
 	explained, err := c.ExplainSignal(ctx, s.TaskID, s.Name, s.Value)
 	if errors.Is(err, pgqueue.ErrUnknownTask) {
-		err = nil // it has completed since, with a retention of 0
+		err = nil // the task has completed and, with a retention of 0, been deleted
 	}
 	r.Awaited = explained.Awaited
 	switch {

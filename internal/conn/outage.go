@@ -47,7 +47,7 @@ func (o *Outage) Fail(start time.Time, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if start.Before(o.endedAt) {
-		return // it began before the previous outage ended, so it is not a new one
+		return // the call began before the previous outage ended, so this is not a new outage
 	}
 	if o.since.IsZero() {
 		o.since = start

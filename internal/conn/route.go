@@ -79,7 +79,7 @@ func forgetRoute(key weak.Pointer[pgxpool.Pool]) {
 
 func (r *failoverRoute) move() {
 	r.movedAt.Store(new(time.Now()))
-	r.pool.Reset() // for connections that the tracker has never seen
+	r.pool.Reset() // also closes the connections that the tracker has never seen
 	r.rerouted.send()
 	r.failover.send()
 }

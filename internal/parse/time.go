@@ -180,7 +180,8 @@ func startOfDay(day time.Time, zone *time.Location) time.Time {
 	if found := instants(day, zone); len(found) > 0 {
 		return found[0]
 	}
-	_, change := day.Add(-24 * time.Hour).In(zone).ZoneBounds() // the clocks skip midnight
+	// A clock change skips midnight on this day, so the day starts at that change.
+	_, change := day.Add(-24 * time.Hour).In(zone).ZoneBounds()
 	return change
 }
 

@@ -77,8 +77,8 @@ func digits(text string) (n int) {
 	return n
 }
 
-// instants returns the times at which a zone's clocks show wall, which is given in UTC, earliest first.
-// Around a clock change there are none or two.
+// instants returns the times at which a zone's clocks show the date and time of wall, earliest first. wall holds them as if in UTC. Around
+// a clock change there are none or two.
 func instants(wall time.Time, zone *time.Location) []time.Time {
 	var found []time.Time
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {

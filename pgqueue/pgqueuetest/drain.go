@@ -118,7 +118,7 @@ func makeDue(ctx context.Context, w observe.Worker, options DrainOptions) error 
 			_, err = gen.Reschedule(ctx, w.DB, gen.RescheduleParams{TaskID: task.ID, Delay: new(time.Duration), Namespace: &w.Namespace})
 		}
 		if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == "PQ009" {
-			continue // it has expired since the round, and the next one discards it
+			continue // the task has expired since this round, and the next round discards it
 		} else if err != nil {
 			return err
 		}

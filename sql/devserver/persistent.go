@@ -170,8 +170,8 @@ func prepare(programs Programs, root string) (development, error) {
 	return d, nil
 }
 
-// mkdirTraversable creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside it
-// are private. It is renamed into place only once its mode is set, because other processes may be creating it concurrently.
+// mkdirTraversable creates a directory that we own and that the server's account can traverse. The data, socket and log directories inside
+// it are private. It is renamed into place only once its mode is set, because other processes may be creating it concurrently.
 func mkdirTraversable(dir string, user account) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -307,7 +307,7 @@ func (d development) stop(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("stop server: %w\n%s", err, out)
 	}
-	return os.Remove(d.socket) // it is empty now, and may be outside the server's directory
+	return os.Remove(d.socket) // the socket directory is empty now, and may be outside the server's directory
 }
 
 func (d development) alive(ctx context.Context) (bool, error) {

@@ -93,7 +93,8 @@ func newestRelease(root string) (string, error) {
 	return lines[len(lines)-1], nil
 }
 
-// verifyDifferences requires that the named checks pass with all listed differences, and fail without any single one that changes what they expect.
+// verifyDifferences requires that the named checks pass with all listed differences, and fail without any single one that changes what they
+// expect.
 func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {

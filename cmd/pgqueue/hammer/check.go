@@ -185,15 +185,15 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 			case t.WaitsFor == "" || waits.Parse(&t.WaitsFor).Key == k:
 				ahead[k]++
 			case t.Now.Sub(t.RunAfter) > reserveAfter:
-				reserved[k] = 1 // it waits for another key, and has reserved a slot of this one
+				reserved[k] = 1 // the task waits for another key, and has reserved a slot of this one
 			}
 		}
 	}
 	l.seen.waiting = waiting
 }
 
-// checkWait checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or change
-// at one of its keys.
+// checkWait checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or
+// change at one of its keys.
 func (l *limits) checkWait(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since

@@ -43,7 +43,7 @@ type Service struct {
 	jobs   sync.WaitGroup
 
 	mu         sync.Mutex
-	first      *pgqueue.Maintainer // of the configured or the default namespace
+	first      *pgqueue.Maintainer // maintains the configured namespace, or the default one
 	others     map[string]*runningMaintainer
 	listFailed bool
 }
