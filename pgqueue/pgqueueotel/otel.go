@@ -199,12 +199,12 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 		}
 		ctx, span := h.tracer.Start(ctx, "execute "+task.Name, options...)
 		h.waited.Record(ctx, task.Waited.Seconds(), metric.WithAttributes(attributes...))
-		begun := time.Now()
+		start := time.Now()
 		err := errAborted // remains only if next panics or calls runtime.Goexit
 		defer func() {
 			set := metric.WithAttributes(append(attributes, attribute.String("pgqueue.outcome", outcome(ctx, err)))...)
 			h.executed.Add(ctx, 1, set)
-			h.took.Record(ctx, time.Since(begun).Seconds(), set)
+			h.took.Record(ctx, time.Since(start).Seconds(), set)
 			end(span, err)
 		}()
 		err = next(ctx, task)
