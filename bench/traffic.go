@@ -148,7 +148,7 @@ func (r *traffic) read(ctx context.Context) (now reading, err error) {
 	return now, err
 }
 
-// record divides the next length of time into equal intervals, and returns a sample with a point for each.
+// record measures for the duration length, in equal intervals, and returns a sample with a point for each.
 func (e *env) record(ctx context.Context, r *traffic, length time.Duration, intervals int) (s sample, err error) {
 	start, err := e.read(ctx)
 	if err != nil {

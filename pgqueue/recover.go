@@ -12,7 +12,7 @@ import (
 const (
 	// maxErrorDepth is where a chain of wrapped errors counts as a cycle.
 	maxErrorDepth = 10000
-	// maxErrorBytes covers the 65,536 characters that the database keeps.
+	// maxErrorBytes holds the 65,536 characters that the database keeps of an error, at up to 4 bytes each.
 	maxErrorBytes = 4 << 16
 )
 

@@ -15,7 +15,7 @@ type plan struct {
 	online bool
 }
 
-// begin returns what precedes the first pending migration.
+// begin returns the SQL that must run before the first pending migration.
 func (p plan) begin() (string, error) {
 	var t text
 	if p.from > 0 {
