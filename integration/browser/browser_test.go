@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate
 
 const patience = pgtest.WaitTimeout
 
-// site is the page on a test's database, and a tab that shows it.
+// site is the web UI on a test's database, and a browser tab that shows it.
 type site struct {
 	t       *testing.T
 	db      *pgtest.DB
@@ -42,7 +42,7 @@ type site struct {
 	lease   string // of the fixtures' worker
 }
 
-// newSite serves the page as pgqueue ui does where there is a token, else below a path, as a program does that has pages of its own.
+// newSite serves the web UI. With a token it is at the root, as in pgqueue ui. Otherwise it is under a path prefix, as when embedded.
 func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	t.Helper()
 	s := &site{t: t, db: pgtest.New(t), tab: newTab(t), console: make(chan chromedp.ConsoleMessage, 1000)}
@@ -79,12 +79,15 @@ func newTab(t *testing.T) context.Context {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Fatalf("the tests of the page need Chromium (apt install chromium): %v", err)
+		t.Fatalf("the tests of the web UI need Chromium (apt install chromium): %v", err)
 	}
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
+		// Each page load would otherwise start a renderer process and keep the previous page alive, which costs more than the page.
+		chromedp.Flag("disable-features", "BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,PaintHolding"),
+		chromedp.Flag("disable-extensions", true), chromedp.Flag("disable-site-isolation-trials", true),
 		// A name that only this browser knows.
 		chromedp.Flag("host-resolver-rules", "MAP queue.test 127.0.0.1"),
 	}
@@ -171,7 +174,7 @@ func (s *site) await(what, expression string) {
 			return
 		}
 	}
-	s.t.Fatalf("it does not come to pass that %s. The page shows:\n%s", what, eval[string](s, "location.href + '\\n' + document.body.innerText"))
+	s.t.Fatalf("timed out waiting until %s. The page shows:\n%s", what, eval[string](s, "location.href + '\\n' + document.body.innerText"))
 }
 
 func (s *site) shows(text string) {
@@ -191,7 +194,7 @@ func (s *site) tabTo(words string) {
 		}
 		seen = append(seen, text)
 	}
-	s.t.Fatalf("the tabulator key does not reach %q, only %q", words, seen)
+	s.t.Fatalf("the Tab key does not reach %q, only %q", words, seen)
 }
 
 func (s *site) press(keys string) {

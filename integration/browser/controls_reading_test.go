@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -49,15 +50,35 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 		s.showsValue("select 'Audit log / ' || action from pgqueue.list_audit(id => $1)", id)
 		s.lists(".chosen a", "select task_id from pgqueue.list_audit_tasks($1, nullif($2, '')::bigint, 50)", id, query.Get("skip"))
 	},
-	"GET operate": previews, "GET sweeps": previews, "GET pause": previews, "GET schedule": previews,
+	"GET operate": previewsForm, "GET pause": previewsForm, "GET schedule": previewsForm, "GET sweeps": previewsBulk,
 }
 
-// previews checks that a button leads to a form, which is a control with a check of its own.
-func previews(s *site, _ string, query url.Values) {
+// previewsForm checks that a button leads to a form for the same action and target. That form is a control with a check of its own.
+func previewsForm(s *site, _ string, query url.Values) {
 	s.expect("it asks for confirmation", "document.querySelector('.sure')")
+	sent := s.parse("?" + eval[string](s, "String(new URLSearchParams(new FormData(document.querySelector('.sure').form)))")).Query()
+	for name, values := range query {
+		// The form omits the selected tasks that are not eligible.
+		if !sent.Has(name) || slices.ContainsFunc(sent[name], func(v string) bool { return !slices.Contains(values, v) }) {
+			s.t.Errorf("the preview of %s would send %s", query.Encode(), sent.Encode())
+		}
+	}
 	if name := query.Get("queue") + query.Get("type") + query.Get("fairness"); name != "" {
 		s.holds("the target", "exists (select from pgqueue.task where '"+name+"' in (queue, name, fairness_key))")
 	}
+}
+
+var statusWord = regexp.MustCompile(`[A-Z]{4,}`)
+
+// previewsBulk checks that a button leads to a form for its action, on all matching tasks in the states that the page names.
+func previewsBulk(s *site, _ string, query url.Values) {
+	s.expect("it asks for confirmation", fmt.Sprintf("document.querySelector('.sure')?.form.dataset.action === %q", query.Get("do")))
+	selection := eval[string](s, "document.querySelector('.note code').innerText")
+	query["status"] = statusWord.FindAllString(selection, -1)
+	if strings.Contains(selection, `signal "*"`) {
+		query.Set("signal", "*")
+	}
+	s.showsValue("select format(' %s task', cardinality((" + findTasks(query, 10000) + ")))")
 }
 
 // downloads are the links that return no page, with a query for the JSON values that they must return.
@@ -196,6 +217,26 @@ var searches = map[string][]map[string]string{
 	},
 }
 
+// checkSearchLinks checks that the export and the bulk actions on a page of results keep its filter.
+func (s *survey) checkSearchLinks(query url.Values) {
+	s.t.Helper()
+	links := eval[[]string](s.site, "[...document.querySelectorAll('#with-all a')].map((a) => a.href)")
+	if len(links) == 0 {
+		s.expect("only an empty search has no links", "!document.querySelector('#found .what')")
+	}
+	for _, link := range links {
+		address := s.parse(link)
+		filter := address.Query()
+		filter.Del("do")
+		if filter.Encode() != query.Encode() {
+			s.t.Errorf("the results of %s have a link to %s", query.Encode(), link)
+		}
+		if strings.HasSuffix(address.Path, "/export") {
+			s.download(control{Route: "GET export", URL: link})
+		}
+	}
+}
+
 func (s *survey) useSearches() {
 	for _, kind := range slices.Sorted(maps.Keys(searches)) {
 		route := s.found[kind].Route
@@ -208,15 +249,19 @@ func (s *survey) useSearches() {
 			eval[bool](s.site, "document.querySelectorAll('form:not([method]) [name]').forEach((e) => e.type === 'checkbox' ? e.checked = false : e.value = ''), true")
 			s.use(kind, fields)
 			readChecks[route](s.site, "", query)
+			if route == "GET tasks" {
+				s.checkSearchLinks(query)
+			}
 		}
 	}
 
 	// The form has these two fields only if a link has set them.
 	const kind = "tasks: GET tasks"
-	for field, value := range map[string]string{"error": "card declined", "cause": s.text("select min(id) from pgqueue.list_causes()")} {
+	for field, value := range map[string]string{"error": "card declined", "cause": s.text("select min(cause) from pgqueue.list_causes()")} {
 		s.visit("/tasks?" + field + "=000000000000")
 		s.use(kind, map[string]string{field: value})
 		s.showsSearch("", url.Values{field: {value}})
+		s.checkSearchLinks(url.Values{field: {value}})
 	}
 	id := s.text("select max(id::text) from pgqueue.task")
 	s.use(kind, map[string]string{"id": id})

@@ -33,8 +33,8 @@ type control struct {
 	Page string
 }
 
-// findControls describes the controls of the page, and marks each with its kind.
-const findControls = `[...document.querySelectorAll("a[href], button")].map((e) => {
+// findControls describes the controls of the page, and marks each with its kind. The marks survive live updates.
+const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.querySelectorAll("a[href], button")].map((e) => {
 	const form = e.form, link = e.matches("a");
 	if (!link && !form) return e.dataset.kind = "script: " + e.id, {Kind: e.dataset.kind, Route: "script", Page: location.href};
 	const url = new URL(link ? e.getAttribute("href") : form.getAttribute("action"), document.baseURI);
@@ -42,8 +42,10 @@ const findControls = `[...document.querySelectorAll("a[href], button")].map((e) 
 	const Route = url.hash ? "anchor" : (link ? "GET" : (form.getAttribute("method") ?? "get").toUpperCase()) + " " + path;
 	const sent = link ? url.searchParams : new FormData(form, e);
 	const names = link ? [...new Set(sent.keys())] : [...form.querySelectorAll("[type=hidden]")].map((i) => i.name).filter((n) => n !== "id");
-	const query = url.hash ? "" : names.filter((n) => n !== "do").sort().join("&");
 	const place = e.closest("main") ? document.body.dataset.page : "layout";
+	// These links repeat whatever the user has searched for. useSearches checks them for each filter.
+	const repeatsSearch = e.closest("#with-all") || place === "bulk" && path === "tasks";
+	const query = url.hash || repeatsSearch ? "" : names.filter((n) => n !== "do").sort().join("&");
 	e.dataset.kind = [place + ":", Route + (query && "?" + query), !url.hash && (sent.get("do") ?? form?.dataset.action)].filter(Boolean).join(" ");
 	const Fields = link ? [] : [...new Set([...form.querySelectorAll("[name]:not(button, [type=hidden])")].map((i) => i.name))];
 	return {Kind: e.dataset.kind, Route, URL: link ? url.href : "", Fields, Page: location.href};

@@ -118,7 +118,7 @@ func TestBrowser_Live(t *testing.T) {
 	eval[int](s, "performance.clearResourceTimings(), window.stopped = Date.now()")
 	s.await("an update would have come", "Date.now() - window.stopped > 4000")
 	if n := eval[int](s, "performance.getEntriesByType('resource').length"); n > 0 {
-		t.Errorf("the page asked %d times for news that nobody wanted", n)
+		t.Errorf("the page sent %d requests while updates were paused", n)
 	}
 	s.click("#updates")
 	counted(7)
@@ -140,7 +140,7 @@ func TestBrowser_SearchGoesOn(t *testing.T) {
 	s.open("/tasks")
 	s.await("a page is full", "document.querySelectorAll('#found .what').length === 50")
 	s.click("#further a")
-	s.await("another page stands under it", "document.querySelectorAll('#found .what').length === 100")
+	s.await("the next page is appended", "document.querySelectorAll('#found .what').length === 100")
 	s.noComplaints()
 }
 
@@ -192,10 +192,11 @@ func TestBrowser_Fits(t *testing.T) {
 	s.fail(id, strings.Repeat("x", 3000))
 	for _, path := range []string{"/", "/?queue=default", "/?type=" + long, "/errors", "/tasks", "/tasks/" + id.String(), "/keys?name=" + long + "&active=" + long + ":1", "/workers", "/operate?do=retry&id=" + id.String()} {
 		for _, width := range []int64{390, 1280} {
+			s.look(width, "light")
+			s.open(path)
+			s.loaded()
 			for _, colours := range []string{"light", "dark"} {
 				s.look(width, colours)
-				s.open(path)
-				s.await("all is there", "!document.body.innerText.includes('Counting…')")
 				if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 					t.Errorf("%s is %d pixels wider than %d", path, over, width)
 				}
