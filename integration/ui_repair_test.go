@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -156,4 +157,32 @@ func cliUIBehindProxy(t *testing.T, s cliEnv) {
 
 	s.fails(t, 2, "", "needs --user-header and --allow-write", "ui", "--write-header", groups+"=oncall")
 	s.fails(t, 2, "", "must be a header and one value", "ui", "--allow-write", "--user-header", user, "--write-header", "")
+}
+
+// A finding offers only the actions that apply to its task now, even if the finding itself is outdated.
+func TestUI_StaleFindings(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	exec(t, e.pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.ns)
+	exec(t, e.pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.lease(t, time.Minute), e.ns)
+	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	site.loaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
+
+	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
+	exec(t, e.pool, "select pgqueue.retry(id, $1) from pgqueue.task where namespace = $1 and status = 'FAILED'", e.ns)
+	if page := site.get(t, "/", http.StatusOK, "is halted", "operate?do=discard"); strings.Contains(page, "operate?do=retry") {
+		t.Errorf("the overview offers to retry a task that is READY:\n%s", page)
+	}
+}
+
+// Closing or reopening a resource key says so if it changes nothing.
+func TestUI_CloseKeyWithoutEffect(t *testing.T) {
+	t.Parallel()
+	site := newEnv(t).ui(t, pgqueueui.Options{AllowWrite: true})
+	for _, step := range []struct{ do, duration, want string }{
+		{"open", "", "was not closed"}, {"close", "1h", "The key was closed."}, {"close", "1m", "already closed for longer"},
+		{"close", "2h", "The key was closed."}, {"open", "", "The key was reopened."},
+	} {
+		site.ask(t, http.MethodPost, "/keys", url.Values{"do": {step.do}, "resource": {"api"}, "duration": {step.duration}}, nil).shows(t, step.want)
+	}
 }

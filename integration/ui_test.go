@@ -220,7 +220,7 @@ func TestUI_CountsBeside(t *testing.T) {
 	site := e.ui(t, pgqueueui.Options{})
 	slow := e.session(t, readCommitted)
 	exec(t, slow, "begin")
-	exec(t, slow, "lock table pgqueue.task_count")
+	exec(t, slow, "lock table pgqueue.schedule") // of these pages, only the counts read it, for their findings
 	for _, path := range []string{"/", "/?queue=default", "/workers"} {
 		site.get(t, path, http.StatusOK, "Counting…", `hx-trigger="every 1s"`)
 	}

@@ -27,6 +27,8 @@ type action struct {
 	phrase string
 	// from are the statuses that it is offered for, and defaults the states that it selects if a search names none.
 	from, defaults []pgqueue.TaskStatus
+	// errorsAsResults makes POST /operate return status 200 even if the action fails before its first result. Released routes need it.
+	errorsAsResults bool
 	// build reads the confirmation form. It must accept an empty form, because a preview has no arguments yet.
 	build func(url.Values) (bulk.Action, error)
 }
@@ -48,7 +50,7 @@ var actions = []action{
 	}, {
 		Name: "retry", Label: "Retry", phrase: "Retry %s", Done: "The task was retried.",
 		Description: "Each task becomes READY, with its stored payload and at least one more attempt.",
-		from:        unsuccessful, defaults: unsuccessful, build: buildRetry,
+		from:        unsuccessful, defaults: unsuccessful, errorsAsResults: true, build: buildRetry,
 	}, {
 		Name: "change", Label: "Move or change", phrase: "Change %s", Done: "The task was changed.",
 		Description: "Empty fields keep their values. A task that has ended gets the new values for a later retry, but cannot get a start time.",
@@ -60,11 +62,13 @@ var actions = []action{
 	}, {
 		Name: "discard", Label: "Discard", phrase: "Discard %s", Done: "The task was discarded.",
 		Description: "Each task becomes DISCARDED: it will not run, and its active key is released.",
-		from:        discardable, defaults: discardable, build: func(url.Values) (bulk.Action, error) { return bulk.Discard(), nil },
+		from:        discardable, defaults: discardable, errorsAsResults: true,
+		build: func(url.Values) (bulk.Action, error) { return bulk.Discard(), nil },
 	}, {
 		Name: "cancel", Label: "Cancel", phrase: "Cancel %s", Done: "The worker was asked to stop the task.",
 		Description: "The worker is notified at its next heartbeat. The task becomes DISCARDED, or SUCCESSFUL if it completes first.",
-		from:        running, defaults: running, build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(false), nil },
+		from:        running, defaults: running, errorsAsResults: true,
+		build: func(url.Values) (bulk.Action, error) { return bulk.Cancel(false), nil },
 	}, {
 		Name: "force", Label: "Force to end", phrase: "Force %s to end", Done: "The task was forced to end.", Rare: true,
 		Description: "Each task becomes DISCARDED immediately. Its keys are freed, so another task with the same key can start while its handler still runs.",

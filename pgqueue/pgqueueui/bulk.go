@@ -265,6 +265,8 @@ func (s *bulkProgress) record(result bulk.Result, explain func(error) string) {
 type link struct {
 	Label, URL string
 	Rare       bool
+	// taskAction is set if the button is for a single task.
+	taskAction string
 }
 
 // bulkLinks returns the bulk actions that apply to a search's results.
@@ -276,7 +278,7 @@ func bulkLinks(search url.Values, filter pgqueue.TaskFilter) (all []link) {
 			a.Label = "Run retrying now"
 		}
 		awaited := filter.AwaitedSignal != "" && (a.Name == "signal" || a.Name == "timeout")
-		all = append(all, link{a.Label, "sweeps?" + search.Encode(), a.Rare && !awaited})
+		all = append(all, link{Label: a.Label, URL: "sweeps?" + search.Encode(), Rare: a.Rare && !awaited})
 	}
 	return all
 }

@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"regexp"
 	"slices"
@@ -74,6 +75,34 @@ func withOffers(cached []pgqueue.Finding, paused pauses) (current []finding) {
 	return current
 }
 
+// dropStaleOffers removes the buttons that do not apply to a finding's task in its current state, which may be newer than the finding.
+func (s *Handler) dropStaleOffers(ctx context.Context, all []finding) error {
+	for i, f := range all {
+		all[i].Offers = nil
+		for _, offered := range f.Offers {
+			if offered.taskAction != "" {
+				if eligible, err := s.eligible(ctx, offered.taskAction, f.Task); err != nil {
+					return err
+				} else if !eligible {
+					continue
+				}
+			}
+			all[i].Offers = append(all[i].Offers, offered)
+		}
+	}
+	return nil
+}
+
+// eligible reports whether the preview of an action would accept a task.
+func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, error) {
+	what, ids, err := selected(url.Values{"do": {actionName}, "id": {task}})
+	if err != nil {
+		return false, err
+	}
+	_, found, err := s.dryRun(ctx, what, ids)
+	return found.Fit > 0, err
+}
+
 // addOffers reports whether the finding still applies.
 func (f *finding) addOffers(paused pauses) bool {
 	var taskName string
@@ -92,13 +121,13 @@ func (f *finding) addOffers(paused pauses) bool {
 			switch t := targetOf(call); call.function {
 			case "pause_tasks":
 				if !slices.Contains(paused, t) {
-					f.offer("Pause", t.URL("pause"))
+					f.offer(link{Label: "Pause", URL: t.URL("pause")})
 				}
 			case "resume_queue", "resume_tasks":
 				if !slices.Contains(paused, t) {
 					return false
 				}
-				f.offer("Resume", t.URL("resume"))
+				f.offer(link{Label: "Resume", URL: t.URL("resume")})
 			case "close_scope", "declare_scope":
 				f.Resource = call.argument("key", 0)
 			}
@@ -140,16 +169,16 @@ func (f *finding) offerAction(name, task string, search url.Values) {
 	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
 	if search != nil {
 		search.Set("do", name)
-		f.offer(label, "sweeps?"+search.Encode())
+		f.offer(link{Label: label, URL: "sweeps?" + search.Encode()})
 	} else if id, err := parse.ID(task); err == nil && cmp.Or(f.Task, id.String()) == id.String() {
 		// Buttons do not name their task, so they are all for the same one.
 		f.Task = id.String()
-		f.offer(label, "operate?"+url.Values{"do": {name}, "id": {f.Task}}.Encode())
+		f.offer(link{Label: label, URL: "operate?" + url.Values{"do": {name}, "id": {f.Task}}.Encode(), taskAction: name})
 	}
 }
 
-func (f *finding) offer(label, address string) {
-	if offered := (link{Label: label, URL: address}); !slices.Contains(f.Offers, offered) {
+func (f *finding) offer(offered link) {
+	if !slices.Contains(f.Offers, offered) {
 		f.Offers = append(f.Offers, offered)
 	}
 }

@@ -13,8 +13,9 @@ const windowsShown, scopesShown = 100, 100
 type keysData struct {
 	Name, Active, Window, Resource string
 
-	Done    string // confirmation message for the change just made
-	Warning string // why that change has no effect for now
+	Done     string // confirmation message for the change just made
+	NoEffect string // replaces Done if nothing was changed
+	Warning  string // why that change has no effect for now
 	// Own holds the limits that are set on Requested itself, not inherited from its class.
 	Own pgqueue.ScopeDeclaration
 

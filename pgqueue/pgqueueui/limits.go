@@ -21,9 +21,9 @@ func (s *Handler) changeLimits(r *http.Request) (view, error) {
 	case "save":
 		d.Done, err = s.saveLimits(r, d.Resource)
 	case "close":
-		d.Done, err = "The key was closed.", s.closeKey(r, d.Resource)
+		d.Done, d.NoEffect, err = s.closeKey(r, d.Resource)
 	case "open":
-		d.Done, err = "The key was reopened.", s.client.CloseScope(r.Context(), d.Resource, 0)
+		d.Done, d.NoEffect, err = s.reopenKey(r.Context(), d.Resource)
 	default:
 		err = unknownAction(do)
 	}
@@ -59,15 +59,39 @@ func (s *Handler) saveLimits(r *http.Request, key string) (done string, err erro
 	return done, err
 }
 
-func (s *Handler) closeKey(r *http.Request, key string) error {
+func (s *Handler) closeKey(r *http.Request, key string) (done, noEffect string, err error) {
 	length, err := field(r.PostForm, "duration", parse.Duration)
 	if err != nil {
-		return err
+		return "", "", err
 	}
 	if length == nil || *length <= 0 {
-		return userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
+		return "", "", userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
 	}
-	return s.client.CloseScope(r.Context(), key, *length)
+	before, err := s.client.DeclaredScope(r.Context(), key)
+	if err != nil {
+		return "", "", err
+	}
+	if err := s.client.CloseScope(r.Context(), key, *length); err != nil {
+		return "", "", err
+	}
+	// close_scope keeps the later of the old and the new time.
+	after, err := s.client.DeclaredScope(r.Context(), key)
+	if before.ClosedUntil != nil && orZero(after.ClosedUntil).Equal(*before.ClosedUntil) {
+		return "", "The action had no effect: the key is already closed for longer. Reopen it first.", err
+	}
+	return "The key was closed.", "", err
+}
+
+func (s *Handler) reopenKey(ctx context.Context, key string) (done, noEffect string, err error) {
+	before, err := s.client.DeclaredScope(ctx, key)
+	if err != nil {
+		return "", "", err
+	}
+	err = s.client.CloseScope(ctx, key, 0)
+	if before.ClosedUntil == nil {
+		return "", "The action had no effect: this key itself was not closed.", err
+	}
+	return "The key was reopened.", "", err
 }
 
 // field parses a form field. A blank one is nil.

@@ -1,6 +1,7 @@
 package pgqueueui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -88,21 +89,27 @@ type confirmData struct {
 	KeyHolder *pgqueue.TaskID
 }
 
+// dryRun plans an action before its arguments are known, and sorts the tasks by whether it applies to them.
+func (s *Handler) dryRun(ctx context.Context, what action, ids []pgqueue.TaskID) (*bulk.Plan, bulk.Preview, error) {
+	unconfirmed, err := what.unconfirmed()
+	if err != nil {
+		return nil, bulk.Preview{}, err
+	}
+	plan, err := bulk.Prepare(ctx, s.client, unconfirmed, ids)
+	if err != nil {
+		return nil, bulk.Preview{}, err
+	}
+	found, err := plan.Preview(ctx, len(ids), nil)
+	return plan, found, err
+}
+
 func (s *Handler) confirm(r *http.Request) (view, error) {
 	ctx := r.Context()
 	what, ids, err := selected(r.Form)
 	if err != nil {
 		return view{}, err
 	}
-	unconfirmed, err := what.unconfirmed()
-	if err != nil {
-		return view{}, err
-	}
-	plan, err := bulk.Prepare(ctx, s.client, unconfirmed, ids)
-	if err != nil {
-		return view{}, err
-	}
-	found, err := plan.Preview(ctx, len(ids), nil)
+	plan, found, err := s.dryRun(ctx, what, ids)
 	if err != nil {
 		return view{}, err
 	}
@@ -172,19 +179,32 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 		return nil
 	}})
 	title := fmt.Sprintf("%s: %d done%s", what.Label, totals.Changed, unchangedText(totals))
-	if err != nil {
+	switch {
+	case err != nil && len(results) == 0 && !what.errorsAsResults:
+		return view{}, err
+	case err != nil:
 		title = fmt.Sprintf("%s stopped after %s: %s", what.Label, tasksText(totals.Tried()), s.options.Explain(err))
-	} else if first := results[0]; len(ids) == 1 && first.Changed() && !first.Paused && len(first.Awaited) == 0 {
-		query := url.Values{"done": {what.Name}}
-		if first.KeyHolderID != nil {
-			query.Set("beside", first.KeyHolderID.String())
+	case len(results) == 1:
+		if location := results[0].taskPage(what); location != "" {
+			return view{location: location}, nil
 		}
-		if first.CopyID != nil {
-			first.ID = *first.CopyID
-		}
-		return view{location: "tasks/" + first.ID.String() + "?" + query.Encode()}, nil
 	}
 	return view{template: "operated", title: title, data: results}, nil
+}
+
+// taskPage returns the URL of the task's page with a message that reports this result. It is empty if no such message says enough.
+func (o actionResult) taskPage(what action) string {
+	if what.Name == "run" && o.Outcome == bulk.Unchanged {
+		return "tasks/" + o.ID.String() + "?" + unchanged + "=waiting"
+	}
+	if !o.Changed() || o.Paused || len(o.Awaited) > 0 {
+		return ""
+	}
+	query := url.Values{"done": {what.Name}}
+	if o.KeyHolderID != nil {
+		query.Set("beside", o.KeyHolderID.String())
+	}
+	return "tasks/" + cmp.Or(o.CopyID, &o.ID).String() + "?" + query.Encode()
 }
 
 // unchangedText continues a count of changed tasks with the other outcomes, such as ", 2 skipped".

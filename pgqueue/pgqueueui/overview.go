@@ -82,8 +82,10 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	title := "Queues"
 	if chosen := cmp.Or(d.Queue, d.Type); chosen != "" {
 		title = chosen
+	} else if userOf(r).AllowWrite {
+		err = s.dropStaleOffers(r.Context(), d.Findings)
 	}
-	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, nil
+	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, err
 }
 
 // Notices returns the pauses that no finding reports.

@@ -109,6 +109,9 @@ type tasksOf struct {
 // unchanged is the query parameter with which a page reports that the action before it had no effect.
 const unchanged = "unchanged"
 
+// unchangedReasons has the explanation for each value of that parameter.
+var unchangedReasons = map[string]string{"": "it had already been done", "waiting": "Run now does not end a wait that has a timeout"}
+
 // layoutData is the data of the layout template, which wraps every page.
 type layoutData struct {
 	User
@@ -121,7 +124,8 @@ type layoutData struct {
 	Root, Self string
 	Zone       string
 	Data       any
-	Unchanged  bool
+	// Unchanged says why the previous action had no effect. It is usually empty.
+	Unchanged string
 	// CountedAt and CountErr are the view's freshness.
 	CountedAt time.Time
 	CountErr  string
@@ -137,7 +141,9 @@ func (s *Handler) render(w http.ResponseWriter, r *http.Request, status int, v v
 	f := layoutData{
 		Title: v.title, Page: v.template, Namespace: s.client.Namespace(), User: userOf(r), SignOut: s.options.SignOut,
 		Root: root(r), Self: "./" + strings.TrimPrefix(r.URL.Path, "/"), Zone: zone, Data: v.data, CountedAt: v.counted.At,
-		Unchanged: r.URL.Query().Has(unchanged),
+	}
+	if query := r.URL.Query(); query.Has(unchanged) {
+		f.Unchanged = unchangedReasons[query.Get(unchanged)]
 	}
 	if v.counted.Err != nil {
 		f.CountErr = s.options.Explain(v.counted.Err)

@@ -3,6 +3,7 @@ package pgqueueui
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -59,7 +60,7 @@ func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
 		default:
 			return view{}, userError{http.StatusForbidden, "The web UI is read-only. To make changes, start it with write access (pgqueue ui --allow-write)."}
 		}
-		if err := r.ParseForm(); err != nil {
+		if err := parseForm(r); err != nil {
 			return view{}, userError{http.StatusBadRequest, "The form cannot be read: " + err.Error()}
 		}
 		audit := auditOf(r)
@@ -71,6 +72,17 @@ func (s *Handler) writing(page func(*http.Request) (view, error)) http.Handler {
 		}
 		return page(r.WithContext(pgqueue.WithAudit(r.Context(), audit)))
 	})
+}
+
+// parseForm reads the query and the body. Browsers send the body URL-encoded, but scripts may send it as multipart/form-data.
+func parseForm(r *http.Request) error {
+	if err := r.ParseForm(); err != nil {
+		return err
+	}
+	if err := r.ParseMultipartForm(maxForm); !errors.Is(err, http.ErrNotMultipart) {
+		return err
+	}
+	return nil
 }
 
 // auditOf returns the actor and reason of a submitted form.

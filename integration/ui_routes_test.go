@@ -1,0 +1,76 @@
+package integration_test
+
+import (
+	"bytes"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+// asMultipart replaces a request's body with a multipart form, as curl -F sends it.
+func asMultipart(t *testing.T, fields map[string]string) func(*http.Request) {
+	t.Helper()
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	for name, value := range fields {
+		if err := form.WriteField(name, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := form.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return func(r *http.Request) {
+		r.Header.Set("Content-Type", form.FormDataContentType())
+		r.Body, r.ContentLength = io.NopCloser(&body), int64(body.Len())
+	}
+}
+
+// Scripts that were written for the routes of schema 13 may post multipart forms.
+func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	exec(t, e.pool, `select pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily', namespace => $1)`, e.ns)
+	for _, c := range []struct {
+		path   string
+		fields map[string]string
+		status int
+		effect string
+	}{
+		{"/queues", map[string]string{"do": "pause", "queue": "mail"}, http.StatusSeeOther, "select count(*) = 1 from pgqueue.list_pauses($1)"},
+		{"/schedules", map[string]string{"do": "pause", "name": "daily"}, http.StatusSeeOther, "select paused from pgqueue.list_schedules(namespace => $1)"},
+		{"/keys", map[string]string{"do": "save", "resource": "api", "capacity": "4"}, http.StatusOK, "select capacity is not null from pgqueue.get_scope('api', $1)"},
+	} {
+		got := site.ask(t, http.MethodPost, c.path, nil, asMultipart(t, c.fields))
+		var changed bool
+		if err := e.pool.QueryRow(t.Context(), c.effect, e.ns).Scan(&changed); err != nil || !changed || got.StatusCode != c.status {
+			t.Errorf("POST %s: %s, changed %t, %v; want status %d and a change", c.path, got.Status, changed, err, c.status)
+		}
+	}
+}
+
+// POST /operate keeps the status codes of schema 13.
+func TestUI_ReleasedOperateStatuses(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
+	id := e.create(t, e.active("k"))
+	e.claim(t, e.pool, e.lease(t, time.Minute), id)
+	exec(t, e.pool, "select pgqueue.await_signal($1, 1, 'paid', '1 hour', namespace => $2)", id, e.ns)
+	exec(t, e.pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.ns)
+	site.get(t, site.order(t, "run", id, nil).leadsTo(t), http.StatusOK, "had no effect", "Waits for signal")
+
+	for _, function := range []string{"run_now", "retry", "discard", "cancel"} {
+		exec(t, e.pool, "alter function pgqueue."+function+" rename to gone_"+function)
+	}
+	for do, want := range map[string]int{"run": http.StatusServiceUnavailable, "retry": http.StatusOK, "discard": http.StatusOK, "cancel": http.StatusOK} {
+		if got := site.order(t, do, id, nil); got.StatusCode != want {
+			t.Errorf("%s with a database error: %s, want %d\n%s", do, got.Status, want, got.body)
+		}
+	}
+}
