@@ -10,10 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/storage"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -25,9 +27,9 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-func TestMain(m *testing.M) { pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate}) }
-
-const patience = pgtest.WaitTimeout
+func TestMain(m *testing.M) {
+	pgtest.Main(m, pgtest.Options{Migrate: sql.Migrate, After: func() error { return closeBrowser() }})
+}
 
 // site is the web UI on a test's database, and a browser tab that shows it.
 type site struct {
@@ -74,37 +76,61 @@ func newSite(t *testing.T, options pgqueueui.Options, token ...string) *site {
 	return s
 }
 
-// newTab starts a separate browser with an empty profile.
-func newTab(t *testing.T) context.Context {
-	t.Helper()
+// browser is shared by all tests, because starting Chromium costs more than most of them do. They run one at a time, since a tab in the
+// background stops its live updates.
+var browser = sync.OnceValues(startBrowser)
+
+// closeBrowser is replaced once the browser has started.
+var closeBrowser = func() error { return nil }
+
+// unusedFeatures cost CPU time for each page load or window: they keep old pages alive, start spare renderers, or render the toolbar.
+const unusedFeatures = "BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,PaintHolding," +
+	"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIReloadButton"
+
+func startBrowser() (context.Context, error) {
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Fatalf("the tests of the web UI need Chromium (apt install chromium): %v", err)
+		return nil, fmt.Errorf("the tests of the web UI need Chromium (apt install chromium): %w", err)
 	}
 	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
+		chromedp.ExecPath(path), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
-		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
-		// Each page load would otherwise start a renderer process and keep the previous page alive, which costs more than the page.
-		chromedp.Flag("disable-features", "BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,PaintHolding"),
-		chromedp.Flag("disable-extensions", true), chromedp.Flag("disable-site-isolation-trials", true),
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true), chromedp.Flag("disable-extensions", true),
+		chromedp.Flag("disable-features", unusedFeatures), chromedp.Flag("disable-site-isolation-trials", true),
 		// A name that only this browser knows.
 		chromedp.Flag("host-resolver-rules", "MAP queue.test 127.0.0.1"),
+		chromedp.WSURLReadTimeout(pgtest.WaitTimeout),
 	}
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
-	// The test's own context would end before the browser is closed.
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
-	tab, _ := chromedp.NewContext(allocator)
+	first, _ := chromedp.NewContext(allocator)
+	closeBrowser = func() error {
+		defer stop()
+		return chromedp.Cancel(first)
+	}
+	return first, chromedp.Do(first)
+}
+
+// newTab opens a tab without cookies.
+func newTab(t *testing.T) context.Context {
+	t.Helper()
+	parent, err := browser()
+	if err != nil {
+		t.Fatalf("start the browser: %v", err)
+	}
+	tab, _ := chromedp.NewContext(parent)
 	t.Cleanup(func() {
 		if err := chromedp.Cancel(tab); err != nil {
-			t.Errorf("close the browser: %v", err)
+			t.Errorf("close the tab: %v", err)
 		}
-		stop()
 	})
 	if err := chromedp.Do(tab); err != nil {
-		t.Fatalf("start %s: %v", path, err)
+		t.Fatalf("open a tab: %v", err)
+	}
+	if _, err := chromedp.Call(tab, storage.ClearCookies, storage.ClearCookiesParams{}); err != nil {
+		t.Fatalf("clear the cookies: %v", err)
 	}
 	return tab
 }
@@ -129,7 +155,7 @@ func (s *site) said() (messages []chromedp.ConsoleMessage) {
 				return messages
 			}
 			messages = append(messages, m)
-		case <-time.After(patience):
+		case <-time.After(pgtest.WaitTimeout):
 			s.t.Fatal("the console is silent")
 		}
 	}
@@ -137,7 +163,7 @@ func (s *site) said() (messages []chromedp.ConsoleMessage) {
 
 func (s *site) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.tab, patience)
+	ctx, cancel := context.WithTimeout(s.tab, pgtest.WaitTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		s.t.Fatalf("%s: %v", what, err)
@@ -153,7 +179,7 @@ func (s *site) open(path string) {
 // eval returns the value of an expression in the page.
 func eval[T any](s *site, expression string) T {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.tab, patience)
+	ctx, cancel := context.WithTimeout(s.tab, pgtest.WaitTimeout)
 	defer cancel()
 	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))
 	if err != nil {
@@ -165,8 +191,8 @@ func eval[T any](s *site, expression string) T {
 // await waits until an expression is true, even across navigations.
 func (s *site) await(what, expression string) {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(s.tab, patience)
+	for deadline := time.Now().Add(pgtest.WaitTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(s.tab, pgtest.WaitTimeout)
 		reached, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("document.readyState === 'complete' && Boolean("+expression+")"))
 		cancel()
 		// An error may only mean that the browser has just left the page.
