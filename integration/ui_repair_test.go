@@ -166,7 +166,7 @@ func TestUI_StaleFindings(t *testing.T) {
 	exec(t, e.pool, "select pgqueue.enqueue('send', sequence_key => 's', max_attempts => 1, namespace => $1) from generate_series(1, 2)", e.ns)
 	exec(t, e.pool, "select pgqueue.fail(id, lease_number, 'declined', namespace => $2) from pgqueue.claim($1, namespace => $2)", e.lease(t, time.Minute), e.ns)
 	site := e.ui(t, pgqueueui.Options{AllowWrite: true})
-	site.loaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
+	site.getWhenLoaded(t, "/", "is halted", "operate?do=retry", "operate?do=discard", "operate?do=copy")
 
 	exec(t, e.pool, "alter function pgqueue.queue_stats(text) rename to gone")
 	exec(t, e.pool, "select pgqueue.retry(id, $1) from pgqueue.task where namespace = $1 and status = 'FAILED'", e.ns)
@@ -183,6 +183,6 @@ func TestUI_CloseKeyWithoutEffect(t *testing.T) {
 		{"open", "", "was not closed"}, {"close", "1h", "The key was closed."}, {"close", "1m", "already closed for longer"},
 		{"close", "2h", "The key was closed."}, {"open", "", "The key was reopened."},
 	} {
-		site.ask(t, http.MethodPost, "/keys", url.Values{"do": {step.do}, "resource": {"api"}, "duration": {step.duration}}, nil).shows(t, step.want)
+		site.send(t, http.MethodPost, "/keys", url.Values{"do": {step.do}, "resource": {"api"}, "duration": {step.duration}}, nil).wantText(t, step.want)
 	}
 }

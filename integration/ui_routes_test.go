@@ -46,7 +46,7 @@ func TestUI_ReleasedRoutesAcceptMultipart(t *testing.T) {
 		{"/schedules", map[string]string{"do": "pause", "name": "daily"}, http.StatusSeeOther, "select paused from pgqueue.list_schedules(namespace => $1)"},
 		{"/keys", map[string]string{"do": "save", "resource": "api", "capacity": "4"}, http.StatusOK, "select capacity is not null from pgqueue.get_scope('api', $1)"},
 	} {
-		got := site.ask(t, http.MethodPost, c.path, nil, asMultipart(t, c.fields))
+		got := site.send(t, http.MethodPost, c.path, nil, asMultipart(t, c.fields))
 		var changed bool
 		if err := e.pool.QueryRow(t.Context(), c.effect, e.ns).Scan(&changed); err != nil || !changed || got.StatusCode != c.status {
 			t.Errorf("POST %s: %s, changed %t, %v; want status %d and a change", c.path, got.Status, changed, err, c.status)
@@ -63,13 +63,13 @@ func TestUI_ReleasedOperateStatuses(t *testing.T) {
 	e.claim(t, e.pool, e.lease(t, time.Minute), id)
 	exec(t, e.pool, "select pgqueue.await_signal($1, 1, 'paid', '1 hour', namespace => $2)", id, e.ns)
 	exec(t, e.pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.ns)
-	site.get(t, site.order(t, "run", id, nil).leadsTo(t), http.StatusOK, "had no effect", "Waits for signal")
+	site.get(t, site.postAction(t, "run", id, nil).redirectPath(t), http.StatusOK, "had no effect", "Waits for signal")
 
 	for _, function := range []string{"run_now", "retry", "discard", "cancel"} {
 		exec(t, e.pool, "alter function pgqueue."+function+" rename to gone_"+function)
 	}
 	for do, want := range map[string]int{"run": http.StatusServiceUnavailable, "retry": http.StatusOK, "discard": http.StatusOK, "cancel": http.StatusOK} {
-		if got := site.order(t, do, id, nil); got.StatusCode != want {
+		if got := site.postAction(t, do, id, nil); got.StatusCode != want {
 			t.Errorf("%s with a database error: %s, want %d\n%s", do, got.Status, want, got.body)
 		}
 	}
