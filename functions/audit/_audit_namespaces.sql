@@ -1,4 +1,4 @@
--- Like _namespaces, for those that have audit entries. They include deleted namespaces, and the empty one of the whole database.
+-- Like _namespaces, but for those that have audit entries. They include deleted namespaces, and '', which has the database-wide entries.
 create or replace function pgqueue._audit_namespaces(p_namespace text)
 returns setof text
 language plpgsql

@@ -1,4 +1,4 @@
--- The parts of the audit entry that has the part p_id, oldest first, with the number of tasks that each lists.
+-- Returns all parts of the audit entry that part p_id belongs to, oldest first, with the number of tasks in each.
 create or replace function pgqueue._audit_parts(p_namespace text, p_id uuid)
 returns table (id uuid, arguments jsonb, tasks bigint)
 language plpgsql

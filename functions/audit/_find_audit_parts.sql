@@ -1,4 +1,5 @@
--- The IDs of up to p_max parts from p_first to before p_before, newest first. It filters by the actor or else the action, using their index.
+-- Returns the IDs of up to p_max audit parts in the range [p_first, p_before), newest first. It filters by the actor if one is given, or
+-- else by the action, so that each query can use an index. The caller applies the other filter.
 create or replace function pgqueue._find_audit_parts(
 	p_namespace text, p_actor text, p_action text, p_first uuid, p_before uuid, p_max integer)
 returns uuid[]

@@ -1,13 +1,13 @@
 -- Enqueues a batch with the same results as one request after another, and returns the receipts in order.
 --
--- 1. _batch_duplicates gives their receipts to the requests that write nothing.
+-- 1. _batch_duplicates fills in the receipts of the requests that write nothing.
 -- 2. _take_batch_keys locks the keys that the others may write, in the lock order. This is the only step that waits for keys.
 -- 3. _create_tasks inserts the tasks of those that got their keys, at the ends of their sequences.
--- 4. What remains changes an existing task or depends on an earlier request. Replacements and duplicates are again handled together, and
+-- 4. The rest change an existing task or depend on an earlier request. Replacements and duplicates are again handled as sets, and
 --    _batch_sequential enqueues the others in order.
 --
--- If step 2 meets a key that the caller does not wait for, the batch starts again, skips such keys and refuses their requests. After any
--- other obstacle, every request goes through _enqueue without waiting, which reports it for the requests that it concerns.
+-- If step 2 times out on a key, the batch starts again, skips busy keys and rejects their requests. After any other conflict, every request
+-- goes through _enqueue without waiting, which reports the conflict for the requests that it affects.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
@@ -57,7 +57,8 @@ begin
 	if v_error_receipts is not null and v_windows is null and not p_continue then -- no earlier request can conflict
 		perform pgqueue._raise_item(v_error_receipts);
 	elsif v_fixed_snapshot then
-		-- With these, the probes could see a later request's task, or miss a change since the snapshot, if tasks were created first.
+		-- With window keys or LATEST, create no tasks in step 3. The later probes could see the task of a later request, or miss a change
+		-- since the snapshot.
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
@@ -72,7 +73,8 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- A batch that may wait takes keys in this subtransaction, not in a nested one, whose waiters would go on waiting after a rollback.
+		-- Take the keys in this subtransaction, not in a nested one. After a nested one has ended, its waiters would keep waiting even if
+		-- this one rolls back.
 		begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
@@ -99,7 +101,7 @@ begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
-			-- Until now other tasks may have had the keys, and the new ones must be dated after them.
+			-- Read the clock only now, because the new tasks must be dated after any that held their keys while the batch waited.
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then

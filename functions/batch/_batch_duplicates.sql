@@ -1,7 +1,8 @@
--- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open.
--- p_receipts has a null for each request that has none yet, and is null if none has.
--- A request with a new window key and a held active key gets the holder's receipt too, but stays _needs_write. The holder's policy hash
--- is added to p_policies for that window, because the holder may be deleted before the batch has locked its keys.
+-- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open. p_receipts has
+-- a null for each request without a receipt, or is null if no request has one.
+--
+-- A request with a new window key and a held active key also gets the holder's receipt, but must still write its window (_needs_write). The
+-- holder's policy hash is added to p_policies for that window, because the holder may be deleted before the batch has locked its keys.
 create or replace function pgqueue._batch_duplicates(
 	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	out receipts pgqueue.receipt[], out policies bytea[])

@@ -67,7 +67,8 @@ begin
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
 			from unnest(v_unused_keys) k (key)));
 	end if;
-	-- A window must not lose the time that the batch has waited for a key. The limit is several times what taking the keys needs.
+	-- If the batch had to wait for a key, restart its windows so that the wait does not shorten them. The threshold is several times what
+	-- taking the keys needs without a wait.
 	if pgqueue._now() - v_lock_start > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
 		perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates);
 	end if;

@@ -1,6 +1,8 @@
--- Takes the wanted keys of one kind (window, active or sequence) one at a time, in the lock order, and skips those that lock_timeout stops
--- it from getting. Returns the first ID of each key that it got, and the keys that are busy. Even such a short wait must keep the order: a
--- transaction that waits for this one would be told of a deadlock if it checked for one at that moment.
+-- Takes the wanted keys of one kind (window, active or sequence) one at a time, and skips those that it cannot get within lock_timeout.
+-- taken: the first ID of each key that it got. busy: the skipped keys.
+--
+-- Even such short waits must follow the lock order. Otherwise a transaction that waits for this one could run its deadlock check at that
+-- moment, and be aborted.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	out taken uuid[], out busy uuid[])
@@ -39,7 +41,7 @@ begin
 				end if;
 				busy := array_append(busy, p_keys[v_ordinal]);
 			when serialization_failure then
-				continue; -- _enqueue meets the same change, and names its cause
+				continue; -- _enqueue will hit the same conflict, and report its cause
 		end;
 	end loop;
 end

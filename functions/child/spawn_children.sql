@@ -41,8 +41,8 @@ begin
 		perform pgqueue._raise_lease_lost(spawn_children.task_id, spawn_children.lease_number);
 	end if;
 
-	-- Keys precede tasks in the lock order, so the parent is locked last. Until then the step's row keeps a second call out.
-	-- Its placeholder has the size of the real IDs.
+	-- Keys precede tasks in the lock order, so the parent is locked last. Until then, the step's uncommitted row blocks a second call. The
+	-- placeholder result has the size of the real IDs, so that the size limit is checked correctly.
 	v_ids := to_jsonb(array_fill(v_group_id, array[v_count]));
 	if not pgqueue._add_step(v_namespace, spawn_children.task_id, spawn_children.lease_number, spawn_children.name, 'CHILDREN', 'DONE',
 		v_now, v_ids, p_group_id => v_group_id)

@@ -1,4 +1,5 @@
--- Whether Citus has distributed the tasks. Statements that need Citus are dynamic, so that databases without it can check them.
+-- Whether Citus has distributed the tasks. Statements that need Citus are dynamic, so that plpgsql_check can check the functions without
+-- it.
 create or replace function pgqueue._distributed()
 returns boolean
 language plpgsql

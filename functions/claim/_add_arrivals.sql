@@ -1,8 +1,9 @@
--- Extends p_ranges to cover the tasks that were created or requeued since p_since. Returns null if p_ranges is null, if p_limit tasks
--- would have to be read, or if the result is too long to be of use.
+-- Extends the ranges of a position to cover the tasks that were created or requeued since p_since. Returns null, which invalidates the
+-- position, if that takes reading p_limit tasks or gives more than 3000 ranges. Also returns null if p_ranges is null.
 --
--- A task with a recent due time moves the start of its lane's range. One with an old due time becomes a range of its own, because
--- the index entries after it are mostly dead. That holds for the oldest 1000.
+-- A task with a recent due time moves the start of its lane's range back. A task with an old due time gets a single-task range (last_due is
+-- null) instead, because the index entries after it are mostly dead. Only the oldest 1000 are kept as single-task ranges. The others are
+-- merged into their lane's range.
 create or replace function pgqueue._add_arrivals(
 	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
 	p_limit bigint)

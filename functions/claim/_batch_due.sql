@@ -1,7 +1,9 @@
--- When a batch of one type should be claimed. due_at: when its oldest due task will have waited p_wait, or a second before one expires;
--- null if no task is due, and -infinity if p_size are. It is also -infinity if the answer would take too long to find, so a batch can be
--- early but not late.
--- tasks: how many it counted. p_ranges: those of the claim's position; null for none.
+-- Computes when a batch of one task type should be claimed. p_ranges: the ranges of the claim's position, or null.
+--
+-- due_at: when the oldest due task will have waited p_wait, or one second before a task expires if that is earlier. It is null if no task
+-- is due, and -infinity if p_size tasks are. It is also -infinity if counting would read too many lanes or rows, so a batch can be early
+-- but never late.
+-- tasks: the number of due tasks that it counted.
 create or replace function pgqueue._batch_due(
 	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz, p_ranges pgqueue._claim_range[],
 	out due_at timestamptz, out tasks integer)

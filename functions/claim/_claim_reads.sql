@@ -1,5 +1,6 @@
--- A counter of this session's work in task_claim_idx, which includes entries that only an old snapshot sees. A page counts as two entries,
--- because entries that await a vacuum are skipped without being counted. On Citus, _adapt_functions substitutes _shard_reads.
+-- Returns a counter of this session's reads in task_claim_idx. Callers subtract two values to measure the cost of a scan. It includes the
+-- dead entries that an old snapshot keeps. Entries that only await a vacuum are skipped without being counted, so each page read counts as
+-- two entries. On Citus, _adapt_functions substitutes _shard_reads.
 create or replace function pgqueue._claim_reads(p_namespace text)
 returns bigint
 language sql

@@ -1,4 +1,5 @@
--- The task types of a claim: one of the lease's batch types, or else all of its other types. It rejects bad batch arguments.
+-- Returns the task types that a claim may take: p_batch_of, or else all of the lease's types that have no batch handler. Raises an error
+-- for invalid batch arguments.
 create or replace function pgqueue._claim_types(p_task_names text[], p_batch_names text[], p_batch_of text, p_batch_wait interval)
 returns text[]
 language plpgsql

@@ -1,5 +1,5 @@
--- Puts back those of the tasks just claimed that would exceed a crash_limit under this lease. They stay claimable for other workers.
--- tasks: the others. floor: see _suspect_floor.
+-- Unclaims those of the tasks just claimed that would exceed a crash_limit under this lease. They stay claimable for other workers.
+-- tasks: the tasks that stay claimed. floor: the lease's new _suspect_floor.
 create or replace function pgqueue._isolate_suspects(
 	p_namespace text, p_lease_id uuid, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out floor integer)
 returns record
@@ -12,7 +12,7 @@ declare
 	v_task record;
 	v_unclaimed uuid[];
 begin
-	-- Concurrent claims under one lease take turns. Waiting closes no cycle: the row's other writer, a renewal, locks no task.
+	-- Serialize concurrent claims under this lease. The wait cannot deadlock, because the row's other writer, a renewal, locks no task.
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
 	select s.ids, s.lowest into v_running, v_lowest from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;
 	for v_task in

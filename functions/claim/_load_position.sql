@@ -1,5 +1,5 @@
--- The newest position of claims on these queues and types, brought up to p_now; see "Positions" in README.md.
--- Its ranges are null if there is none, and claims must scan task_claim_idx from the front.
+-- Loads the newest position for claims on these queues and types, and extends it to the tasks that have arrived until p_now (see
+-- "Positions" in README.md). If there is none, its ranges are null, and the claim must scan task_claim_idx from the front.
 create or replace function pgqueue._load_position(p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -12,7 +12,7 @@ declare
 	v_bits bigint;
 	v_since timestamptz;
 begin
-	foreach v_queue in array p_queues loop -- their order does not matter
+	foreach v_queue in array p_queues loop -- a sum, so that the order of the queues does not matter
 		v_key := v_key + coalesce(hashtextextended(v_queue, 0) >> 20, 0);
 	end loop;
 	select o.* into p from pgqueue.claim_position o where o.namespace = p_namespace and o.key = v_key order by o.version desc limit 1;
@@ -23,8 +23,9 @@ begin
 		p.searched_from := null;
 		return p;
 	end if;
-	-- A writer reads the clock just before it gets its transaction ID, and can stall in between. So whenever the clock passes a multiple
-	-- of 4^n ms, up to 16 s, twice that time is searched again. So is twice the duration of a transaction that has ended.
+	-- A writer reads the clock just before it gets its transaction ID, and can stall in between, unseen by any snapshot. So the search
+	-- overlaps earlier ones: whenever the clock passes a multiple of 4^n ms, up to 16 s, it goes back twice that time. The XOR of the two
+	-- times shows the largest such multiple. For a transaction that has ended, it goes back twice that transaction's duration.
 	v_bits := (date_part('epoch', p.valid_at) * 1000)::bigint # (date_part('epoch', p_now) * 1000)::bigint;
 	v_since := least(p.valid_at, p_now) - interval '2 ms' * 4 ^ least(floor(ln(greatest(v_bits, 4) + 0.5) / ln(4)), 7);
 	p := pgqueue._record_open_transactions(p_namespace, p, p_now);

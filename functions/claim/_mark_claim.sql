@@ -1,5 +1,5 @@
--- Tells concurrent SKIP LOCKED queries that the rows which transaction p_xid holds are claimed; see _is_latest_version.
--- It must run on the node that has the rows, so a claim calls it in RETURNING. _adapt_functions declares it immutable for that.
+-- Takes an advisory lock that tells concurrent SKIP LOCKED queries that transaction p_xid is a claim (see _is_latest_version). It must run
+-- on the Citus node that has the rows, so a claim calls it in RETURNING, and _adapt_functions declares it immutable.
 create or replace function pgqueue._mark_claim(p_xid xid)
 returns boolean
 language sql

@@ -1,5 +1,5 @@
--- When the first claimable task of these queues and types (null for all) becomes due after p_after, or null. Skips paused queues.
--- p_ranges: those of a position that includes these queues; null for none.
+-- Returns the earliest due time after p_after among the claimable tasks of these queues and types (null for all), or null. It skips paused
+-- queues, and reads at most 1000 tasks per lane. p_ranges: the ranges of a position that includes these queues, or null.
 create or replace function pgqueue._next_due(
 	p_namespace text, p_queues text[], p_task_names text[], p_after timestamptz, p_ranges pgqueue._claim_range[])
 returns timestamptz

@@ -1,5 +1,6 @@
--- The lease number of a task's next claim. An asynchronous failover can lose claims whose handlers still run, and their numbers must never be issued again.
--- So after a promotion, numbers start above 2^24 and carry the timeline in their last three bits.
+-- The lease number for a task's next claim. An asynchronous failover can lose claims whose handlers are still running, and their numbers
+-- must never be issued again. So after a promotion, numbers start above 2^24 (16777216) and have the WAL timeline in their lowest three
+-- bits.
 create or replace function pgqueue._next_lease_number(p_number integer, p_timeline integer)
 returns integer
 language sql

@@ -1,5 +1,5 @@
--- The queue with claimable tasks that follows p_after, in a cycle that ends with p_last; null when the cycle is complete.
--- p_after is null to begin. p_ranges: as for _claim_queue.
+-- For a claim from all queues: returns the next queue after p_after that has claimable tasks. The cycle starts after p_last, wraps around,
+-- and ends with p_last. Pass a null p_after to begin. Returns null when the cycle is complete. p_ranges: see _claim_queue.
 create or replace function pgqueue._next_queue(
 	p_namespace text, p_after text, p_last text, p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns text

@@ -1,5 +1,6 @@
--- Records in a position which transactions are in progress at p_now. Call it before the tasks are read.
--- searched_from becomes the earliest time at which those that have ended since the last call can have written.
+-- Records in a position which transactions are in progress at p_now. Their tasks are not visible yet, so a later claim must search for
+-- them. Call it before reading the tasks. It sets searched_from to the earliest time at which a transaction that has ended since the last
+-- call can have written.
 create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -10,11 +11,11 @@ declare
 	v_snapshot pg_snapshot;
 	v_own_xid bigint;
 begin
-	-- The table makes Citus ask the node that has the tasks.
+	-- The query matches no row. It names a table only so that Citus runs it on the node that has the tasks.
 	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
 	from pgqueue.claim_position o
 	where o.namespace = p_namespace and o.key = 0;
-	-- A snapshot does not list the transactions from its xmax on.
+	-- A snapshot does not list the transactions at or above its xmax, so add those up to this transaction's own ID.
 	select array_agg(n.xid) filter (where n.xid is not null),
 		array_agg(coalesce(o.since, p.valid_at, 'epoch')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
 	into p.open_xids, p.open_since, p.searched_from

@@ -1,5 +1,5 @@
--- Notes that a worker waits for these queues, so that enqueues notify it of tasks that are due within p_wait_for. A queue's row is
--- rewritten only after a sixth of that time, and is skipped while another worker writes it: that one announces the same.
+-- Records that a worker waits on these queues, so that enqueues notify it of tasks that are due within p_wait_for. To limit writes, a
+-- queue's row is renewed only after a sixth of that time. A locked row is skipped, because the worker that holds it is recording the same.
 --
 -- Returns the queues to notify: those with a task that becomes due within the renewed time. Its enqueue may not have notified, and workers
 -- reset their timers only when they are woken. Workers poll three times per p_wait_for, so several renewals can see such a task, and an
@@ -23,7 +23,7 @@ begin
 		order by q.name desc
 		limit 1;
 		continue when v_registered;
-		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so it runs only for a new queue, and not for long
+		if not found then -- ON CONFLICT waits for any uncommitted write of the row, so use it only for a new queue
 			v_lock_timeout := current_setting('lock_timeout');
 			begin
 				perform pgqueue._set_lock_timeout('50ms');

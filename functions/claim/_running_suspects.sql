@@ -1,4 +1,5 @@
--- The suspects (see task.crash_limit) that are running under a lease, without p_except, and the lowest limit among them.
+-- Returns the suspects that are running under a lease, except those in p_except, and their lowest crash_limit. A suspect is a task that was
+-- running when its worker crashed (see _reap_tasks).
 create or replace function pgqueue._running_suspects(p_namespace text, p_lease_id uuid, p_except uuid[], out ids uuid[], out lowest integer)
 returns record
 language plpgsql

@@ -1,4 +1,5 @@
--- Appends a new version of a position from _load_position, after a claim that cost p_cost (see _claim_reads).
+-- Appends a new version of a position that _load_position returned. p_cost: what the claim has read beyond its own tasks, in index entries
+-- (see _claim_reads). Depending on the position's state, it advances the ranges, rebuilds them by a full scan, or suspends the position.
 create or replace function pgqueue._save_position(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
 returns void
@@ -13,15 +14,15 @@ declare
 	v_costly boolean;
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
-		return; -- its snapshot can be much older than p_now
+		return; -- the snapshot can be much older than p_now, so the position could miss tasks
 	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < 500000 then
-		if pgqueue._old_snapshot_exists(p.scan_xid) then -- a full scan would only have become slower, so skip it for up to about an hour
+		if pgqueue._old_snapshot_exists(p.scan_xid) then -- a full scan would be even slower now, so postpone it
 			p.scan_cost := 2 * p.scan_cost;
 			p.expires_at := p_now + interval '2 ms' * p.scan_cost;
 		end if;
 	elsif cardinality(p.ranges) * 20 > p.scan_cost then
-		-- A task that arrives with an old due time, as those of sequences do, costs about 20 entries. Unless a snapshot makes the scan grow,
-		-- many of them are cheaper to find without a position.
+		-- Tasks that arrive with an old due time, as those of sequences do, each need a single-task range. With many of them, a scan from
+		-- the front is cheaper, unless an old snapshot makes that scan grow.
 		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * 20 > p.scan_cost
 			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;
@@ -61,7 +62,7 @@ begin
 			) n);
 	elsif p.expires_at > p_now or not exists (
 		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
-		return; -- a recent scan found too many lanes, or an upgrade is still building the indexes
+		return; -- the position is suspended, or an upgrade is still building the indexes
 	else
 		p := pgqueue._record_open_transactions(p_namespace, p, p_now);
 		p.scan_xid := pg_current_xact_id()::text::bigint;
@@ -72,7 +73,7 @@ begin
 		if cardinality(p.ranges) > v_max_ranges or p.scan_cost < 500 then
 			p.ranges := null;
 		end if;
-		v_oldest := 0; -- concurrent claims leave extra rows behind
+		v_oldest := 0; -- also delete the older versions that concurrent claims have left
 	end if;
 	delete from pgqueue.claim_position d
 	where d.namespace = p_namespace and d.ctid = any (array(

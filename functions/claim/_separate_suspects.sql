@@ -1,6 +1,6 @@
--- Keeps the suspects among the tasks just claimed out of a batch with other tasks, which would hide the cause of the next crash.
--- If the batch is empty so far, it puts back the other tasks, and otherwise the suspects.
--- tasks: those that stay. complete: there were suspects, so nothing more may join the batch.
+-- Keeps suspects and other tasks out of the same batch, because a mixed batch would hide the cause of the next crash. If p_tasks includes
+-- suspects, it unclaims the other tasks if the batch is empty so far (p_empty), and otherwise the suspects.
+-- tasks: the tasks that stay claimed. complete: there were suspects, so no more tasks may join the batch.
 create or replace function pgqueue._separate_suspects(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_empty boolean, out tasks pgqueue.claimed_task[], out complete boolean)
 returns record

@@ -1,6 +1,8 @@
--- Turns the notifications of enqueues off (p_polling) while a worker claims again every few milliseconds anyway, and on again when it has no
--- room for more. They stay on while another worker can run types of tasks that this one can't (p_task_names; null for all). Returns the queues to
--- notify now: other workers may have missed tasks while notifications were off. Usually nothing changes, and nothing is written.
+-- Turns enqueue notifications for these queues off (p_polling) or back on. A worker turns them off while it claims every few milliseconds
+-- anyway, and on when it has no free slots. They stay on while another worker handles task types that this one does not (p_task_names, null
+-- for all). Usually nothing changes, and no row is written.
+--
+-- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed tasks meanwhile.
 create or replace function pgqueue._set_polling(p_namespace text, p_queues text[], p_polling boolean, p_task_names text[] default null)
 returns setof text
 language plpgsql

@@ -1,4 +1,5 @@
--- The server's WAL timeline, which every promotion raises. It cannot change while a session can write, so it is immutable and a plan keeps it as a constant.
+-- The server's WAL timeline, which every promotion increases. It cannot change during a session that can write, so the function is declared
+-- immutable, and plans keep its result as a constant.
 create or replace function pgqueue._timeline()
 returns integer
 language plpgsql

@@ -1,4 +1,4 @@
--- Undoes the claim of some of the tasks just claimed, and returns the others.
+-- Undoes the claim of the tasks in p_ids, and returns the rest of p_tasks.
 create or replace function pgqueue._unclaim_some(p_namespace text, p_tasks pgqueue.claimed_task[], p_ids uuid[])
 returns pgqueue.claimed_task[]
 language plpgsql

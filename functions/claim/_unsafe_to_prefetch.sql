@@ -1,7 +1,13 @@
--- ids: those of the tasks after the first p_starting that must not wait inside a worker; null if there are none. A crash would spend a last
--- attempt, a resource key would count a start that has not happened, and a suspect would be blamed for a crash in which it did not run.
--- They also include tasks that expire soon, and all from the first that exceeds a budget of p_bytes. The tasks of a batch (p_batch)
--- all start immediately, so only that budget applies to them.
+-- Finds the claimed tasks that must not wait in a worker's prefetch buffer. The first p_starting tasks start immediately, and are exempt.
+--
+-- ids: the tasks to unclaim, or null. They are:
+--   - last attempts, which a crash would use up without running them
+--   - tasks with resource keys, which would count a start that has not happened
+--   - suspects, which would be blamed for a crash in which they did not run
+--   - tasks that expire soon
+--   - all tasks from the first that exceeds the budget of p_bytes
+--
+-- The tasks of a batch (p_batch) all start immediately, so only the byte budget applies to them. bytes_left: the rest of that budget.
 create or replace function pgqueue._unsafe_to_prefetch(
 	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[], out bytes_left bigint)
 returns record
@@ -26,10 +32,10 @@ begin
 		where coalesce(pg_column_compression((t.task).payload), pg_column_compression((t.task).metadata)) is not null
 		limit 1;
 	end if;
-	if bytes_left < 0 or bytes_left >= 0 and found then -- the stored size does not prove that all fit
+	if bytes_left < 0 or bytes_left >= 0 and found then -- over the budget, or compressed: measure each task
 		bytes_left := p_bytes;
 		foreach v_task in array c.tasks[p_starting + 1:] loop
-			if bytes_left >= 0 then -- the empty path returns a value uncompressed
+			if bytes_left >= 0 then -- #> '{}' decompresses the value
 				bytes_left := bytes_left - pg_column_size(v_task.payload #> '{}') - coalesce(pg_column_size(v_task.metadata #> '{}'), 0);
 			end if;
 			if bytes_left < 0 then

@@ -25,7 +25,7 @@ begin
 	select distinct n.queue::text, n.name::text
 	from pgqueue.lease l
 	cross join lateral (
-		-- By id and not by queue: under an old snapshot the front of a queue is crowded with index entries of tasks that are gone.
+		-- Sample by ID and not by queue, because under an old snapshot the front of a queue is full of dead index entries.
 		select t.queue, t.name, t.claimable, t.run_after
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id >= v_first and t.id < pgqueue._min_id_at(v_since)

@@ -5,7 +5,7 @@ language plpgsql
 volatile
 as $$
 declare
-	-- The 12 bits after the UUID's version hold the microseconds, so that actions within one millisecond are listed in order.
+	-- The 12 bits after the UUID's version (7, so 7 * 4096) hold the microseconds. Actions within one millisecond are then listed in order.
 	v_id constant uuid := encode(overlay(uuid_send(pgqueue._new_id(date_trunc('milliseconds', p_part.started_at)))
 		placing int2send((7 * 4096 + extract(microseconds from p_part.started_at)::integer % 1000)::smallint) from 7), 'hex')::uuid;
 begin

@@ -20,7 +20,7 @@ begin
 	if p_task_ids is not null then
 		perform pgqueue._audit_tasks(v_call, p_task_ids);
 		return;
-	elsif p_count is not null and pgqueue._audit_setting('bulk_id', 100) is not null then -- the counts of equal calls add up
+	elsif p_count is not null and pgqueue._audit_setting('bulk_id', 100) is not null then -- equal calls of a bulk action share an entry
 		v_call.key := pgqueue._open_audit_key(p_namespace,
 			pgqueue._audit_key(v_call, pgqueue._audit_setting('bulk_id', 100) || v_call.arguments::text), v_call.started_at);
 	end if;

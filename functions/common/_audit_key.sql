@@ -1,5 +1,5 @@
--- The key of the audit entry that a call continues, or starts. p_bulk identifies the bulk action, and comes from the caller. The key also
--- covers the caller's roles and all that the entry says, so nothing that a caller passes can add to another role's entry, or change one.
+-- Computes the key of the audit entry that a call belongs to. p_bulk identifies the bulk action, and comes from the caller. The hash also
+-- covers the caller's roles and the entry's texts, so a caller cannot add to another role's entry or change what an entry says.
 create or replace function pgqueue._audit_key(p_part pgqueue.audit_part, p_bulk text)
 returns uuid
 language sql

@@ -1,4 +1,4 @@
--- One of the settings of set_audit_context, or null. A session can also SET them, so they are cut to length here.
+-- Reads one of the settings of set_audit_context, or returns null. It truncates the value, because a session can also SET it directly.
 create or replace function pgqueue._audit_setting(p_name text, p_max_length integer)
 returns text
 language sql

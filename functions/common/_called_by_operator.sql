@@ -1,4 +1,5 @@
--- Whether an operator is calling, for functions that applications call too often to have every call in the audit log.
+-- Whether the caller looks like an operator: psql, the CLI, or a session with an audit context. Functions that applications call often use
+-- it to keep those calls out of the audit log.
 create or replace function pgqueue._called_by_operator()
 returns boolean
 language sql

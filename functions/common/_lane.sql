@@ -1,4 +1,10 @@
--- The value of task.lane. The timer lane is correct for any task with a key; p_due only saves its promotion.
+-- Computes task.lane, which divides each priority of task_claim_idx into ranges (see "Claims" in README.md). In sort order:
+--
+--   k<key>  the due tasks of one fairness key
+--   t       the timer lane: tasks with a fairness key that may not be due yet
+--   u       tasks without a fairness key
+--
+-- The timer lane is correct for any task with a key. Passing p_due only saves a claim from moving the task (_promote_timers).
 create or replace function pgqueue._lane(p_fairness_key text, p_due boolean)
 returns text
 language sql

@@ -1,4 +1,5 @@
--- Returns p_key, unless that entry is too old to continue. A bulk action then goes on in a new entry, whose key derives from the old one.
+-- Returns p_key, unless that entry is too old to accept more calls (_audit_max_duration). The bulk action then continues in a new entry,
+-- whose key is a hash of the old one.
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

@@ -1,4 +1,4 @@
--- Whether a task may no longer start at p_time.
+-- Whether a task has expired at p_time, and so may no longer start.
 create or replace function pgqueue._past_expiry(p_expires_at timestamptz, p_time timestamptz)
 returns boolean
 language sql

@@ -1,4 +1,5 @@
--- Types that are declared as on_failure and have FAILED or LOST tasks. Each is a compensation that has not happened, so one is enough.
+-- Reports types that are declared as on_failure and have FAILED or LOST tasks. Each of those is a compensation that has not happened, so
+-- there is no threshold.
 create or replace function pgqueue._diagnose_failure_tasks(p_namespace text)
 returns setof pgqueue.finding
 language plpgsql

@@ -46,7 +46,8 @@ from (
 	group by t.name
 ) n
 cross join lateral (
-	-- A short retention leaves only failures to sample. Add the successes that were deleted in the sample's period, and earlier ones up to its size.
+	-- With a short retention, the sample has only failures. So count the successes that were deleted during the sample's period, and
+	-- earlier ones up to the sample size of 2000.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

@@ -1,4 +1,4 @@
--- Problems with logical replication, on either side. Migrate reports them too.
+-- Reports problems with logical replication, on the publisher or the subscriber. Migrate calls it too.
 create or replace function pgqueue._diagnose_replication()
 returns setof pgqueue.finding
 language plpgsql

@@ -1,4 +1,5 @@
--- The three halted sequences with the oldest tasks, how many more there are, and one whose next task is overdue for its turn.
+-- Reports the three halted sequences with the oldest tasks, the total if there are more, and one sequence whose next task has waited two
+-- minutes for maintenance to pass it the turn.
 create or replace function pgqueue._diagnose_sequences(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

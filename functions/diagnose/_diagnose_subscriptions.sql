@@ -1,4 +1,4 @@
--- Enabled subscriptions that copy the queue but lack some of its tables, as they do after an upgrade that adds one, or that cannot
+-- Reports an enabled subscription to the queue that lacks some of its tables, as it does after an upgrade that adds one, or that cannot
 -- copy a table because it already has rows.
 create or replace function pgqueue._diagnose_subscriptions(out severity pgqueue.severity, out description text, out remedy text)
 returns setof record

@@ -1,9 +1,10 @@
 -- Enqueues one request: resolves it, takes its window key, its active key and its sequence, and inserts the task. If a key leads to an
--- existing task, that task is returned instead. A refusal is returned, not raised.
+-- existing task, that task is returned instead. Errors are returned in the receipt, not raised.
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
--- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded, and with p_fixed_snapshot if reads may be out of date.
--- As in _resolve, each expression that a request reaches has a cost: measure changes with bench/instructions.
+-- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded. It also sets p_fixed_snapshot above READ COMMITTED,
+-- where reads may be out of date. As in _resolve, each expression that a request reaches has a cost: measure changes with
+-- bench/instructions.
 create or replace function pgqueue._enqueue(
 	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_fixed_snapshot boolean default false)
 returns pgqueue.receipt
@@ -82,7 +83,7 @@ begin
 		end if;
 	end loop;
 
-	-- Until now another task may have had the keys, and the new one must be dated after it.
+	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));

@@ -20,7 +20,7 @@ begin
 	if not found then
 		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 	else
-		begin -- only the enqueue shows which task joins, so it is rolled back if that one cannot
+		begin -- which task joins is known only after the enqueue, so roll that back if the task cannot join
 			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 			v_error_receipt := pgqueue._sequence_cycle_error(p_namespace, v_group, array[v_receipt]);
 			if v_error_receipt.error_code is not null then

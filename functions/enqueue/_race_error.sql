@@ -1,7 +1,7 @@
--- The refusal of an enqueue that met another transaction at the same key. p_cause: key_taken, holder_changed, window_changed,
--- sequence_changed, lock_timeout or busy, see docs/errors.md.
--- p_fresh_read_key: the active key, if _fresh_read may still find its holder pending and answer with it. Not for a request with a window key: that
--- key would have to be linked to the holder, and a read can't do that.
+-- The error receipt for an enqueue that conflicted with another transaction on a key. p_cause: key_taken, holder_changed, window_changed,
+-- sequence_changed, lock_timeout or busy (see docs/errors.md).
+-- p_fresh_read_key: the active key, if _fresh_read may look up its holder instead of failing. It is null for a request with a window key,
+-- because linking that key to the holder needs a write.
 create or replace function pgqueue._race_error(p_cause text, p_task_name text, p_active_key text, p_error text default null, p_holder_id uuid default null,
 	p_fresh_read_key text default null)
 returns pgqueue.receipt

@@ -1,8 +1,8 @@
 {{- $start := `case when i.start is null then i.kept_start
 				else greatest(least(i.start, pgqueue._add_delay(t.created_at, i.at_most)), i.earliest) end` -}}
--- Gives LATEST requests to the READY tasks that hold their active keys, and returns the receipts of those that were replaced. A holder
--- that has started, has expired or is locked is left out. The keys are distinct, and the caller has locked their rows.
--- p_generations: a new ID for each request, which marks the payload as a different one.
+-- Applies LATEST requests to the READY tasks that hold their active keys, and returns the receipts of the replaced tasks. It skips a holder
+-- that has started, has expired or is locked. The keys are distinct, and the caller has locked their rows.
+-- p_generations: a new ID for each request, which keeps the signals for the old payload from reaching the new one.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
 returns pgqueue.receipt[]
 language plpgsql
@@ -46,7 +46,8 @@ begin
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
-			-- A task that keeps its place in the index gets a HOT update. Claims may pass one whose old expiry comes before the commit.
+			-- Keep requeued_at if the index entry does not move, so that the update is HOT. A task with an expiry always sets it, because
+			-- claims may skip the task as expired before this transaction commits.
 			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))

@@ -1,5 +1,5 @@
--- The receipt that an open window gives a request: its task, which may be settled or pruned, or a refusal. Null if the window is not open.
--- p_fixed_snapshot: see _enqueue.
+-- Returns the receipt for a request whose window is open: the window's task, which may be settled or pruned, or a conflict error. Returns
+-- null if the window is not open. p_fixed_snapshot: see _enqueue.
 create or replace function pgqueue._window_receipt(
 	p_namespace text, p_request pgqueue._request, p_state pgqueue._key_state, p_fixed_snapshot boolean)
 returns pgqueue.receipt
@@ -24,7 +24,7 @@ begin
 			jsonb_strip_nulls(jsonb_build_object('task_id', v_task.task_id, 'window_key', r.window_key, 'expires_at', p_state.expires_at,
 				'differing_fields', pgqueue._differing_fields(p_namespace, r, p_state.fingerprint, v_task.task_id))), v_task.task_id);
 	elsif v_holder is null and p_state.beside is not null then
-		-- The holder has ended or expired, and an older task that was retried beside it inherits the key (see _transfer_key).
+		-- The holder has ended or expired, and an older pending task with this key (unique_lock.beside) inherits it. See _transfer_key.
 		select t.id into v_holder
 		from unnest(p_state.beside) with ordinality b (id, ordinal)
 		cross join lateral (

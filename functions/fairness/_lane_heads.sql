@@ -1,4 +1,4 @@
--- Where to read the lanes of one priority, according to the ranges of a position. It omits the timer lane and lanes with nothing due.
+-- Converts the ranges of a position into a start point for each lane of one priority. It omits the timer lane, and lanes with no due task.
 create or replace function pgqueue._lane_heads(p_ranges pgqueue._claim_range[], p_queue text, p_priority integer, p_now timestamptz)
 returns pgqueue._lane_start[]
 language plpgsql

@@ -1,5 +1,5 @@
--- Whether the claim index has the column lane, which an upgrade adds only after it has installed the functions.
--- It is declared immutable so that the planner evaluates it. Replacing the index invalidates the plans that used the answer.
+-- Whether task_claim_idx has the column lane. An upgrade adds it only after it has installed the functions, so claims must work without it.
+-- The function is declared immutable so that the planner evaluates it. Replacing the index invalidates the plans that used the result.
 create or replace function pgqueue._lanes_indexed()
 returns boolean
 language plpgsql

@@ -8,11 +8,13 @@ coalesce(
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
--- Locks up to p_limit tasks in one lap: p_turns turns, less p_served tasks, of each lane, starting with the one after p_lane.
--- The lanes come from p_heads, or else from a skip scan. The query is lazy, so it visits and locks no more than it needs.
+-- Locks up to p_limit tasks in one round of weighted round robin, starting with the lane after p_lane. Each lane contributes up to p_turns
+-- * its weight - p_served tasks. The lanes come from p_heads or, if that is null, from a loose index scan. The query is evaluated lazily,
+-- so it visits and locks no more rows than it needs.
 --
--- places: the rows in starting order. lane, served: the new cursor; served is null if the turn is over.
--- heads: where to continue in the lanes that may have more tasks. round: the sum of their weights.
+-- ctids: the locked rows, in starting order.
+-- lane, served: the new cursor, which is the last lane and the tasks that it has had in its turn. served is null if that turn is complete.
+-- heads: where to continue in the lanes that may have more tasks. total_weight: the sum of their weights.
 create or replace function pgqueue._lock_round(
 	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,
 	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean,
@@ -25,8 +27,8 @@ declare
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_start constant text := case when p_lane = 'u' then '' else p_lane end;
 begin
-	-- The keys after the cursor come first (their lanes sort before l), then lane u, then the keys up to the cursor.
-	-- The probe that finds a key's lane also locks its first task.
+	-- The scan visits the key lanes after the cursor, then the unkeyed lane, and then the key lanes up to the cursor. The index lookup that
+	-- finds a key's lane also locks its first task.
 	with recursive scanned (step, lane, run_after, id, row_id, last_lane) as (
 		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text 'l' collate "C"
 		where p_heads is null
@@ -35,7 +37,8 @@ begin
 			case when n.lane is null then v_start else s.last_lane end
 		from scanned s
 		left join lateral (
-			-- "is true" keeps the due time out of the index conditions, each of which is tested on the rest of the page.
+			-- "is true" keeps the due time out of the index conditions, because each of those is tested on all remaining entries of the
+			-- page.
 			select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
 			where t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane <= s.last_lane and (t.run_after <= p_now) is true

@@ -8,10 +8,11 @@
 				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't'
 					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
--- Moves due tasks from the timer lane to the lanes of their keys, and returns their ids.
+-- Moves due tasks from the timer lane to the lanes of their fairness keys, and returns their IDs.
 --
--- They stay locked until the caller commits. So of the oldest ones it moves only those that this claim could take, and leaves the rest to other claims.
--- If more are due than it can rank, it also moves 1000 of the excess, so that later keys come into view, and the newest 100, which need not wait for that.
+-- Moved tasks stay locked until the caller commits, and other claims cannot take them. So it ranks the oldest due tasks in round-robin
+-- order, and moves only those that this claim could take. If more are due than it ranks, it also moves the next 1000, so that the keys
+-- behind them are reached, and the newest 100, so that those do not wait for the whole backlog.
 create or replace function pgqueue._promote_timers(
 	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_since timestamptz)
 returns uuid[]

@@ -1,4 +1,5 @@
--- Stores a cursor from _take_rotation. Only a deletion can have locked its row.
+-- Stores a cursor that _take_rotation has reserved. used_at, rounded to 50 ms, is part of the primary key, so that a lookup under an old
+-- snapshot passes only the row versions of the last 50 ms. If _prune_rotations has locked the row, a new one is inserted.
 create or replace function pgqueue._save_rotation(p_namespace text, p_rotation pgqueue.rotation, p_now timestamptz)
 returns void
 language plpgsql

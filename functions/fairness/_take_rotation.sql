@@ -1,7 +1,8 @@
--- Reserves the first free cursor of a queue until the transaction ends, and returns it. used_at is null for a new one.
+-- Reserves the first free round-robin cursor of a queue until the transaction ends, and returns it. used_at is null for a new cursor.
 --
--- Each cursor is a complete round robin, so shares add up however the claims are spread over them. The lock is advisory because skip locked can wait for
--- a row that is updated this often. Queues share 64 lock names, which bounds the locks of a claim from many queues.
+-- Concurrent claims use different cursors. Each cursor is a complete round robin, so the shares are right however the claims are spread
+-- over them. The lock is advisory, because SKIP LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock keys per
+-- slot, which bounds the locks of a claim from many queues.
 create or replace function pgqueue._take_rotation(p_namespace text, p_queue text, p_priority integer, p_task_names text[])
 returns pgqueue.rotation
 language plpgsql
@@ -30,7 +31,7 @@ begin
 		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, 'u', 100, null, null, null, null, null)::pgqueue.rotation;
 	elsif v_cursor.limited_task_id is not null then
 		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id limit 1) is not null then
-			v_cursor.served := 100; -- the highest weight, so the turn is over
+			v_cursor.served := 100; -- a resource key blocked the lane's last task, so move on to the next lane
 		end if;
 	end if;
 	return v_cursor;

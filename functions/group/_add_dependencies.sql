@@ -1,4 +1,4 @@
--- Makes the tasks of enqueue_many wait for the earlier items that they name in "after".
+-- Makes the tasks of enqueue_many wait for the earlier items that they name in "after", by adding those to their groups.
 create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Leaves work on these tasks to maintenance (_sweep_groups). See group_check.as_member.
+-- Asks maintenance (_sweep_groups) to check these tasks after this transaction has committed. p_as_member: update their memberships in
+-- other groups. Otherwise decide their own groups.
 create or replace function pgqueue._defer_group_check(p_namespace text, p_task_ids uuid[], p_as_member boolean)
 returns void
 language plpgsql

@@ -1,6 +1,7 @@
--- Adds members to groups. p_reused: which of them the enqueue neither created nor replaced. Their rows cannot be written without blocking their
--- outcomes, so they start as UNTRACKED. For a task that is already deleted, its window key has the status.
--- p_parent_ids, p_ordinals: for those members that are children, their parent and their item.
+-- Adds members to groups. p_reused: which of them the enqueue neither created nor replaced. Writing those tasks' rows would block their
+-- outcomes, so they start as UNTRACKED, and maintenance records their state. For a task that is already deleted, the status comes from its
+-- window.
+-- p_parent_ids, p_ordinals: for members that are children, their parent and their item number.
 create or replace function pgqueue._insert_members(
 	p_namespace text, p_members pgqueue._membership[], p_reused boolean[],
 	p_parent_ids uuid[] default null, p_ordinals integer[] default null)

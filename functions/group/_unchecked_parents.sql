@@ -1,4 +1,4 @@
--- The parents of children whose end maintenance may still have to deliver.
+-- Returns the parents whose children may have ended without waking them, because maintenance has not processed that end yet.
 create or replace function pgqueue._unchecked_parents(p_namespace text)
 returns uuid[]
 language plpgsql

@@ -1,7 +1,7 @@
--- _decide_group for a group whose ID is not a task's: the children of a step, or what a deletion has left.
+-- The counterpart of _decide_group for a group whose ID is not a task's: the children of a step, or the remaining rows of a deleted task.
 --
--- An outcome resumes a suspended parent if it can. Otherwise the verdict leaves a check, and maintenance passes the parent on to
--- _sweep_steps, which waits until it is not running. So a child that ends between the parent's wait and its snooze is not missed.
+-- An outcome resumes a suspended parent if it can. Otherwise the verdict makes the caller leave a check, and maintenance passes the parent
+-- to _sweep_steps, which waits until it is not running. So a child that ends between the parent's wait and its snooze is not missed.
 create or replace function pgqueue._wake_parent(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record
@@ -44,7 +44,7 @@ begin
 	if v_conditions is null then
 		return;
 	end if;
-	-- Unless this child ends a wait by itself, only the last few take turns on the parent, as in _decide_group.
+	-- Unless this child alone ends a wait, lock the parent only when at most 16 children are pending, as in _decide_group.
 	perform from pgqueue.group_member m
 	where m.namespace = p_namespace and m.group_id = p_changed_member.group_id and m.task_id = p_changed_member.task_id
 		and ('FIRST' = any (v_conditions) or 'FIRST_SUCCESS' = any (v_conditions) and m.state = 'SUCCEEDED');

@@ -15,9 +15,10 @@
 				t.expires_at, t.expired,
 				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
 {{- $tally := `pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
--- Moves finished tasks, which the caller has locked, to task_history. The caller counts the entries that it returns.
--- It deletes and inserts, because moving a row by an update fails the transactions that wait for it. The delete comes first, or a
--- consumer of logical decoding that applies changes by ID would lose the task.
+-- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies, which the caller must count.
+--
+-- It deletes and inserts, because an update that moves a row to another partition fails the transactions that wait for that row. The delete
+-- comes first, or a consumer of logical decoding that applies changes by ID would lose the task.
 create or replace function pgqueue._archive(p_namespace text, p_ctids tid[])
 returns pgqueue._tally[]
 language plpgsql

@@ -1,6 +1,6 @@
--- The fields in which a request differs from the one that opened a window; null if that cannot be known. A window stores only a
--- fingerprint, so the first request is rebuilt from its task, and counts only if it has that fingerprint. It does not once the task is
--- pruned, or has another request's payload.
+-- Returns the fields in which a request differs from the one that opened a window, or null if they are unknown. A window stores only a
+-- fingerprint, so the first request is rebuilt from its task, and is used only if it has that fingerprint. That fails once the task is
+-- pruned or has another request's payload.
 create or replace function pgqueue._differing_fields(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
 returns text[]
 language plpgsql

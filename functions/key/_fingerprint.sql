@@ -1,6 +1,8 @@
--- Two requests with one window key are the same request when this hash is the same. The start counts as it was asked for: an instant as an instant,
--- a delay as a delay. Policy (attempts, backoff, timeout, lease, expiry) is not in it: a difference there is reported as policy_drift and is no conflict.
--- Nor are the members of metadata that carry a trace context, which differ each time a request is repeated.
+-- Hashes a request. Two requests with one window key count as the same if their fingerprints are equal. The start time is hashed as it was
+-- given: run_after as an instant, and delay as a duration. Windows store the result, so it must not change for existing requests.
+--
+-- The policy (attempts, backoff, timeout, lease, expiry) is left out, because a difference there is reported as policy_drift and is not a
+-- conflict. So is the trace context in the metadata, which differs each time a request is repeated.
 create or replace function pgqueue._fingerprint(p_request pgqueue._request)
 returns bytea
 language sql
@@ -17,6 +19,7 @@ select pgqueue._sha256(jsonb_build_array(
 	end,
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), p_request.payload,
 	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}') else p_request.metadata end)
-	-- Newer fields count only if they are set. No fairness key has a control character, so the two cannot be confused.
+	-- Newer fields are hashed only if set, so that older fingerprints stay valid. The prefix U+0001, which no fairness key contains, tells
+	-- a sequence key from a fairness key.
 	|| to_jsonb(array_remove(array[p_request.fairness_key, E'\x01' || p_request.sequence_key], null)))
 $$;

@@ -1,4 +1,5 @@
--- The task that a key points to, pending or not, as the receipt of a duplicate; no row when nobody has the key.
+-- Returns the task that an active key points to, pending or not, with the receipt that a duplicate gets. Returns no row if the key has
+-- none.
 create or replace function pgqueue._holder(p_namespace text, p_key uuid)
 returns table (task_id uuid, pending boolean, receipt pgqueue.receipt, expires_at timestamptz)
 language sql
@@ -9,7 +10,7 @@ select l.task_id, (t.status in ('READY', 'RUNNING')) is true,
 	row(1, l.task_id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null, null, null)::pgqueue.receipt,
 	t.expires_at
 from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key order by u.key desc limit 1) l
--- limit 1 keeps the planner, which may know nothing of the table yet, from reading all of it.
+-- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
 left join lateral (
 	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at, h.expires_at
 	from pgqueue.task_live h where h.namespace = p_namespace and h.id = l.task_id limit 1

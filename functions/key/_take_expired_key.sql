@@ -1,8 +1,9 @@
 -- Takes an active key from a pending holder that is past its expiry, without waiting for maintenance to discard that task.
--- taken: p_task_id has the key. Otherwise the key has changed, or has passed to a task beside the holder, and the caller checks it again.
--- running: an expired task with this key whose attempt may still be running. A new task follows it, so the two do not overlap.
+-- taken: p_task_id has the key. Otherwise the key has changed or has passed to a task in unique_lock.beside, and the caller must read it
+-- again.
+-- running: an expired task with this key whose attempt may still be running. The new task follows it, so that the two do not overlap.
 --
--- An expired READY task gives up the key permanently. Its start moves to its expiry, so that a claim which read the clock earlier cannot
+-- An expired READY task gives up the key permanently. Its due time moves to its expiry, so that a claim which read the clock earlier cannot
 -- take it either. As in _supersede, a locked task counts as running.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)

@@ -28,7 +28,7 @@ begin
 			t.expires_at as task_expires_at
 		into v_row
 		from (
-			-- A free key usually has no row. Its last task is then looked for among the newest tasks only, because no index leads to it.
+			-- A free key usually has no row, and no index leads to its last task. So search only the newest 5000 tasks for it.
 			select coalesce(
 				(select u.task_id from pgqueue.unique_lock u where u.namespace = v_namespace and u.key = v_lock),
 				(

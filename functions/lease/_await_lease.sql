@@ -1,5 +1,6 @@
--- For close_lease: locks a lease once the claims under it have finished, and lets outcomes of the tasks outside p_keep finish.
--- It waits 500 ms for each, except that a caller with tasks to keep needs to know what its lost claim took, and waits for that.
+-- For close_lease: waits for the claims under a lease to finish and locks the lease, then waits for the outcomes in progress of its tasks
+-- outside p_keep. Each wait is limited to 500 ms. With tasks to keep, the first wait uses the session's lock_timeout instead, because that
+-- caller must find the tasks of a claim whose result it never received.
 create or replace function pgqueue._await_lease(p_namespace text, p_lease_id uuid, p_keep uuid[])
 returns void
 language plpgsql

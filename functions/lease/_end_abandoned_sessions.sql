@@ -1,4 +1,5 @@
--- Terminates the abandoned sessions of leases that are not closed yet, as far as the schema's owner may, and waits for them to end.
+-- Terminates the abandoned sessions of leases that are not closed yet, and waits up to 500 ms for each to exit. If the schema's owner lacks
+-- the privilege, it only warns.
 create or replace function pgqueue._end_abandoned_sessions(p_namespace text, p_now timestamptz)
 returns void
 language plpgsql

@@ -1,13 +1,15 @@
--- Moves a lease as far towards closed as is safe now, without waiting. Its states are:
+-- Advances a lease through these states, as far as is safe without waiting:
 --
 --   open     expires_at is set.
---   ended    expires_at is null. It cannot be renewed and starts no claim, but a claim that is under way may still commit.
---   fenced   length is 0 too. The row was locked FOR UPDATE, so every claim under it had finished.
+--   ended    expires_at is null. It cannot be renewed or start a claim, but a claim in progress may still commit.
+--   fenced   length is also 0. The row was locked FOR UPDATE, so every claim under it had finished.
 --   closed   closed_at is set. No task runs under it, and reap_lost no longer visits it.
 --
--- A claim only locks the lease, so a snapshot that lacks a claim conflicts with nothing. Above READ COMMITTED, a lease is therefore closed
--- only if it was fenced before the snapshot.
--- p_expired_by: leave it alone if it expires later. p_force: end it although a task or a claim is still running under it.
+-- A claim locks the lease but does not update it, so a transaction whose snapshot misses a claim gets no serialization failure. Above READ
+-- COMMITTED, a lease is therefore closed only if it was fenced before the snapshot. The setting pgqueue.fenced_in_snapshot lists those that
+-- this transaction fenced itself.
+--
+-- p_expired_by: do nothing if the lease expires after this time. p_force: end it even if a task or a claim is still running under it.
 create or replace function pgqueue._end_lease(
 	p_namespace text, p_lease_id uuid, p_now timestamptz, p_expired_by timestamptz, p_force boolean)
 returns void
@@ -48,6 +50,6 @@ begin
 		delete from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id;
 	end if;
 exception when no_data_found then
-	null; -- nothing to change, so the locks are released
+	null; -- nothing to change; the rollback releases the locks
 end
 $$;

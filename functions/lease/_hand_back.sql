@@ -1,4 +1,4 @@
--- Returns locked running tasks to their queues without using up an attempt. statuses: what they became. woken: the queues to notify.
+-- Returns locked running tasks to their queues without using up an attempt. statuses: their new statuses. woken: the queues to notify.
 create or replace function pgqueue._hand_back(
 	p_namespace text, p_task_ids uuid[], p_now timestamptz, out statuses pgqueue.task_status[], out woken text[])
 returns record

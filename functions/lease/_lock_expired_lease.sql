@@ -1,5 +1,6 @@
--- Whether the tasks of an expired or ended lease are to be reclaimed now. If so, it locks the lease, which makes a heartbeat wait for the
--- result. A heartbeat that is under way gets 100 ms to commit. After that, the session that holds the row counts as stalled.
+-- Returns whether an expired or ended lease has tasks to reclaim now. If so, it locks the lease, so that a concurrent heartbeat waits for
+-- the result. A heartbeat in progress gets 100 ms to commit. After that, its session counts as stalled, and the tasks are reclaimed without
+-- the lock. p_heartbeat_age: see _lock_running.
 create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_heartbeat_age interval)
 returns boolean
 language plpgsql

@@ -1,5 +1,5 @@
 -- Locks and returns up to p_limit running tasks of a lease, in ID order. It skips locked tasks, and those in p_except.
--- p_heartbeat_age: how long the lease has gone without a heartbeat. Tasks with a longer lease of their own are left out; null includes them.
+-- p_heartbeat_age: the time since the lease's last heartbeat. Tasks whose own lease setting is longer are left out, unless it is null.
 create or replace function pgqueue._lock_running(
 	p_namespace text, p_lease_id uuid, p_heartbeat_age interval, p_limit bigint, p_except uuid[])
 returns uuid[]

@@ -1,7 +1,8 @@
--- The closed or deleted leases under which tasks are still running, as lost leases. Schema 13 and manual changes can leave such tasks.
+-- Returns the closed or deleted leases under which tasks are still running, marked as lost so that reap_lost reclaims those tasks. Schema
+-- 13 and manual changes can leave such tasks.
 --
--- It reads task_lease_idx between the open leases, which is empty when archiving has caught up. It stops after 5000 tasks, and pauses for
--- a minute after an expensive search, such as one through the dead entries that an old snapshot keeps.
+-- It reads the gaps between the open leases in task_lease_idx, which are empty when archiving has caught up. It stops after 5000 tasks. If
+-- it read over 2000 entries and found nothing, as it can under an old snapshot, it skips the search for a minute.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

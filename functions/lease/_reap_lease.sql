@@ -1,5 +1,5 @@
--- Reclaims up to p_limit tasks of a lease that has expired or ended, and ends the lease if none is left. Returns what the tasks became.
--- If its worker closed the lease in time, they are what close_lease had to skip, and use up no attempt.
+-- Reclaims up to p_limit tasks of a lease that has expired or ended, and ends the lease if none is left. Returns the tasks' new statuses.
+-- If the worker closed the lease in time, these are the locked tasks that close_lease skipped, and they do not use up an attempt.
 create or replace function pgqueue._reap_lease(p_lease pgqueue.lease, p_now timestamptz, p_limit bigint)
 returns pgqueue.task_status[]
 language plpgsql
@@ -14,7 +14,7 @@ declare
 	v_statuses pgqueue.task_status[] := array[]::pgqueue.task_status[];
 begin
 	if pgqueue._lock_expired_lease(p_lease, p_now, v_heartbeat_age) then
-		-- All tasks together. After an error they go one by one, without those that fail.
+		-- Try all tasks in one batch. After an error, continue one by one and skip those that fail.
 		while cardinality(v_statuses) < p_limit loop
 			begin
 				v_ids := null;
@@ -33,7 +33,7 @@ begin
 		end loop;
 	end if;
 	if pgqueue._running_tasks(p_lease.namespace, p_lease.id) = '{}' then
-		-- A worker that has lost tasks must learn it from its next heartbeat, even if it is stalled in a claim now.
+		-- If tasks were reclaimed, force the end: the worker's next heartbeat must fail, even if the worker is stalled in a claim now.
 		begin
 			perform pgqueue._end_lease(p_lease.namespace, p_lease.id, p_now, p_now, v_statuses <> '{}');
 		exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then

@@ -1,9 +1,10 @@
--- Reclaims locked tasks of a lost lease, and returns what they became.
+-- Reclaims locked tasks of a lost lease, and returns their new statuses.
 --
--- Any of the tasks may have killed the worker, so all become suspects. A first crash restricts nothing. Each further one splits the
--- suspects into quarters, and a last attempt runs without other suspects, so the culprit ends up failing alone.
+-- Any of the tasks may have crashed the worker, so all become suspects: they get a crash_limit, the most suspects that may run together
+-- under one lease. After a first crash it is 1000000, which restricts nothing. Each further crash sets it to a quarter of the suspects
+-- involved, and it is 1 for a last attempt. So the task that causes the crashes eventually fails alone.
 --
--- The tasks of a batch are split from the first crash on, and get their attempt back unless they ran as the only suspect. Each such
+-- The tasks of a batch handler are split from the first crash on, and get their attempt refunded unless they ran as the only suspect. Each
 -- refund lowers the task's limit, so it cannot repeat forever.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]

@@ -1,4 +1,5 @@
--- Locks, for deletion, closed leases in a range of IDs whose tasks are all archived. A lost worker stays listed for a day.
+-- Locks and returns, for deletion, the closed leases in a range of IDs whose tasks are all archived. A lost lease is kept for a day, so
+-- that list_workers still shows it.
 create or replace function pgqueue._unused_leases(p_namespace text, p_first uuid, p_last uuid, p_offset bigint, p_max bigint)
 returns tid[]
 language plpgsql

@@ -33,12 +33,12 @@ begin
 		v_returned := pgqueue._hand_back(v_namespace, v_ids, v_now);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_returned.woken) q;
 	end if;
-	-- A snapshot may lack the claim of a kept task.
+	-- The lease stays open while a kept task runs. Above READ COMMITTED it must be assumed to, because the snapshot may miss its claim.
 	if v_keep = '{}' or current_setting('transaction_isolation') not in ('repeatable read', 'serializable')
 		and not v_keep && pgqueue._running_tasks(v_namespace, close_lease.lease_id) then
 		perform pgqueue._end_lease(v_namespace, close_lease.lease_id, v_now, 'infinity', true);
 	end if;
-	-- The worker may have been the one that looked for tasks in place of others, who wait.
+	-- This worker may have turned notifications off while it was polling. Turn them on again for the workers that are waiting.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, false) q;
 	return coalesce(cardinality(v_ids), 0)::bigint;

@@ -1,5 +1,5 @@
--- Runs the jobs of _run_operation that update or delete rows by ctid, and returns the number of changed rows. The caller has locked the rows,
--- unless its lock on the maintenance job already protects them.
+-- Runs those operations of _run_operation that update or delete rows by ctid, and returns the number of changed rows. The caller has locked
+-- the rows, unless its lock on the maintenance job already protects them.
 create or replace function pgqueue._apply_by_ctid(p_namespace text, p_operation text, p_ctids tid[])
 returns bigint
 language plpgsql

@@ -63,7 +63,7 @@ begin
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	-- A backlog stays due for this caller, also if that is wake_step, which asks only for an overdue step.
+	-- With a backlog, the job must stay due for this caller. That may be wake_step, which runs it only when it is overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
 	return v_more;

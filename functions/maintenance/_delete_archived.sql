@@ -1,5 +1,5 @@
--- Deletes archived tasks that the caller has locked, and returns their IDs. Members of a pending group are set aside instead, see task.kept_for.
--- So is a task that halts a sequence, under its own ID. A retry or discard reopens it, which ends that.
+-- Deletes archived tasks that the caller has locked, and returns their IDs. A member of a pending group is kept instead, with that group's
+-- task in kept_for. A task that halts a sequence is kept with its own ID there, until a retry or discard reopens it.
 create or replace function pgqueue._delete_archived(p_namespace text, p_ctids tid[])
 returns uuid[]
 language plpgsql
@@ -39,7 +39,7 @@ begin
 		from pgqueue.task_history h
 		where h.namespace = p_namespace and h.ctid = any (p_ctids) and h.sequence_key is not null
 			and (select e.halts from {{ template "entry of" "h.id" }} e)));
-	-- Updated rows have left their places. Results can be large, so only those that a group needs are collected.
+	-- The rows updated above have new ctids, so this skips them. Results can be large, so only those that a group needs are collected.
 	with deleted as (
 		delete from pgqueue.task_history t
 		where t.namespace = p_namespace and t.ctid = any (p_ctids)

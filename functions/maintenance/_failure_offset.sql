@@ -1,4 +1,4 @@
--- The OFFSET for a job's next batch: how many rows failed in the earlier batches of its current pass. See _save_failure_offset.
+-- The OFFSET for a pass's next batch: how many rows failed in its earlier batches. See _save_failure_offset.
 create or replace function pgqueue._failure_offset(p_namespace text, p_pass text)
 returns bigint
 language plpgsql

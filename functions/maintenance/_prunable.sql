@@ -19,7 +19,7 @@ begin
 	select t.id, t.name, t.status
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id > p_after and t.id <= v_until and (p_archived or t.claimable = false)
-		-- Most tasks that are kept fail the first test, which needs no look at their settings.
+		-- Most tasks that are kept fail this first test, which avoids the lookup of their retention.
 		and p_now - t.finished_at >= case when t.status = 'SUCCESSFUL' then v_shortest else v_failed_shortest end
 		and p_now - t.finished_at >= coalesce(pgqueue._retention_override(p_overrides, t.status), (
 				-- The setting of its type comes before that of its queue, see _retention.
@@ -32,7 +32,7 @@ begin
 				limit 1
 			), case when t.status = 'SUCCESSFUL' then v_default else v_failed_default end)
 		and (t.sequence_key is null or (select e.halts from {{ template "entry of" "t.id" }} e) is not true)
-		-- What waits for it may want its result.
+		-- Keep a member of a pending group, whose task may need its result.
 		and (
 			select true
 			from pgqueue.group_member m

@@ -29,7 +29,8 @@ begin
 		pruned.windows := pruned.windows + v_part.windows;
 		pruned.last_id := coalesce(v_part.last_id, pruned.last_id);
 		unfinished := unfinished or v_part.unfinished;
-		-- Only prune is exhaustive. With a retention of its own, it deletes tasks that the namespace is set to keep.
+		-- Only prune is exhaustive. It is audited if it overrides the retention, because it then deletes tasks that the namespace is set to
+		-- keep.
 		if p_exhaustive and v_part.tasks > 0 and num_nonnulls(variadic p_overrides) > 0 then
 			perform pgqueue._audit(v_namespace, 'prune', jsonb_build_object('retention', p_overrides[1], 'failed_retention', p_overrides[2],
 				'lost_retention', p_overrides[3], 'discarded_retention', p_overrides[4]), p_count => v_part.tasks);

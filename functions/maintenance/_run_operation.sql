@@ -1,6 +1,6 @@
--- Applies one maintenance job to a batch of items, for _run_batch. p_numbers has a number for each item, where the job needs one.
--- woken: the queues to notify. more: the job has more work. deleted: task IDs. opens_at: when the next resource key opens.
--- changed: see _apply_by_ctid.
+-- Applies one maintenance operation to a batch of items, for _run_batch. p_numbers has a number for each item, if the operation needs one.
+-- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. opens_at: when the next resource key opens.
+-- changed: the number of changed rows.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
@@ -56,7 +56,7 @@ begin
 		select a.woken, a.changed into woken, changed from pgqueue._apply_pauses(p_namespace, p_items::uuid[], p_now) a;
 	elsif p_operation = 'delete steps' then -- items: IDs of deleted tasks
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);
-	elsif p_operation = 'check sequences' then -- items: places in sequence_entry
+	elsif p_operation = 'check sequences' then -- items: ctids in sequence_entry
 		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
 	elsif p_operation in ('wake', 'wake from floors') then -- items: resource keys
 		select array_agg(r.key) filter (where r.free > 0), array_agg(r.free) filter (where r.free > 0), min(r.opens_at)

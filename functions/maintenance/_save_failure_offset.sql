@@ -1,4 +1,4 @@
--- Records the result of a batch that was selected at the offset p_offset, and returns whether the next batch is ready.
+-- Records the result of a batch that was selected at p_offset, and returns whether the next batch is ready.
 --
 -- Rows that fail stay at the front of a job's work, cannot be marked, and could fill every batch. So a full batch adds its failures to the
 -- offset, and a batch that is not full ends the pass: the next one starts at the front again. Nothing is written while no row fails.

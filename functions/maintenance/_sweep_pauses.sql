@@ -1,5 +1,6 @@
--- Brings one batch of wait reasons up to date with the pauses; see "Pauses" in README.md. chore: p_chore with the new state of the pass.
--- p_searching: see _wake_step. woken: the queues to notify.
+-- Updates one batch of wait reasons to match the pauses (see "Pauses" in README.md). p_searching: this step may run the searches that are
+-- expensive under an old snapshot (see _wake_step).
+-- chore: p_chore with the new state of the pass. unfinished: more work is ready. woken: the queues to notify.
 create or replace function pgqueue._sweep_pauses(
 	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,
 	out chore pgqueue.chore, out unfinished boolean, out woken text[])
@@ -64,7 +65,8 @@ begin
 	end if;
 	chore := c;
 	if p_searching and not unfinished then
-		-- What a pass leaves behind: tasks that were locked, or were held by a transaction that had not seen the resume.
+		-- Release the tasks that a pass misses after a resume: those that were locked, or were blocked by a transaction that had not seen
+		-- the resume.
 		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
 		if v_reasons <> '{}' then
 			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._paused_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);

@@ -1,6 +1,7 @@
--- One bounded step of maintenance for sequences: the checks that outcomes left, newest first, and, if p_search, a search of 100 sequences
--- for a first task that was deleted by hand. Without p_search it reads only recent checks, because an old snapshot keeps the entries of all
--- earlier ones. woken: the queues to notify; null if no task got its turn. unfinished: more work is ready.
+-- Runs one bounded step of sequence maintenance. It processes the checks that outcomes have left, newest first. With p_search, it also
+-- searches 100 sequences for a first task that was deleted manually. Without it, it reads only recent checks, because an old snapshot keeps
+-- the index entries of all earlier ones.
+-- woken: the queues to notify, or null if no task got its turn. unfinished: more work is ready.
 create or replace function pgqueue._sweep_sequences(
 	p_namespace text, p_now timestamptz, p_search boolean, out woken text[], out unfinished boolean)
 returns record
@@ -29,7 +30,7 @@ begin
 		offset v_skipped
 		limit 1000);
 	if p_search then
-		-- Keys are hashes, so a random start covers all of them in time.
+		-- Keys are hashes, so starting at a random key eventually covers all of them without a stored position.
 		select array_agg(e.row_id) into v_deleted
 		from (
 			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key limit 100)
@@ -49,7 +50,7 @@ begin
 	end if;
 	v_batch := pgqueue._run_batch(p_namespace, 'check sequences', (v_checks || v_deleted)::text[], p_now);
 	woken := v_batch.woken;
-	-- A check stays for as long as a producer or the next task is locked, so such checks are passed over like failed ones.
+	-- A check stays while a producer holds the sequence or the next task is locked, so later batches skip such checks like failed ones.
 	unfinished := pgqueue._save_failure_offset(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
 		greatest(cardinality(v_checks) - v_batch.changed, 0));
 	unfinished := unfinished or v_batch.more;

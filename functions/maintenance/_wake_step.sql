@@ -1,8 +1,10 @@
--- One bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it; otherwise everything is null.
--- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals, sequences or pauses have more work. more_keys: it stopped before the last resource key.
+-- Runs one bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it. Otherwise all
+-- outputs are null.
+-- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals, sequences or pauses have more
+-- work. more_keys: it stopped before the last resource key.
 --
 -- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
--- time (the chore 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
+-- time (the job 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -64,7 +66,7 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Where it found work, calls are racing and may miss each other again.
+	-- Repeat sooner after finding work: it shows that concurrent calls are missing each other's changes, and may do so again.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'
 		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);

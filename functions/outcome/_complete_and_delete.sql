@@ -1,5 +1,6 @@
--- Completes those of the tasks that are not to be kept: deletes them with their attempts, and frees what they held. done: their ids; null for none.
--- woken: queues to notify. The caller completes the other tasks normally, and pruning deletes them.
+-- Completes those of the tasks whose retention is 0: deletes them with their attempts, and releases what they held. The caller completes
+-- the other tasks normally.
+-- done: the IDs of the deleted tasks, or null. woken: the queues to notify.
 create or replace function pgqueue._complete_and_delete(
 	p_namespace text, p_task_ids uuid[], p_lease_numbers integer[], p_results jsonb[], out done uuid[], out woken text[])
 returns record
@@ -7,7 +8,7 @@ language plpgsql
 volatile
 as $$
 declare
-	-- Which types and queues have a retention of 0, and which another. The queue '' stands for the whole namespace.
+	-- The types and queues with a retention of 0, and those with a longer one. The queue '' stands for the whole namespace.
 	v_types text[];
 	v_queues text[];
 	v_kept_types text[];

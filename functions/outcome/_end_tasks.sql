@@ -1,11 +1,14 @@
--- Writes every end of a task or an attempt except success. The caller has locked the rows, proposes a status for each task, and passes `ended` to _on_ended.
--- A task becomes DISCARDED instead if it was cancelled, or if it would be READY while a LATEST follower holds its key, or could not start
--- before its expiry. A suspended task may be resumed early, so only the time decides whether it has expired.
--- It enqueues failure tasks, which copy the error: the caller has already recorded the attempt.
+-- Ends tasks or attempts in every way except success. The caller has locked the rows and recorded the attempts, whose errors the failure
+-- tasks copy. It proposes a status for each task, and must pass the output ended to _on_ended.
 --
--- p_run_afters: when READY tasks are due, or for a FAILED one its follower; null keeps the time. p_refund: the attempt does not count.
--- p_fence: the task is taken from its worker, whose lease number must stop working. A LOST task keeps its number, so that its worker can still report.
--- p_failed_member: the member that causes the discard. p_crash_limits: see _reap_lease. statuses: what the tasks became, in input order.
+-- A task becomes DISCARDED instead if it was cancelled. A proposed READY also becomes DISCARDED if a LATEST follower holds the task's key,
+-- or if the task could not start before its expiry. A suspended task may be resumed early, so its expiry is compared with p_now instead.
+--
+-- p_run_afters: when each READY task is due, or for a FAILED one its follower. Null keeps the due time.
+-- p_refund: the attempt does not count.
+-- p_fence: invalidate the worker's lease number. A LOST task keeps its number, so that its worker can still report an outcome.
+-- p_failed_member: the group member that causes the discard. p_crash_limits: see _reap_tasks.
+-- statuses: the new statuses, in input order.
 create or replace function pgqueue._end_tasks(
 	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
 	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null, p_crash_limits integer[] default null,
@@ -30,7 +33,7 @@ begin
 			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
 			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
-			-- It is counted now, because archiving would count it by its status.
+			-- Count it as FAILED now, because archiving would count it as DISCARDED.
 			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
 				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
@@ -85,7 +88,7 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- A superseded task may be an untracked member, and must pass that on before its follower can finish.
+		-- A superseded task may be an UNTRACKED member of a group. Its memberships must move to its follower before that can finish.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

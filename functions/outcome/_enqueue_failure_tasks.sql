@@ -1,6 +1,6 @@
 -- For _end_tasks: enqueues a failure task for each of the locked tasks that it has just ended. It writes only new rows and those tasks, so
--- it waits for no lock. The tasks go one by one, because their payloads and steps together may not fit in an array.
--- p_task_names: the types of the failure tasks. p_lease_numbers: the attempt that ended each task; null if none did.
+-- it waits for no lock. It handles one task at a time, because all their payloads and steps may not fit in one array.
+-- p_task_names: the types of the failure tasks. p_lease_numbers: the attempt that ended each task, or null if none did.
 create or replace function pgqueue._enqueue_failure_tasks(
 	p_namespace text, p_task_ids uuid[], p_task_names text[], p_lease_numbers integer[])
 returns void
@@ -20,7 +20,7 @@ begin
 	for v_failed in
 		select i.id, i.name, i.number
 		from unnest(p_task_ids, p_task_names, p_lease_numbers) i (id, name, number)
-		-- A failure task that a retry has withdrawn has not failed.
+		-- A failure task that was withdrawn by a retry (_withdraw_failure_task) has not failed, so it gets no failure task of its own.
 		where (select r.outdated from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = i.id limit 1) is not true
 		order by i.id
 	loop

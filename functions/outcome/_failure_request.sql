@@ -1,7 +1,8 @@
--- Resolves the request for a failure task, and reads the steps of the failed task. If the failure task's type rejects the payload, `error`
+-- Resolves the request for a failure task, and reads the steps of the failed task. If the failure task's type rejects the payload, error
 -- says why, and the request is resolved without the rules that depend on the payload.
 --
--- Only the settings that are copied here apply. A key would make an outcome wait for producers, or merge the tasks of two endings.
+-- Only the type's settings that are copied here apply. An active, window or sequence key would make an outcome wait for producers, or merge
+-- the failure tasks of two failures.
 create or replace function pgqueue._failure_request(
 	p_namespace text, p_failed_id uuid, p_task_name text, out request pgqueue._request, out steps jsonb, out error text)
 returns record

@@ -1,5 +1,5 @@
--- Whether a failure task's work may have been done. If it has ended without a run, its own failure task or an operator may have done it.
--- started_at cannot tell, because a claim clears it when it puts the task back.
+-- Whether a failure task's work may have been done. That includes one that ended without running, because its own failure task or an
+-- operator may have done the work. It tests the lease number, because _unclaim clears started_at.
 create or replace function pgqueue._may_have_run(p_status pgqueue.task_status, p_lease_number integer)
 returns boolean
 language sql

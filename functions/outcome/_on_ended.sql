@@ -1,7 +1,9 @@
--- Frees what tasks held, once they have ended or run no longer, and wakes those that waited for it. Every function that ends tasks calls it with
--- what _to_release returned, and notifies the queues that it returns. The caller has locked the rows of these tasks, and keys come before tasks in the lock order (functions/README.md), so
--- nothing here may wait for a lock, but for a moment at the end (_advance_groups).
--- Strict: for null, when nothing is to be freed, it does not run.
+-- Releases what tasks held once they have ended or stopped running, and unblocks the tasks that waited for them. Every function that ends
+-- tasks passes it the results of _to_release, and notifies the queues that it returns. It is STRICT, so that a call with nothing to release
+-- is skipped.
+--
+-- The caller has locked the tasks, and keys precede tasks in the lock order (see README.md). So nothing here may wait for a lock, except
+-- for a short, bounded wait in _advance_groups.
 create or replace function pgqueue._on_ended(p_namespace text, p_tasks pgqueue._ended_task[])
 returns setof text
 language plpgsql
@@ -23,8 +25,8 @@ begin
 	into v_active_keys, v_limited_tasks, v_members
 	from unnest(p_tasks) e;
 	if v_active_keys > 0 then
-		-- Delete the rows of the active keys that still name these tasks. No promise depends on it, because a key whose task is settled counts as free.
-		-- So a row that somebody else has locked is skipped, and left to the next enqueue or release_stale().
+		-- Delete the rows of the active keys that still point to these tasks. This is only cleanup, because a key whose task is settled
+		-- counts as free. So a locked row is skipped, and left to the next enqueue or release_stale.
 		with held as materialized (
 			select h.row_id
 			from unnest(p_tasks) e
@@ -44,7 +46,7 @@ begin
 		get diagnostics v_freed = row_count;
 	end if;
 	if v_freed < v_active_keys then
-		-- Some key has gone over to a task that follows one of these, or older tasks stand beside the holder.
+		-- A key was not deleted: it may have passed to a LATEST follower, or other pending tasks (unique_lock.beside) may inherit it.
 		update pgqueue.unique_lock l
 		set beside = nullif(array_remove(l.beside, h.task_id), '{}')
 		from (

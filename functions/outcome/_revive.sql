@@ -1,8 +1,9 @@
--- Makes a settled task READY again. Nothing else does. It takes the active key back and keeps the task's dependencies; the caller then advances its groups.
--- Returns null if the task is not in a state to be revived.
+-- Makes a settled task READY again, and is the only function that does. It reacquires the active key and keeps the task's dependencies. The
+-- caller then advances the task's groups. Returns null if the task cannot be revived.
 --
--- p_cause: RETRIED by an operator, or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is involved in the
--- last case, so the task must not run next to a newer holder of its key. Only an operator can revive a task whose failure task has started.
+-- p_cause: RETRIED by an operator or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is
+-- involved in the last case, so the task is not revived if a newer task holds its key. Only an operator can revive a task whose failure
+-- task has started.
 create or replace function pgqueue._revive(
 	p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
 	p_ignore_failure_task boolean default false, p_ignore_expiry boolean default false)

@@ -1,4 +1,4 @@
--- A task's steps, as task_failure.steps has them.
+-- Returns a task's steps in the JSON format of task_failure.steps.
 create or replace function pgqueue._step_results(p_namespace text, p_task_id uuid)
 returns jsonb
 language plpgsql

@@ -1,5 +1,6 @@
--- What a task that was just written has to give back because it has ended or runs no longer; null when there is nothing. Every statement that may end a task has it in
--- `returning`, where the server inlines it. It is an array so that array_agg joins those of many tasks into one.
+-- Describes what a task must release because it has ended or stopped running, for _on_ended. Returns null if there is nothing. Every
+-- statement that may end a task calls it in RETURNING, where it is inlined. The result is an array so that array_agg can combine those of
+-- many tasks.
 create or replace function pgqueue._to_release(
 	p_id uuid, p_status pgqueue.task_status, p_lock_key uuid, p_resource_keys text[], p_grouped boolean, p_sequence_key text)
 returns pgqueue._ended_task[]

@@ -1,5 +1,6 @@
--- For _revive: makes sure that a locked task and its failure task never both run. It discards the failure task if that is READY, and marks it
--- as outdated. If the task must not be revived, it changes nothing and returns false, or for an operator raises the reason.
+-- For _revive: ensures that a locked task and its failure task never both run. It marks the failure task as outdated, and discards it if it
+-- is READY. If the failure task is running, or may have run and p_even_started is not set, it changes nothing. It then raises an error if
+-- p_by_operator, and otherwise returns false.
 create or replace function pgqueue._withdraw_failure_task(p_namespace text, p_task_id uuid, p_by_operator boolean, p_even_started boolean)
 returns boolean
 language plpgsql
@@ -30,7 +31,7 @@ begin
 		return true;
 	end if;
 	begin
-		-- The first check takes no lock, because a running handler may hold its task for long.
+		-- Check once without a lock, because a running handler may keep its task locked for a long time. Then lock it and check again.
 		loop
 			select t.status, pgqueue._may_have_run(t.status, t.lease_number) into v_status, v_started
 			from pgqueue.task t

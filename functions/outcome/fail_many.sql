@@ -80,7 +80,7 @@ begin
 	) e;
 	insert into pgqueue.attempt
 	select a.* from unnest(v_attempts) a
-	-- An attempt that was given up as LOST has a row already. Its worker reports after all.
+	-- An attempt that was recorded as LOST already has a row, which the worker's late report replaces.
 	on conflict on constraint attempt_pkey do update
 	set outcome = excluded.outcome, finished_at = excluded.finished_at, error = excluded.error, error_type = excluded.error_type,
 		error_trace = excluded.error_trace;

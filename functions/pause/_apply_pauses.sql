@@ -13,8 +13,8 @@ case when {{ . }}.status = 'READY' and pgqueue._checked_by_claims({{ . }}.waits_
 			case when pgqueue._is_wait({{ . }}.waits_for, 'pause') then {{ . }}.waits_for end is distinct from {{ template "pause of" . }} end
 {{- end -}}
 
--- Makes these tasks wait if a pause applies to them, and claimable if they wait for one that has ended. It skips locked tasks.
--- changed: how many it wrote. woken: the queues to notify.
+-- Updates the wait reasons of these tasks to match the pauses: blocks those that a pause applies to, and unblocks those whose pause has
+-- ended. It skips locked tasks. changed: how many tasks it updated. woken: the queues to notify.
 create or replace function pgqueue._apply_pauses(
 	p_namespace text, p_task_ids uuid[], p_now timestamptz, out changed bigint, out woken text[])
 returns record

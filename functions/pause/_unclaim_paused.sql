@@ -1,4 +1,5 @@
--- Undoes the claim of those tasks that a pause applies to, and makes them wait for it. tasks: the others. woken: the queues to notify.
+-- Undoes the claim of those tasks that a pause applies to, and makes them wait for its end. tasks: the tasks that stay claimed. woken: the
+-- queues to notify.
 create or replace function pgqueue._unclaim_paused(
 	p_namespace text, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out woken text[])
 returns record

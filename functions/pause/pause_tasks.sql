@@ -29,7 +29,8 @@ begin
 	if v_pauses > 1000 then
 		raise exception using errcode = '22023', message = 'a namespace can have at most 1000 paused task types and fairness keys';
 	end if;
-	-- Claims enforce the pause. Taking the oldest tasks out of their way here only spares a small backlog the wait for maintenance.
+	-- Claims enforce the pause, and maintenance blocks the backlog. Blocking the oldest tasks here only makes that immediate for a small
+	-- backlog.
 	v_ids := array(
 		select t.id
 		from (select o.id, o.name, o.fairness_key from pgqueue.task_live o where o.namespace = v_namespace order by o.id limit 2000) t

@@ -17,7 +17,7 @@ begin
 		raise exception using errcode = '22023',
 			message = format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(v_old));
 	end if;
-	-- The keys that the type took from the old payload are left out, so that it takes them from the new one.
+	-- Remove the keys that the type derived from the old payload, so that it derives them again from the new one.
 	select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;
 	v_item := v_item - array[
 		case when y.active_selector is not null then 'active_key' end,

@@ -1,5 +1,5 @@
--- Locks a task, or raises PQ008 or PQ009 if it has none of these statuses. p_what and p_allowed are for that error.
--- Returns the task's generation, which identifies its signals.
+-- Locks a task, or raises PQ008 if it does not exist and PQ009 if it has none of these statuses. p_what and p_allowed are for that error's
+-- message. Returns the task's generation, which identifies its signals.
 create or replace function pgqueue._lock_for_repair(
 	p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_what text, p_allowed text)
 returns uuid

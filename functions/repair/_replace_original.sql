@@ -1,5 +1,5 @@
 -- Discards a task that the caller has locked, and enqueues the resolved request of its copy. If both are in one sequence, the copy takes
--- the original's place, so no later task overtakes it. woken: the queues to notify because of the discard.
+-- over the original's entry, so that no later task overtakes it. woken: the queues to notify because of the discard.
 create or replace function pgqueue._replace_original(
 	p_namespace text, p_task_id uuid, p_request pgqueue._request, p_now timestamptz, out receipt pgqueue.receipt, out woken text[])
 returns record

@@ -18,7 +18,7 @@ begin
 			'timeout', pgqueue._policy_interval(t.policy, 'timeout'), 'lease', pgqueue._policy_interval(t.policy, 'lease'),
 			'expires_after', pgqueue._policy_interval(t.policy, 'expires_after'),
 			'expires_at', case when t.policy ? 'expires_at' then t.expires_at end))
-		-- These are added afterwards, because they keep their nulls.
+		-- Added after jsonb_strip_nulls, which would also remove the nulls inside them.
 		|| jsonb_build_object('payload', t.payload)
 		|| case when t.metadata is null then '{}' else jsonb_build_object('metadata', t.metadata) end
 	from unnest(p_task_ids) with ordinality i (id, ordinal)

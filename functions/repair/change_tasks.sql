@@ -51,7 +51,8 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- Reopening counts an outcome under the queue in which it happened, and takes the task out of that queue's stored tasks.
+	-- Reopen finished tasks first. That counts each outcome under the queue in which it happened, and removes the task from that queue's
+	-- count of archived tasks.
 	v_settled := array(
 		select t.id
 		from unnest(v_ids) i (id)
@@ -70,7 +71,8 @@ begin
 		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			-- Only due tasks wait for a resource key, and at a position that depends on these columns. The next claim checks it again.
+			-- Drop a wait for a resource key: only due tasks have one, and their order depends on the changed columns. The next claim
+			-- checks the key again.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

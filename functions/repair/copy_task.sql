@@ -82,7 +82,7 @@ begin
 	if v_copy_id <> copy_task.task_id then -- LATEST may have given the payload to the original itself
 		insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at)
 		values (v_namespace, copy_task.task_id, v_hash, v_copy_id, v_now)
-		on conflict do nothing; -- only a row newer than the snapshot can conflict, and this makes it a serialization failure
+		on conflict do nothing; -- turns a conflict with a row newer than the snapshot into a serialization failure
 	end if;
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_now, v_receipt.run_after) q;
 	perform pgqueue._audit(v_namespace, 'copy_task',

@@ -1,4 +1,5 @@
--- The member of a task's policy that records its expiry as it was asked for, in milliseconds. expires_at counts from 1970.
+-- The entry of task.policy that records the expiry as it was requested: expires_after in milliseconds, or expires_at in milliseconds since
+-- 1970.
 create or replace function pgqueue._expiry_policy(p_expires_at timestamptz, p_expires_after interval)
 returns jsonb
 language sql

@@ -1,4 +1,4 @@
--- The requests for items that _items_error has accepted. p_more: fields to add to each.
+-- Parses the items of enqueue_many as requests, once _items_error has accepted them. p_more: fields to add to each.
 create or replace function pgqueue._parse_items(p_items jsonb, p_more jsonb)
 returns pgqueue._request[]
 language plpgsql
@@ -9,7 +9,7 @@ begin
 		select jsonb_populate_record(null::pgqueue._request, i.item || p_more || jsonb_build_object('ordinal', i.ordinal))
 		from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
 exception when data_exception then
-	-- Some time or interval can't be read. Read the items one by one, so that only the bad ones are refused.
+	-- A time or interval is invalid. Parse the items one by one, so that only the invalid ones are rejected.
 	return array(
 		select pgqueue._parse_item(i.item || p_more, i.ordinal::integer) from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
 end

@@ -1,5 +1,5 @@
--- For _resolve: validates the expiry of a request, applies its type's p_default, and adds it to the policy.
--- Unless expires_at is set afterwards, the statement that writes the task adds expires_after to the time when the task is due.
+-- For _resolve: validates the expiry of a request, applies the type's default (p_default), and adds the expiry to the policy. If expires_at
+-- is still null on return, the statement that writes the task computes it as the due time plus expires_after.
 create or replace function pgqueue._resolve_expiry(p_request pgqueue._request, p_default interval)
 returns pgqueue._request
 language plpgsql

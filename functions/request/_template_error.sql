@@ -1,4 +1,4 @@
--- The refusal of a request for which a type's template of a single key does not give exactly one.
+-- The error receipt for a type's fairness or sequence key template that does not yield exactly one key from the payload.
 create or replace function pgqueue._template_error(p_what text, p_template text, p_task_name text)
 returns pgqueue.receipt
 language sql

@@ -15,7 +15,8 @@ declare
 	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
-		-- A search would read every dead entry of task_wait_idx. Use the last one of _wake_step, and add keys in case that is out of date.
+		-- A search would read every dead entry of task_wait_idx. Use the keys that _wake_step found last, and add up to 1000 known keys in
+		-- case those are out of date.
 		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
 		v_keys := array(
 			select unnest(v_keys) collate "C"

@@ -1,4 +1,4 @@
--- Those of the queues that are not paused, sorted and without duplicates.
+-- Returns those of p_queues that are not paused, sorted and without duplicates.
 create or replace function pgqueue._unpaused_queues(p_namespace text, p_queues text[])
 returns text[]
 language plpgsql

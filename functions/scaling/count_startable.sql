@@ -41,7 +41,7 @@ begin
 	if v_count >= v_max then
 		return v_max::bigint;
 	elsif v_due.cut_off then
-		v_count := greatest(v_count, 1); -- a worker sets the blocked tasks aside, which uncovers those behind them
+		v_count := greatest(v_count, 1); -- the sample may hide startable tasks, which only a worker's claims uncover
 	end if;
 	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_now);
 	v_unpaused := pgqueue._unpaused_queues(v_namespace, coalesce(v_queues, v_scheduled));

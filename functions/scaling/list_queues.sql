@@ -18,7 +18,8 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_known text[] := pgqueue._due_schedule_queues(v_namespace, v_now);
 begin
-	-- A new queue may have only running or blocked tasks. Beside an old snapshot, these samples could read any number of dead entries.
+	-- A new queue may have only running or blocked tasks. Skip these samples under an old snapshot, where they could read any number of
+	-- dead entries.
 	if not pgqueue._cleanup_deferred(v_namespace) then
 		v_known := v_known || array(
 			(select t.queue from pgqueue.task_live t where t.namespace = v_namespace order by t.id desc limit 1000)
@@ -40,7 +41,8 @@ begin
 		select coalesce(y.queue, 'default') collate "C" from pgqueue.task_type y where y.namespace = v_namespace
 		union
 		select unnest(array_remove(l.queues, '*')) collate "C" from pgqueue.lease l where l.namespace = v_namespace and l.closed_at is null);
-	-- The claim index is read only between the known queues. The others have run no task yet, so they have no dead entries to pass.
+	-- Search the claim index only in the gaps between known queues. Unknown queues have run no task yet, so they have no dead entries to
+	-- skip.
 	return query
 	with recursive gap (queue, next_known) as (
 		select k.queue collate "C", lead(k.queue) over (order by k.queue collate "C") collate "C" from unnest(v_known) k (queue)

@@ -18,7 +18,7 @@ declare
 	v_capacities pgqueue._room[];
 	v_before_admission pgqueue._room[]; -- v_capacities before the tasks that must wait are removed
 	v_blocking text[];
-	v_waiting jsonb; -- a set of ids
+	v_waiting jsonb; -- the IDs of the tasks that must wait, as object keys
 	v_waiting_ids uuid[];
 	v_waiting_keys text[];
 	v_contended boolean;
@@ -30,8 +30,9 @@ declare
 	v_raise_floors boolean;
 	v_check_floors boolean;
 begin
-	-- A separate statement, so that its snapshot includes the commits of the claims that held these locks before. The tests on writes select
-	-- the keys for _save_holders (8), _move_floors (4) and _check_floors (128).
+	-- A separate statement, so that its snapshot includes the commits of the claims that held these locks before. A key's write counter
+	-- decides what is due: its state is in resource_state from 8 writes on (_save_holders), its floors are raised on every 4th write
+	-- (_move_floors), and they are turned on or off on every 128th (_check_floors).
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),

@@ -1,5 +1,5 @@
--- The limits of resource keys, and how many more tasks may start at each. The tasks in p_requests are yet to be decided, so they use no slot.
--- The answer is certain only if the caller locked the keys' rows in an earlier statement.
+-- Returns the limits of resource keys, and how many more tasks may start at each. The tasks in p_requests are not admitted yet, so they use
+-- no slot. The result is exact only if the caller locked the keys' rows in an earlier statement.
 create or replace function pgqueue._resource_capacity(p_namespace text, p_requests pgqueue._asking[], p_now timestamptz)
 returns setof pgqueue._room
 language sql
@@ -25,7 +25,7 @@ cross join lateral (
 -- In seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	-- writes tells the caller which table the place is in.
+	-- writes tells the caller which table the ctid belongs to: resource_state from 8 on, and resource_key below.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
 	where o.namespace = p_namespace and o.key = a.key
@@ -45,7 +45,8 @@ cross join lateral (
 		where t.status = 'RUNNING' and a.key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
 	offset 0
 ) h (holders)
--- The task that is to start next, see _reserve_slots. It loses its precedence if it has since been delayed, or given other keys or dependencies.
+-- The task for which a slot is reserved (see _reserve_slots). It loses the slot if it has since been delayed, or given other keys or
+-- dependencies.
 left join lateral (
 	select t.id, t.priority::integer, t.run_after, t.status, t.resource_keys, t.waits_for, t.expires_at
 	from pgqueue.task_live t where t.namespace = p_namespace and t.id = k.first_id limit 1

@@ -1,7 +1,8 @@
--- Gives tasks the next places, in input order, in sequences that the caller has locked. A null key skips its task. Returns the reason that
--- each task must wait with, or null if its sequence was empty.
+-- Appends tasks, in input order, to sequences that the caller has locked. A task with a null key is skipped. Returns each task's wait
+-- reason, which is null if its sequence was empty.
 --
--- A task is put behind one whose end is not committed yet. That outcome cannot see the new entry, so it leaves a check (_leave_sequences).
+-- A task can be appended behind one whose outcome has not committed yet. That outcome cannot see the new entry, so it leaves a check for
+-- maintenance (see _leave_sequences).
 create or replace function pgqueue._append_to_sequences(p_namespace text, p_sequence_keys text[], p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -37,13 +38,13 @@ begin
 	-- A statement of its own, because Citus rejects an insert in a CTE that reads a table.
 	insert into pgqueue.sequence_entry (namespace, key, number, task_id, has_turn)
 	select p_namespace, i.key, i.number, i.id, i.has_turn from unnest(v_keys, v_numbers, v_ids, v_turns) i (key, number, id, has_turn)
-	on conflict do nothing; -- only an entry newer than the snapshot can conflict, and this makes it a serialization failure
+	on conflict do nothing; -- turns a conflict with an entry newer than the snapshot into a serialization failure
 	if v_vacant is not null then
 		delete from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_vacant);
 	end if;
 	if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- The sequence may have moved past the entry that looked like its last, and past the numbers just taken. Locking it fails then.
-		-- This lock does not block the outcome of the entry's task.
+		-- Since the snapshot, the sequence may have advanced past the entry that appears to be its last, and past the numbers just
+		-- inserted. Locking that entry then causes a serialization failure. FOR KEY SHARE does not block the outcome of the entry's task.
 		perform from pgqueue.sequence_entry e where e.namespace = p_namespace and e.ctid = any (v_lasts) for key share;
 	end if;
 	return array(

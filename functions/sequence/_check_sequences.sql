@@ -1,5 +1,6 @@
--- The maintenance job for entries that have the turn but no task: passes the turn on, or retires the sequence if it is empty.
--- changed: how many sequences it moved. more: some have more vacant entries to skip. woken: see _pass_turns; null if no turn was passed.
+-- Maintenance for entries that have the turn but no task: passes the turn to the next task, or retires the sequence if it is empty.
+-- changed: how many sequences it advanced or retired. more: some have more vacant entries to skip. woken: the queues to notify, or null if
+-- no turn was passed.
 create or replace function pgqueue._check_sequences(
 	p_namespace text, p_ctids tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
 returns record

@@ -1,4 +1,4 @@
--- Up to p_max halted sequences, by the ID of the halting task, after p_after.
+-- Returns up to p_max halted sequences, ordered by the ID of the task that halts them, starting after p_after.
 create or replace function pgqueue._halted_sequences(p_namespace text, p_after uuid, p_max integer)
 returns setof pgqueue.halted_sequence
 language plpgsql

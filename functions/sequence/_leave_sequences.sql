@@ -1,8 +1,10 @@
--- For _on_ended: tasks that have ended give up their places, or keep them and so halt their sequences. Returns the queues to notify.
+-- For _on_ended: removes ended tasks from their sequences, or marks their entries as halting. Returns the queues to notify.
 --
--- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a member. Any other discard was asked
--- for, and so is the discard of a task that halts its sequence already.
--- An entry that cannot pass its turn on stays, as a check for maintenance. No producer is waited for: its entry is invisible here.
+-- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a group member, unless it has
+-- continue_sequence. Any other discard is deliberate and lets the sequence continue, as does discarding a task that already halts it.
+--
+-- It never waits for a producer, whose entry is invisible here. An entry whose turn cannot be passed stays, with check_at set for
+-- maintenance.
 create or replace function pgqueue._leave_sequences(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql
@@ -48,12 +50,12 @@ begin
 		begin
 			select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 		exception when serialization_failure then
-			v_passed := null; -- a next task has changed since the snapshot, which is no reason for the outcome to fail
+			v_passed := null; -- a next task changed after the snapshot; leave it to maintenance
 		end;
 	else
 		select p.passed, p.woken into v_passed, v_woken from pgqueue._pass_turns(p_namespace, v_keys, v_numbers, v_ctids, v_now) p;
 	end if;
-	if cardinality(v_passed) is distinct from cardinality(v_keys) then -- the entries that passed their turn are deleted
+	if cardinality(v_passed) is distinct from cardinality(v_keys) then -- the update finds only the entries that _pass_turns did not delete
 		update pgqueue.sequence_entry e
 		set task_id = null, halts = false, check_at = v_now
 		where e.namespace = p_namespace and e.ctid = any (v_ctids);

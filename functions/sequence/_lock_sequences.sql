@@ -1,6 +1,8 @@
 -- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. As in _take_keys, one statement inserts or
 -- locks all rows in byte order.
--- A new sequence starts with a vacant entry. Its number is the time, which puts it after the dead entries of an earlier use of the key.
+--
+-- A new sequence starts with a vacant entry. Its number is the time in microseconds, so that it sorts after the dead index entries of an
+-- earlier sequence with the same key.
 create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
 returns void
 language plpgsql

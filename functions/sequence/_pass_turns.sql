@@ -1,6 +1,6 @@
--- Passes the turn from entries whose tasks have left to the next task of each sequence, and deletes the entries before that task.
--- It leaves out a sequence whose next task is not committed, is locked, or follows more than 100 vacant entries, and never waits.
--- passed: the keys of the other sequences. woken: the queues to notify.
+-- Passes the turn from entries whose tasks have left to the next task of each sequence, and deletes the entries before that task. It never
+-- waits: it skips a sequence whose next task is uncommitted, is locked, or follows more than 100 vacant entries.
+-- passed: the keys of the sequences that advanced. woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_ctids tid[], p_now timestamptz, out passed uuid[], out woken text[])
 returns record
@@ -41,7 +41,7 @@ begin
 	if v_entries is null then
 		return;
 	end if;
-	-- An entry that changed before its task was locked has left its place, and is not found.
+	-- If an entry changed before its task was locked, it has a new ctid, so the update skips it.
 	with turned as (
 		update pgqueue.sequence_entry e
 		set has_turn = true

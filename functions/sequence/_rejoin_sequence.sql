@@ -1,5 +1,5 @@
--- For _revive: returns the reasons of a task that becomes READY again. It keeps its place if it still has one, and otherwise goes to the
--- end of its sequence. The caller has locked the sequence and the task.
+-- For _revive: returns the wait reasons of a task that becomes READY again. It keeps its entry if it still has one, and is otherwise
+-- appended to its sequence. The caller has locked the sequence and the task.
 create or replace function pgqueue._rejoin_sequence(p_namespace text, p_task_id uuid, p_sequence_key text, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,6 +1,7 @@
--- Marks sequences as idle whose only entry is vacant, and deletes those that have been idle for an hour. The delay keeps a key in regular
--- use from leaving a dead row in sequence_lock each time. The caller has locked the entries. Returns the keys of both kinds.
--- A locked sequence is left out, because a producer may have added an entry that is not visible yet.
+-- Marks a sequence as idle if its only entry is vacant, and deletes it once it has been idle for an hour. Without that delay, a key in
+-- regular use would leave a dead row in sequence_lock each time. Returns the keys of the marked and the deleted sequences.
+--
+-- The caller has locked the entries. A locked sequence is skipped, because a producer may have added an entry that is not visible yet.
 create or replace function pgqueue._retire_sequences(p_namespace text, p_keys uuid[], p_numbers bigint[], p_now timestamptz)
 returns uuid[]
 language plpgsql
@@ -30,7 +31,7 @@ begin
 	if p_keys is null then
 		return null;
 	end if;
-	-- In a statement of its own, so that it sees the entries of every producer that had these locks before.
+	-- A separate statement, so that its snapshot includes the entries of every producer that held these locks before.
 	select array_agg(h.key), array_agg(e.row_id) filter (where not e.idle), array_agg(e.row_id) filter (where e.idle),
 		array_agg(h.lock_row_id) filter (where e.idle)
 	into p_keys, v_emptied, v_expired, v_locks
@@ -39,7 +40,8 @@ begin
 		select o.ctid as row_id, o.idle from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
-	-- The new number fails a producer whose snapshot still shows a task in the entry. No check would release a task that it put behind.
+	-- Changing the number causes a serialization failure for a producer whose snapshot still shows a task in this entry. Otherwise it would
+	-- append a waiting task that no check would ever release.
 	update pgqueue.sequence_entry e
 	set number = e.number + 1, idle = true, check_at = v_expires_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);

@@ -1,5 +1,5 @@
--- The refusal of members or children of a task if one of them comes after it in its sequence, so that each would wait for the other.
--- Null if none does.
+-- Returns an error receipt if a new member or child of a task comes after that task in its sequence, because each would wait for the other.
+-- Otherwise it returns null.
 create or replace function pgqueue._sequence_cycle_error(p_namespace text, p_task_id uuid, p_receipts pgqueue.receipt[])
 returns pgqueue.receipt
 language plpgsql

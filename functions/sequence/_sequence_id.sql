@@ -1,4 +1,5 @@
--- The key of a sequence in sequence_lock and sequence_entry; null for none. No task name is empty, so it is never an active key's hash.
+-- Hashes a sequence key to its key in sequence_lock and sequence_entry, or returns null for null. Task names are never empty, so the result
+-- cannot equal the hash of an active key.
 create or replace function pgqueue._sequence_id(p_sequence_key text)
 returns uuid
 language sql

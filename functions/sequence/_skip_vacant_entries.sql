@@ -1,5 +1,5 @@
--- Moves the turn from entries without a task, which the caller has locked, past at most p_max_skip further ones. An entry whose task was
--- deleted by hand counts as vacant. Returns the numbers of the entries that have the turn now, in input order.
+-- Moves the turn from vacant entries, which the caller has locked, past at most p_max_skip further vacant ones. An entry whose task was
+-- deleted manually counts as vacant. Returns the numbers of the entries that now have the turn, in input order.
 create or replace function pgqueue._skip_vacant_entries(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_max_skip integer, p_now timestamptz)
 returns bigint[]

@@ -1,4 +1,4 @@
--- Adds entries from _log_expired to the statistics. As for _apply_tallies, the caller holds the archive chore.
+-- Adds the tallies of _log_expired to the statistics. As for _apply_tallies, the caller holds the archive job.
 create or replace function pgqueue._count_expired(p_namespace text, p_tallies pgqueue._expiry_tally[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,5 +1,5 @@
--- Adds a step to a running task that the caller locks before it commits. Returns false if it exists.
--- A stored error does not count: it is replaced.
+-- Adds a step to a running task, which the caller must lock before it commits. Returns false if the step exists, unless it is a stored
+-- error, which is replaced.
 create or replace function pgqueue._add_step(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_state pgqueue.step_state,
 	p_now timestamptz, p_result jsonb, p_deadline timestamptz default null, p_signals text[] default null, p_group_id uuid default null,

@@ -1,6 +1,7 @@
--- Whether the condition of a wait for children is met, and what the wait stores if it ends now, from a single snapshot.
--- outcomes has "first", the ordinal of the child that met the condition, and "others", the children that have not succeeded by ordinal.
--- Only those can still change.
+-- Evaluates a wait for children from a single snapshot. met: whether its condition holds. outcomes: what the wait stores if it ends now.
+--
+-- In outcomes, "first" is the ordinal of the child that met the condition, and "others" has the children that have not succeeded, by
+-- ordinal. Only those can still change. Their errors share a budget of 1,000,000 characters.
 create or replace function pgqueue._child_outcomes(
 	p_namespace text, p_group_id uuid, p_until pgqueue.child_condition, out met boolean, out outcomes jsonb)
 returns record

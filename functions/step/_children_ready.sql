@@ -1,4 +1,4 @@
--- The same answer as "met" of _child_outcomes, but it stops at the first child that settles the question.
+-- Returns the same as the output met of _child_outcomes, but stops at the first child that decides the result.
 create or replace function pgqueue._children_ready(p_namespace text, p_group_id uuid, p_until pgqueue.child_condition)
 returns boolean
 language plpgsql

@@ -1,5 +1,5 @@
--- The waits at which a task is suspended. name is for display, and step is the key.
--- decided: a signal or its timeout is stored, or the children are ready.
+-- Returns the waits at which a task is suspended. name is for display, and step is the name of the row in the table step.
+-- decided: the signal or its timeout is stored, or the condition on the children is met.
 create or replace function pgqueue._open_waits(p_namespace text, p_task_id uuid)
 returns table (kind pgqueue.step_kind, name text, deadline timestamptz, decided boolean, step text)
 language plpgsql

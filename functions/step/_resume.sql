@@ -1,4 +1,4 @@
--- Makes a suspended task, which the caller has locked, due now if its signal or children are there, and otherwise by its deadline.
+-- Makes a suspended task due now if one of its waits is decided, and otherwise no later than its deadline. The caller has locked the task.
 -- Returns the queues to notify.
 create or replace function pgqueue._resume(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns setof text

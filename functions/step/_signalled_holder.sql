@@ -1,4 +1,5 @@
--- The pending task that receives the signals for an active key: its holder or, while the key is stale, the task that inherits it. Null if there is none.
+-- Returns the pending task that receives the signals for an active key: its holder or, if the key is stale, the task that inherits it.
+-- Returns null if there is none.
 create or replace function pgqueue._signalled_holder(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

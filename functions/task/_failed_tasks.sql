@@ -1,6 +1,6 @@
--- Up to p_limit FAILED and LOST tasks, and as many failures of superseded or expired tasks, preferring recent ones.
--- In the history, each queue, type and status gets an equal share of the limit, and small
--- ones pass on what they do not need, so a flood of one type does not hide the others.
+-- Returns up to p_limit FAILED and LOST tasks, and as many superseded or expired tasks whose last attempt failed, preferring recent ones.
+-- In task_history, each combination of queue, type and status gets an equal share of the limit, and unused shares go to the larger ones. So
+-- many failures of one type do not hide the others.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[], out truncated boolean)
 returns record

@@ -49,7 +49,8 @@ declare
 	v_by_error boolean := num_nonnulls(find_tasks.error, v_search_text, v_cause) > 0;
 	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
 	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
-	-- An ID is made before created_at is set, and rounds to milliseconds. So created_at decides near a bound, and the indexed ID elsewhere.
+	-- A task's ID is generated shortly before created_at, and is rounded to milliseconds. So created_at decides for tasks near a bound, and
+	-- the indexed ID for all others.
 	v_from uuid := pgqueue._min_id_at(v_since - interval '1 second');
 	v_inner_from uuid := pgqueue._min_id_at(v_since + interval '1 millisecond');
 	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');

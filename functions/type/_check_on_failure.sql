@@ -14,7 +14,7 @@ begin
 	if found then
 		return;
 	end if;
-	-- Two declarations could each add half of a loop, so changes take turns. Above READ COMMITTED, the second fails with 40001.
+	-- Serialize changes, because two declarations could each add half of a loop. Above READ COMMITTED, the second fails with 40001.
 	perform from pgqueue.task_type y where y.namespace = p_namespace order by y.name for no key update;
 	while v_next is not null loop
 		if v_next = any (v_chain) then

@@ -72,8 +72,8 @@ begin
 		perform pgqueue._raise(pgqueue._error_receipt('PQ007',
 			format('invalid_window: window_key_only is given, but task %s declares no window key', to_jsonb(declare_task.task_name))));
 	end if;
-	-- Pending tasks keep the keys that the old selector made. The new selector may make the same text from something else, and two different tasks
-	-- would pass for duplicates.
+	-- Pending tasks keep the keys from the old selector. A new selector could produce the same key from another field, and two different
+	-- tasks would then count as duplicates.
 	perform from pgqueue.task_type y
 	where y.namespace = v_namespace and y.name = declare_task.task_name
 		and v_active_selector::text <> all (array['$', y.active_selector::text])

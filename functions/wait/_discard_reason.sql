@@ -1,4 +1,5 @@
--- Why the queue itself discarded a task, as an error text; null if it did not.
+-- Returns why the queue itself discarded a task, as an error text. Returns null if the task is not DISCARDED, or a handler or operator
+-- discarded it.
 create or replace function pgqueue._discard_reason(p_status pgqueue.task_status, p_waits_for text, p_superseded_by uuid, p_expired boolean)
 returns text
 language sql

@@ -1,5 +1,5 @@
--- Removes the sequence reason of READY tasks whose rows the caller has locked. Returns the queues to notify.
--- That reason is the last in the list, so it is either the only one or in also_waits_for.
+-- Removes the sequence wait reason from READY tasks that the caller has locked, and returns the queues to notify. That reason is always the
+-- last, so it is either the task's only one or in also_waits_for.
 create or replace function pgqueue._end_sequence_waits(p_namespace text, p_ctids tid[], p_now timestamptz)
 returns text[]
 language plpgsql

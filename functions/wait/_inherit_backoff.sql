@@ -1,5 +1,5 @@
--- Passes the consecutive failures and the backoff of a settled task on to its locked LATEST follower. Otherwise a key whose requests
--- keep arriving would be retried without any delay.
+-- Copies the count of consecutive failures and the backoff of a settled task to its LATEST follower, which the caller has locked. Otherwise
+-- a key whose requests keep arriving would be retried without any delay.
 create or replace function pgqueue._inherit_backoff(p_namespace text, p_task_id uuid, p_follower_id uuid)
 returns void
 language plpgsql

@@ -1,5 +1,6 @@
--- Whether the waiters of a resource key are read without this one, because it has expired and maintenance is about to discard it.
--- If maintenance is further behind, there can be any number of such tasks, and every call would read them all. They then keep their turn.
+-- Whether a task expired less than 3 seconds ago. Queries for the first waiters of a resource key skip such tasks, because maintenance is
+-- about to discard them. They do not skip older ones: if maintenance is behind, there can be any number, and every call would read them
+-- all.
 create or replace function pgqueue._just_expired(p_expires_at timestamptz, p_now timestamptz)
 returns boolean
 language sql

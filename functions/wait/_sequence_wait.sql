@@ -1,4 +1,4 @@
--- The reason of a task whose turn in its sequence has not come.
+-- The wait reason of a task that is behind another one in its sequence.
 create or replace function pgqueue._sequence_wait(p_sequence_key text)
 returns text
 language sql
