@@ -1,25 +1,7 @@
--- Installs the functions of the queue, in order. This is the life of a task, with the functions that carry it on:
+-- Installs the queue's functions, one per file. See README.md, and docs/architecture.md for the path of a task through them.
 --
---   1. A producer enqueues a task, with or without keys: an active key allows one waiting or running task at a time, a window
---      key gives a repeated request the same task for a set time. Each request is resolved once (_resolve): its type's
---      defaults are added, its arguments checked and its keys computed before anything is written.
---   2. _enqueue, or _batch for many requests, looks up the keys. If one of them leads to an existing task, the producer gets that task, and
---      the receipt says REUSED.
---   3. Otherwise it takes the keys and inserts the task as READY, in the same transaction. The receipt says CREATED. When
---      two producers want one key at the same time, the primary key of the keys' table lets only one of them have it. If a
---      worker waits for the queue, it is notified.
---   4. A worker opens a lease (open_lease) and renews it in time (renew_lease) to show that it is alive. Under the lease it
---      claims tasks that are due (claim). They are RUNNING then, and each claim gives a task a new lease_number. A task that
---      names a resource key which is full does not start (_admit): it waits, and no claim looks at it, until a place is free (_wake).
---   5. The worker reports the outcome with that lease_number (complete, fail, snooze). If the task was given to another worker
---      meanwhile, the number is out of date: nothing is changed, and the answer is LEASE_LOST.
---   6. complete makes the task SUCCESSFUL. fail makes it READY again after a delay, and FAILED when no attempts are left. A task
---      that somebody cancelled or discarded becomes DISCARDED.
---   7. When a worker falls silent, its lease expires. reap_lost then makes its tasks READY again, or LOST when no attempts are
---      left. A worker that stops in good order hands its tasks back (close_lease).
---   8. SUCCESSFUL, FAILED, LOST and DISCARDED tasks are settled, and their active key is free from that moment. _on_ended clears up
---      after them. An operator may run a settled task again (retry), unless it was SUCCESSFUL.
---   9. Workers delete settled tasks after a time (prune_step, set_retention), and with them expired windows and the rows of keys that nobody holds.
+-- PostgreSQL resolves the calls in a LANGUAGE sql function when it creates it, so such a function must follow those that it calls.
+-- PL/pgSQL functions can be in any order. TestFunctionFiles checks that every file is listed once.
 
 -- common
 {{ template "common/_now.sql" . }}
@@ -220,6 +202,8 @@
 {{ template "type/_selector.sql" . }}
 {{ template "type/_check_on_failure.sql" . }}
 {{ template "type/_check_template.sql" . }}
+{{ template "type/_check_resource_templates.sql" . }}
+{{ template "type/_check_selector_change.sql" . }}
 {{ template "type/declare_task.sql" . }}
 {{ template "type/list_failure_types.sql" . }}
 {{ template "type/adopt_pending.sql" . }}
@@ -339,6 +323,7 @@
 {{ template "claim/_add_arrivals.sql" . }}
 {{ template "claim/_find_ranges.sql" . }}
 {{ template "claim/_load_position.sql" . }}
+{{ template "claim/_advance_ranges.sql" . }}
 {{ template "claim/_save_position.sql" . }}
 {{ template "claim/_next_due.sql" . }}
 {{ template "claim/_register_waiter.sql" . }}
@@ -397,6 +382,7 @@
 {{ template "task/_failed_tasks.sql" . }}
 {{ template "task/_history_candidates.sql" . }}
 {{ template "task/_search_step.sql" . }}
+{{ template "task/_search_error.sql" . }}
 {{ template "task/find_tasks.sql" . }}
 {{ template "task/count_waiting.sql" . }}
 {{ template "task/list_causes.sql" . }}
@@ -564,7 +550,12 @@
 {{ template "diagnose/_diagnose_wraparound.sql" . }}
 {{ template "diagnose/diagnose.sql" . }}
 {{ template "diagnose/_missed_wakeups.sql" . }}
+{{ template "diagnose/_key_violations.sql" . }}
+{{ template "diagnose/_wait_violations.sql" . }}
+{{ template "diagnose/_group_violations.sql" . }}
+{{ template "diagnose/_task_violations.sql" . }}
 {{ template "diagnose/check_invariants.sql" . }}
+{{ template "diagnose/_wait_graph.sql" . }}
 {{ template "diagnose/_wait_cycles.sql" . }}
 {{ template "diagnose/_stuck_tasks.sql" . }}
 {{ template "diagnose/_diagnose_stuck.sql" . }}
@@ -636,11 +627,10 @@
 {{ template "citus/namespace_node.sql" . }}
 {{ template "citus/distribute.sql" . }}
 
--- PUBLIC has no right on anything: a new function would else be open to everybody. grant_* hand out what a role needs, and an upgrade
--- gives it what is new.
+-- Revoke PUBLIC's privileges, which PostgreSQL grants on every new function, and extend the roles' grants to the new functions.
 --
--- In an extension's script every GRANT and REVOKE makes the rights that its object then has a part of the extension, which pg_dump leaves
--- out. So only what is open is closed here, and grants are renewed after the script.
+-- In an extension's script, a GRANT or REVOKE makes the object's current privileges part of the extension, and pg_dump then omits them.
+-- So an extension only revokes here, and grants are renewed after its script.
 do $$
 begin
 	if exists (select from pg_extension e where e.extname = 'pgqueue') then

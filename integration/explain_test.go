@@ -228,8 +228,10 @@ func TestA10_CheckInvariantsFindsBrokenRows(t *testing.T) {
 		"counts equal a recount":                       {fmt.Sprintf(update, "claimable = null, status = 'DISCARDED', finished_at = now()")},
 		"a window ends after it begins":                {"update pgqueue.unique_window set expires_at = accepted_at where namespace = $1::text and task_id = $2::uuid"},
 	}
-	source := value[string](t, e.pool, "select prosrc from pg_catalog.pg_proc where oid = 'pgqueue.check_invariants(text)'::regprocedure")
-	if rules := strings.Count(source, "select v_namespace, '"); rules != len(broken) {
+	// The sequence tests cover _sequence_violations.
+	source := value[string](t, e.pool, `select string_agg(prosrc, '') from pg_catalog.pg_proc
+		where pronamespace = 'pgqueue'::regnamespace and proname ~ '_violations$' and proname <> '_sequence_violations'`)
+	if rules := strings.Count(source, "select p_namespace, '"); rules != len(broken) {
 		t.Errorf("the function has %d rules, this test knows %d", rules, len(broken))
 	}
 	violations := func(ns *string) []gen.Violation {

@@ -16,7 +16,7 @@ func nextRelease(t testing.TB, loaded []migration) []migration {
 	installing := slices.IndexFunc(next, func(m migration) bool { return m.functions != "" })
 	functions := next[installing].functions
 	next[installing].functions, next[installing].text = "", migrationPrelude+strings.ReplaceAll(next[installing].source, functionsPlaceholder, "")
-	const end = "\n-- PUBLIC has no right on anything"
+	const end = "\n-- Revoke PUBLIC's privileges, which"
 	if strings.Count(functions, end) != 1 || strings.Count(functions, "'Grants a role all") != 1 {
 		t.Fatal("install.sql has changed: this test puts a function before its end, and changes a comment")
 	}

@@ -1,3 +1,11 @@
+{{- /* Costs are in index entries; see _claim_reads. A scan from the front that costs less than this is not worth a position. */ -}}
+{{- define "min position cost" }}500{{ end -}}
+{{- /* A position expires after a time that is proportional to the cost of the scan that rebuilds it, and after an hour at most. */ -}}
+{{- $lifetimePerEntry := "interval '2 ms'" -}}
+{{- $maxLifetimeCost := 1800000 -}}
+{{- /* Each postponed scan doubles the lifetime. With this limit, the postponements add up to about an hour. */ -}}
+{{- $maxCostToPostpone := 500000 -}}
+{{- $singleRangeCost := 20 -}}
 -- Appends a new version of a position that _load_position returned. p_cost: what the claim has read beyond its own tasks, in index entries
 -- (see _claim_reads). Depending on the position's state, it advances the ranges, rebuilds them by a full scan, or suspends the position.
 create or replace function pgqueue._save_position(
@@ -15,51 +23,22 @@ declare
 begin
 	if current_setting('transaction_isolation') <> 'read committed' then
 		return; -- the snapshot can be much older than p_now, so the position could miss tasks
-	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < 500000 then
+	elsif p.ranges is not null and p.expires_at <= p_now and p.scan_cost < {{ $maxCostToPostpone }} then
 		if pgqueue._old_snapshot_exists(p.scan_xid) then -- a full scan would be even slower now, so postpone it
 			p.scan_cost := 2 * p.scan_cost;
-			p.expires_at := p_now + interval '2 ms' * p.scan_cost;
+			p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
 		end if;
-	elsif cardinality(p.ranges) * 20 > p.scan_cost then
+	elsif cardinality(p.ranges) * {{ $singleRangeCost }} > p.scan_cost then
 		-- Tasks that arrive with an old due time, as those of sequences do, each need a single-task range. With many of them, a scan from
 		-- the front is cheaper, unless an old snapshot makes that scan grow.
-		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * 20 > p.scan_cost
+		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * {{ $singleRangeCost }} > p.scan_cost
 			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;
 	if v_costly then
 		p.ranges := null;
-		p.expires_at := p_now + interval '2 ms' * p.scan_cost;
+		p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
 	elsif p.ranges is not null and p.expires_at > p_now then
-		-- Each range moves up to its first due task. A locked or suspect task that is still at the start is split off as a single.
-		p.ranges := array(
-			select row(r.queue, r.priority, r.lane, n.run_after, n.id, n.last_due)::pgqueue._claim_range
-			from unnest(p.ranges) r
-			left join lateral (
-				select true as kept
-				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.id = r.id and t.claimable is true and (r.last_due is null
-					or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> 't'
-						and (t.xmax not in ('0', t.xmin) or t.crash_limit is not null))
-				limit 1
-			) s on true
-			cross join lateral (
-				select r.run_after, r.id, null::timestamptz as last_due where s.kept
-				union all
-				select coalesce(f.run_after, greatest(r.run_after, p_now)), coalesce(f.id, '00000000-0000-0000-0000-000000000000'),
-					r.last_due
-				from (select where r.last_due is not null) w
-				left join lateral (
-					select t.run_after, t.id
-					from pgqueue.task_live t
-					where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = r.lane
-						and (t.run_after, t.id) >= (r.run_after, r.id) and t.run_after <= p_now
-						and (t.name = any (p_task_names) and not (s.kept is true and t.id = r.id)) is not false
-						and not pgqueue._past_expiry(t.expires_at, p_now)
-					order by t.run_after, t.id
-					limit 1
-				) f on true
-				where f.id is not null or r.last_due > p_now
-			) n);
+		p.ranges := pgqueue._advance_ranges(p_namespace, p_task_names, p.ranges, p_now);
 	elsif p.expires_at > p_now or not exists (
 		select from pg_index i where i.indexrelid = to_regclass('pgqueue.task_requeued_idx') and i.indisvalid) then
 		return; -- the position is suspended, or an upgrade is still building the indexes
@@ -69,8 +48,8 @@ begin
 		p.scan_cost := pgqueue._claim_reads(p_namespace);
 		p.ranges := pgqueue._find_ranges(p_namespace, p_queues, p_task_names, p_now, v_max_ranges + 1, true);
 		p.scan_cost := greatest(pgqueue._claim_reads(p_namespace) - p.scan_cost, p_cost);
-		p.expires_at := p_now + interval '2 ms' * least(p.scan_cost, 1800000);
-		if cardinality(p.ranges) > v_max_ranges or p.scan_cost < 500 then
+		p.expires_at := p_now + {{ $lifetimePerEntry }} * least(p.scan_cost, {{ $maxLifetimeCost }});
+		if cardinality(p.ranges) > v_max_ranges or p.scan_cost < {{ template "min position cost" }} then
 			p.ranges := null;
 		end if;
 		v_oldest := 0; -- also delete the older versions that concurrent claims have left

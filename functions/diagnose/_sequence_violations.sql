@@ -1,4 +1,4 @@
--- The part of check_invariants that concerns sequences.
+-- The rules of check_invariants for sequences.
 create or replace function pgqueue._sequence_violations(p_namespace text)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,7 +1,5 @@
--- The tasks that wait for themselves through others: the strongly connected components of the graph of waiting tasks, by the path-based algorithm, in
--- linear time. p_limit bounds the tasks and dependencies that it reads; null reads all.
--- A sequence alone has no cycle. So of the tasks that wait only for their turn, the graph has those that another task waits for, and each
--- task has an edge to the previous one of its sequence in the graph.
+-- Returns the tasks that wait for themselves through other tasks. They are the strongly connected components of _wait_graph, which Gabow's
+-- path-based algorithm finds in linear time. The depth-first search is iterative, because the graph can be deeper than the call stack.
 create or replace function pgqueue._wait_cycles(p_namespace text, p_limit integer)
 returns table (task_id uuid, details text)
 language plpgsql
@@ -9,54 +7,23 @@ stable
 as $$
 declare
 	v_ids uuid[];
-	v_predecessors uuid[];
 	v_sources uuid[];
 	v_targets uuid[];
-	v_numbers jsonb; -- of each id in v_ids
+	v_numbers jsonb; -- maps each ID to its index in v_ids
 	v_from integer[];
 	v_to integer[];
 	v_next integer[]; -- each task's next edge
-	v_stack_index integer[]; -- each task's place in v_stack: 0 before its visit, -1 after
-	v_stack integer[];
+	v_stack_index integer[]; -- each task's index in v_stack: 0 before its visit, -1 once its component is complete
+	v_stack integer[]; -- the visited tasks whose component is not complete
 	v_size integer := 0;
-	v_path integer[];
+	v_path integer[]; -- the current path of the search
 	v_depth integer := 0;
 	v_starts integer[]; -- where in v_stack the open components start
 	v_open integer := 0;
 	v_node integer;
 begin
-	select array_agg(d.id), array_agg(pgqueue._waited_task(d.waits[1])) into v_ids, v_predecessors
-	from pgqueue._dependent_tasks(p_namespace, p_limit) d;
-	select array_agg(a.source), array_agg(a.target) into v_sources, v_targets
-	from (
-		select i.id as source, m.task_id as target
-		from unnest(v_ids, v_predecessors) i (id, predecessor)
-		cross join lateral (
-			(select o.task_id from pgqueue.group_member o
-			where o.namespace = p_namespace and o.state in ('PENDING', 'UNTRACKED') and o.group_id = i.id
-			limit p_limit)
-			union all
-			select i.predecessor
-		) m
-		limit 10 * p_limit
-	) a;
-	perform from pgqueue.sequence_lock l where l.namespace = p_namespace order by l.key limit 1;
-	if found then
-		v_ids := v_ids || array(
-			select distinct t.id
-			from unnest(v_targets) i (id)
-			cross join lateral (
-				select o.id, o.status, o.waits_for from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1
-			) t
-			where t.status = 'READY' and pgqueue._is_wait(t.waits_for, 'sequence')
-			order by t.id);
-		select v_sources || array_agg(a.id), v_targets || array_agg(a.previous) into v_sources, v_targets
-		from (
-			select i.id, lag(i.id) over (partition by e.key order by e.number) as previous
-			from unnest(v_ids) i (id)
-			cross join lateral {{ template "entry of" "i.id" }} e
-		) a;
-	end if;
+	select g.ids, g.sources, g.targets into v_ids, v_sources, v_targets from pgqueue._wait_graph(p_namespace, p_limit) g;
+	-- Number the tasks from 1, and sort the edges by their source.
 	select jsonb_object_agg(i.id, i.number), array_agg(0), array_agg(0) into v_numbers, v_next, v_stack_index
 	from unnest(v_ids) with ordinality i (id, number);
 	select array_agg(e.source order by e.source), array_agg((v_numbers -> e.target::text)::integer order by e.source) into v_from, v_to
@@ -76,6 +43,7 @@ begin
 				v_depth := v_depth + 1;
 				v_path[v_depth] := v_node;
 			end if;
+			-- An edge back into the stack merges the open components from there on.
 			while v_stack_index[v_node] > 0 and v_starts[v_open] > v_stack_index[v_node] loop
 				v_open := v_open - 1;
 			end loop;
@@ -88,6 +56,7 @@ begin
 			end if;
 			v_depth := v_depth - 1;
 			continue when v_starts[v_open] <> v_stack_index[v_node];
+			-- The component is complete. It is a cycle if it has more than one task.
 			for v_at in v_starts[v_open] .. v_size loop
 				v_stack_index[v_stack[v_at]] := -1;
 				continue when v_starts[v_open] = v_size;

@@ -59,9 +59,9 @@ begin
 		) t
 		limit 2 * p_limit
 	) s;
-	-- Subtract the reads that a position would not avoid: about 2 per counted task and 50 per lane. The threshold is the same as in claim.
+	-- Subtract the reads that a position would not avoid: about 2 per counted task and 50 per lane.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
-	if (v_cost > 500 or v_position.searched_from is not null) and not current_setting('transaction_read_only')::boolean then
+	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null) and not current_setting('transaction_read_only')::boolean then
 		perform pgqueue._save_position(p_namespace, p_queues, null, p_now, v_position, greatest(v_cost, 0));
 	end if;
 end

@@ -1,3 +1,6 @@
+{{- $columns := `o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue,
+					o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key, o.earlier_failures, o.superseded_by, o.expired,
+					o.sequence_key` -}}
 create or replace function pgqueue.find_tasks(
 	statuses text[] default null,
 	task_name text default null,
@@ -38,7 +41,6 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_known text[] := enum_range(null::pgqueue.task_status)::text[] || array['RETRYING', 'SCHEDULED', 'BLOCKED'];
 	v_statuses text[] := coalesce(find_tasks.statuses, v_known);
-	v_unknown text[] := array(select unnest(v_statuses) except select unnest(v_known) order by 1);
 	v_max integer := coalesce(find_tasks.max_tasks, 50);
 	v_limit interval := coalesce(find_tasks.time_limit, interval '20 milliseconds');
 	v_cause text := lower(btrim(find_tasks.cause));
@@ -55,18 +57,8 @@ declare
 	v_inner_from uuid := pgqueue._min_id_at(v_since + interval '1 millisecond');
 	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');
 	v_before uuid := least(find_tasks.before, pgqueue._min_id_at(v_until + interval '1 millisecond'));
-	v_error text := case
-		when v_max not between 1 and 10000 then format('max_tasks is %s, it must be from 1 to 10000', v_max)
-		when cardinality(v_unknown) > 0 then format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]), array_to_string(v_known, ', '))
-		when btrim(v_search_text) = '' then 'error_contains is blank, which would match every error'
-		when v_cause !~ '^[0-9a-f]{12}$' then format('cause is %s, it must be the 12-character ID from the list of errors', to_jsonb(find_tasks.cause))
-		when v_limit not between interval '0' and interval '1 minute' then format('time_limit is %s, it must be from 0 to 1 minute', v_limit)
-		when find_tasks.discard_reason not in ('expired', 'superseded', 'member') then
-			format('discard_reason is %s, it must be expired, superseded or member', to_jsonb(find_tasks.discard_reason))
-		else coalesce(case when find_tasks.fairness_key is not null then pgqueue._name_error('fairness_key', find_tasks.fairness_key, 512) end,
-			case when find_tasks.sequence_key is not null then pgqueue._name_error('sequence_key', find_tasks.sequence_key, 512) end,
-			case when find_tasks.awaited_signal is not null then pgqueue._name_error('awaited_signal', find_tasks.awaited_signal, 200) end)
-	end;
+	v_error text := pgqueue._search_error(v_max, v_statuses, v_known, v_search_text, find_tasks.cause, v_limit, find_tasks.discard_reason,
+		find_tasks.fairness_key, find_tasks.sequence_key, find_tasks.awaited_signal);
 	v_candidates uuid[];
 	v_live uuid[];
 	v_history uuid[];
@@ -87,30 +79,27 @@ begin
 		select s.live, s.history, s.next_id into v_live, v_history, v_page.next_id
 		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}', 'SUCCESSFUL' = any (v_statuses), v_candidates) s;
 		v_oldest := coalesce(v_page.next_id, v_from);
+		-- For each partition, read the tasks that the step lists or, if its list is null, its whole range of IDs.
 		select array_agg(c.id order by c.id desc) into v_found
 		from (
 			select t.* from unnest(v_live) i (id)
 			cross join lateral (
-				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
+				select {{ $columns }}
 				from pgqueue.task_live o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
 			select t.* from unnest(v_history) i (id)
 			cross join lateral (
-				select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
+				select {{ $columns }}
 				from pgqueue.task_history o where o.namespace = v_namespace and o.id between i.id and i.id order by o.id limit 1
 			) t
 			where i.id >= v_oldest
 			union all
-			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
+			(select {{ $columns }}
 			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 			union all
-			(select o.id, o.created_at, o.status, o.attempt, o.run_after, o.waits_for, o.suspended_in, o.lease_number, o.name, o.queue, o.active_key, o.payload, o.metadata, o.resource_keys, o.fairness_key,
-				o.earlier_failures, o.superseded_by, o.expired, o.sequence_key
+			(select {{ $columns }}
 			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
 		) c
 		where pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)

@@ -41,7 +41,6 @@ declare
 	v_error_receipt pgqueue.receipt;
 	v_now timestamptz := pgqueue._now();
 	v_policy jsonb := pgqueue._policy(declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease);
-	v_template text;
 	v_old pgqueue.task_type;
 	v_new pgqueue.task_type;
 begin
@@ -56,13 +55,7 @@ begin
 		raise exception using errcode = '22023',
 			message = format('max_payload_bytes is %s, it must be from 1 to 268435455', declare_task.max_payload_bytes);
 	end if;
-	foreach v_template in array coalesce(declare_task.resource_keys, '{}') loop
-		if v_template !~ '^[^{}*]+$|^[^{}*]*\{.+\}$' or v_template is null then
-			raise exception using errcode = '22023', message = format('resource_keys has %s, it must be a key such as api:acme, or end with a path in braces, as in tenant:{$.tenant_id}',
-				coalesce(to_jsonb(v_template)::text, 'null'));
-		end if;
-		perform pgqueue._selector('resource_keys', substring(v_template from '\{(.+)\}$'));
-	end loop;
+	perform pgqueue._check_resource_templates(declare_task.resource_keys);
 	perform pgqueue._check_template('fairness_key', declare_task.fairness_key);
 	perform pgqueue._check_template('sequence_key', declare_task.sequence_key);
 	if v_length_error is not null or v_window_required <> (declare_task.window_length is not null) then
@@ -72,20 +65,7 @@ begin
 		perform pgqueue._raise(pgqueue._error_receipt('PQ007',
 			format('invalid_window: window_key_only is given, but task %s declares no window key', to_jsonb(declare_task.task_name))));
 	end if;
-	-- Pending tasks keep the keys from the old selector. A new selector could produce the same key from another field, and two different
-	-- tasks would then count as duplicates.
-	perform from pgqueue.task_type y
-	where y.namespace = v_namespace and y.name = declare_task.task_name
-		and v_active_selector::text <> all (array['$', y.active_selector::text])
-		and exists (
-			select from pgqueue.task_live t
-			where t.namespace = v_namespace and t.name = y.name and t.status in ('READY', 'RUNNING') and t.active_key is not null);
-	if found then
-		raise exception using errcode = 'PQ009',
-			message = format('pending tasks %s have keys from a different active_key_selector, which could collide with new keys',
-				to_jsonb(declare_task.task_name)),
-			hint = 'Wait until these tasks have ended, or declare the new selector for another task name.';
-	end if;
+	perform pgqueue._check_selector_change(v_namespace, declare_task.task_name, v_active_selector);
 	if declare_task.on_failure <> '' then
 		perform pgqueue._check_on_failure(v_namespace, declare_task.task_name, declare_task.on_failure);
 	elsif declare_task.on_failure_discarded then

@@ -126,7 +126,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "position that a locked task holds back",
-		Edits: []Edit{{"_save_position", "t.xmax not in ('0', t.xmin)", "false"}},
+		Edits: []Edit{{"_advance_ranges", "t.xmax not in ('0', t.xmin)", "false"}},
 		Tests: "TestL32_PositionPasses",
 	},
 	{
