@@ -36,7 +36,7 @@ begin
 			max(t.run_after) filter (where t.id = v_nil) as last_due
 		from (
 			select a.queue, a.priority, a.lane, a.run_after,
-				case when a.run_after < p_since and a.lane <> 't' then a.id else v_nil end as id
+				case when a.run_after < p_since and a.lane <> {{ template "timer lane" }} then a.id else v_nil end as id
 			from recent a
 			where a.claimable and p_queues && array[a.queue::text, '*']
 				and (a.name = any (p_task_names) or a.run_after > p_now) is not false

@@ -16,7 +16,7 @@ begin
 			select true as kept
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = r.id and t.claimable is true and (r.last_due is null
-				or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> 't'
+				or t.run_after = r.run_after and r.run_after <= p_now and r.lane <> {{ template "timer lane" }}
 					and (t.xmax not in ('0', t.xmin) or t.crash_limit is not null))
 			limit 1
 		) s on true

@@ -14,7 +14,7 @@ begin
 	end if;
 	select min(n.run_after) into v_due
 	from (select distinct r.queue as name, r.priority from unnest(p_ranges) r where p_queues && array[r.queue::text, '*']) q
-	cross join (values ('t'), ('u')) a (lane) -- the other lanes hold only due tasks
+	cross join (values ({{ template "timer lane" }}), ({{ template "unkeyed lane" }})) a (lane) -- the other lanes hold only due tasks
 	cross join lateral (
 		select s.run_after
 		from (

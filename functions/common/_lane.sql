@@ -1,3 +1,7 @@
+{{- define "timer lane" }}'t'{{ end -}}
+{{- define "unkeyed lane" }}'u'{{ end -}}
+{{- /* Not a lane, but an upper bound of all lanes that start with k. */ -}}
+{{- define "end of key lanes" }}'l'{{ end -}}
 -- Computes task.lane, which divides each priority of task_claim_idx into ranges (see "Claims" in README.md). In sort order:
 --
 --   k<key>  the due tasks of one fairness key
@@ -10,4 +14,6 @@ returns text
 language sql
 immutable
 parallel safe
-as $$ select case when p_fairness_key is null then 'u' when p_due then 'k' || p_fairness_key else 't' end $$;
+as $$
+select case when p_fairness_key is null then {{ template "unkeyed lane" }} when p_due then 'k' || p_fairness_key else {{ template "timer lane" }} end
+$$;

@@ -15,7 +15,8 @@ begin
 	for v_node, v_reachable, v_result in
 		execute 'select r.nodename || '':'' || r.nodeport, r.success, r.result from run_command_on_workers($1) r where r.result <> ''0'' order by 1'
 		using 'select count(*) from pg_catalog.pg_proc p
-			where p.pronamespace = pg_catalog.to_regnamespace(''pgqueue'') and pg_catalog.has_function_privilege(''public'', p.oid, ''execute'')'
+			where p.pronamespace = pg_catalog.to_regnamespace(''pgqueue'')
+				and pg_catalog.has_function_privilege(''public'', p.oid, ''execute'')'
 	loop
 		return next case
 			when v_reachable then row('privileges', 'WARNING', null,

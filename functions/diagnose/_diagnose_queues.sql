@@ -30,7 +30,7 @@ begin
 				-- The unkeyed lane sorts after all tasks with a fairness key, even those that are not due, so sample it separately.
 				(select t.name, t.run_after
 				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = 'u' and t.priority = (
+				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = {{ template "unkeyed lane" }} and t.priority = (
 					select o.priority
 					from pgqueue.task_live o
 					where o.namespace = p_namespace and o.queue = q.name and o.claimable

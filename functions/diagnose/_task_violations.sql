@@ -35,7 +35,7 @@ begin
 	where t.namespace = p_namespace
 		and (t.status in ('READY', 'RUNNING') or (select true from pgqueue.task_live o where o.namespace = p_namespace and o.id = t.id));
 	return query
-	select p_namespace, 'counts equal a recount', null,
+	select p_namespace, 'counts equal a recount', null::uuid,
 		format('the count of %s tasks of type %s in queue %s is off by %s; after manual changes, call recount_tasks',
 			m.status, m.name, m.queue, -m.missing)
 	from pgqueue._miscounted(p_namespace) m;

@@ -11,7 +11,7 @@ begin
 			(array_agg(r.id order by r.last_due))[1], array_agg(r.id order by r.run_after, r.id) filter (where r.last_due is null)
 		)::pgqueue._lane_start
 		from unnest(p_ranges) r
-		where r.queue = p_queue and r.priority = p_priority and r.lane <> 't' and r.run_after <= p_now
+		where r.queue = p_queue and r.priority = p_priority and r.lane <> {{ template "timer lane" }} and r.run_after <= p_now
 		group by r.lane);
 end
 $$;

@@ -25,15 +25,15 @@ volatile
 as $$
 declare
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
-	v_start constant text := case when p_lane = 'u' then '' else p_lane end;
+	v_start constant text := case when p_lane = {{ template "unkeyed lane" }} then '' else p_lane end;
 begin
 	-- The scan visits the key lanes after the cursor, then the unkeyed lane, and then the key lanes up to the cursor. The index lookup that
 	-- finds a key's lane also locks its first task.
 	with recursive scanned (step, lane, run_after, id, row_id, last_lane) as (
-		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text 'l' collate "C"
+		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text {{ template "end of key lanes" }} collate "C"
 		where p_heads is null
 		union all
-		select s.step + 1, coalesce(n.lane, 'u'), coalesce(n.run_after, '-infinity'), coalesce(n.id, v_nil), n.ctid,
+		select s.step + 1, coalesce(n.lane, {{ template "unkeyed lane" }}), coalesce(n.run_after, '-infinity'), coalesce(n.id, v_nil), n.ctid,
 			case when n.lane is null then v_start else s.last_lane end
 		from scanned s
 		left join lateral (
@@ -41,13 +41,13 @@ begin
 			-- page.
 			select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
-			where t.lane > case when s.lane = 'u' then '' else s.lane end and t.lane <= s.last_lane and (t.run_after <= p_now) is true
+			where t.lane > case when s.lane = {{ template "unkeyed lane" }} then '' else s.lane end and t.lane <= s.last_lane and (t.run_after <= p_now) is true
 				and {{ $lockable }}
 			order by t.lane, t.run_after, t.id
 			limit 1
 			for no key update skip locked
 		) n on true
-		where n.lane is not null or s.last_lane = 'l'
+		where n.lane is not null or s.last_lane = {{ template "end of key lanes" }}
 	), visit as (
 		select s.step, s.row_id, s.lane, s.run_after, s.id, null::uuid[] as singles from scanned s where s.step > 0
 		union all

@@ -1,13 +1,15 @@
-{{- $lock := `
+{{- define "lock timer" }}
 			select t.ctid as row_id from pgqueue.task_live t
-			where t.namespace = p_namespace and t.ctid = o.row_id and t.status = 'READY' and t.lane = 't'
+			where t.namespace = p_namespace and t.ctid = o.row_id and t.status = 'READY' and t.lane = {{ template "timer lane" }}
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			limit 1 for no key update skip locked` -}}
-{{- $timers := `
+			limit 1 for no key update skip locked
+{{- end -}}
+{{- define "due timers" }}
 				select t.ctid as row_id from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't'
+				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = {{ template "timer lane" }}
 					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
-					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
+					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+{{- end -}}
 -- Moves due tasks from the timer lane to the lanes of their fairness keys, and returns their IDs.
 --
 -- Moved tasks stay locked until the caller commits, and other claims cannot take them. So it ranks the oldest due tasks in round-robin
@@ -27,7 +29,7 @@ begin
 	with due as not materialized (
 		select t.ctid as row_id, t.fairness_key, t.run_after, t.id
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = 't' and t.run_after between p_since and p_now
+		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = {{ template "timer lane" }} and t.run_after between p_since and p_now
 			and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false and not pgqueue._past_expiry(t.expires_at, p_now)
 	), oldest as materialized (
 		select d.row_id, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane, row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
@@ -44,20 +46,20 @@ begin
 		-- A locked task is replaced by the next of its key, so that the key keeps its turn.
 		select l.row_id
 		from (select array_agg(o.row_id order by o.rank) as ctids, count(*) filter (where o.rank <= p_limit) as quota from ranked o group by o.lane) k
-		cross join lateral (select x.row_id from unnest(k.ctids) o (row_id) cross join lateral ({{ $lock }}) x limit k.quota) l
+		cross join lateral (select x.row_id from unnest(k.ctids) o (row_id) cross join lateral ({{ template "lock timer" }}) x limit k.quota) l
 	), substitute as materialized (
 		select x.row_id
 		from (select k.row_id from ranked k where k.rank > p_limit and k.row_id not in (table in_turn) order by k.rank offset 0) o
-		cross join lateral ({{ $lock }}) x
+		cross join lateral ({{ template "lock timer" }}) x
 		limit p_limit - (select count(*) from in_turn)
 	), excess as materialized (
 		select l.row_id
 		from (select d.run_after, d.id from due d order by d.run_after, d.id offset v_ranked limit 1) e
 		cross join lateral (
-			select * from ({{ $timers }} and (t.run_after, t.id) >= (e.run_after, e.id) and (t.name = any (p_task_names)) is not false
+			select * from ({{ template "due timers" }} and (t.run_after, t.id) >= (e.run_after, e.id) and (t.name = any (p_task_names)) is not false
 				order by t.run_after, t.id limit greatest(1000, p_limit) for no key update skip locked) oldest
 			union all
-			select * from ({{ $timers }} and t.run_after > e.run_after
+			select * from ({{ template "due timers" }} and t.run_after > e.run_after
 				order by t.run_after desc, t.id desc limit 100 for no key update skip locked) newest
 		) l
 	), moved as (

@@ -1,3 +1,5 @@
+{{- /* A value of rotation.served that ends a lane's turn, because no weight is higher. */ -}}
+{{- define "turn complete" }}100{{ end -}}
 -- Reserves the first free round-robin cursor of a queue until the transaction ends, and returns it. used_at is null for a new cursor.
 --
 -- Concurrent claims use different cursors. Each cursor is a complete round robin, so the shares are right however the claims are spread
@@ -28,10 +30,10 @@ begin
 	order by o.used_at desc
 	limit 1;
 	if not found then
-		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, 'u', 100, null, null, null, null, null)::pgqueue.rotation;
+		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, {{ template "unkeyed lane" }}, {{ template "turn complete" }}, null, null, null, null, null)::pgqueue.rotation;
 	elsif v_cursor.limited_task_id is not null then
 		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id limit 1) is not null then
-			v_cursor.served := 100; -- a resource key blocked the lane's last task, so move on to the next lane
+			v_cursor.served := {{ template "turn complete" }}; -- a resource key blocked the lane's last task, so move on to the next lane
 		end if;
 	end if;
 	return v_cursor;

@@ -35,7 +35,9 @@ begin
 				case when cardinality(v_fields) = 6 then ': the extra one could be seconds, a year or a command' end),
 			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, @yearly or @every 90s.';
 	elsif v_zone collate "C" !~* '^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$'
-			and lower(v_zone collate "C") <> all ('{cuba,egypt,eire,gb,hongkong,iceland,iran,israel,jamaica,japan,libya,nz,poland,portugal,prc,roc,rok,singapore,turkey}') then
+			and lower(v_zone collate "C") <> all ('{
+			cuba, egypt, eire, gb, hongkong, iceland, iran, israel, jamaica, japan, libya, nz, poland, portugal, prc, roc, rok,
+			singapore, turkey}') then
 		-- An abbreviation means a fixed UTC offset, and PostgreSQL accepts almost any text with a digit as a POSIX time zone.
 		raise exception using errcode = '22023',
 			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),

@@ -1,4 +1,7 @@
-{{- /* Citus cannot call a function that reads a table within a query on another one. Such queries use this subquery, with a task's ID. */ -}}
+{{- /*
+The sequence entry of the task with this ID. Queries on other tables use this subquery instead of _find_entry, because Citus cannot call a
+function that reads a table from within such a query.
+*/ -}}
 {{- define "entry of" -}}
 (select o.ctid as row_id, o.key, o.number, o.has_turn, o.halts from pgqueue.sequence_entry o
 		where o.namespace = p_namespace and o.task_id between {{ . }} and {{ . }} order by o.task_id limit 1)

@@ -70,7 +70,7 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_enqueue", "after it.\n\tv_now := pgqueue._now();", "after it.\n\tv_now := coalesce(v_id_time, pgqueue._now());"},
+			{"_enqueue", "while this call waited.\n\tv_now := pgqueue._now();", "while this call waited.\n\tv_now := coalesce(v_id_time, pgqueue._now());"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},
@@ -264,7 +264,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "producer that may look",
-		Edits: []Edit{{"_grant_covers", "group_results,pending_holder", "group_results,get_task,pending_holder"}},
+		Edits: []Edit{{"_grant_covers", "group_results, pending_holder", "group_results,get_task,pending_holder"}},
 		Tests: "TestR1_FunctionsByRole",
 	},
 	{
