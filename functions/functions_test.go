@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // bodies returns the code of each function file, without comments.
@@ -33,6 +34,32 @@ func TestOnlyWaitKnowsTheFormatOfReasons(t *testing.T) {
 	for file, code := range bodies(t) {
 		if found := literal.FindString(code); found != "" && path.Dir(file) != "wait" {
 			t.Errorf("%s has %s: use the functions in wait/", file, found)
+		}
+	}
+}
+
+func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
+	literal := regexp.MustCompile(`lane (=|<>|<=?|>=?) '[^']`)
+	for file, code := range bodies(t) {
+		if found := literal.FindString(code); found != "" {
+			t.Errorf("%s has %s: use the templates in common/_lane.sql", file, found)
+		}
+	}
+}
+
+// COMMENT ON strings are exempt, because each of their lines is a paragraph of the reference.
+func TestLineWidth(t *testing.T) {
+	const maxColumns, tab = 140, "    "
+	for file := range bodies(t) {
+		text, err := Files.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		code, _, _ := strings.Cut(string(text), "\ncomment on ")
+		for i, line := range strings.Split(code, "\n") {
+			if columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", tab)); columns > maxColumns {
+				t.Errorf("%s:%d has %d columns, at most %d are allowed", file, i+1, columns, maxColumns)
+			}
 		}
 	}
 }

@@ -1,8 +1,8 @@
--- Claims up to p_limit due tasks of one queue, one priority after the other, so that tasks that are not due are never scanned.
--- Its tasks are null if it finds none.
+-- Claims up to p_limit due tasks of one queue. It reads each priority separately, so that it never scans tasks that are not due. The field
+-- tasks of the result is null if it finds none.
 --
--- p_task_names: the types to claim; null for all. p_suspect_floor: see _suspect_floor. p_ranges: those of the claim's position; null for none.
--- p_explain_conflict: above READ COMMITTED, where concurrent claims conflict. It adds advice to that error.
+-- p_task_names: the types to claim, or null for all. p_suspect_floor: see _suspect_floor. p_ranges: the ranges of the claim's position, or
+-- null. p_explain_conflict: add a hint to the serialization failure that concurrent claims cause above READ COMMITTED.
 create or replace function pgqueue._claim_queue(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_ranges pgqueue._claim_range[], p_explain_conflict boolean)
@@ -13,7 +13,7 @@ as $$
 declare
 	v_claimed pgqueue._claimed;
 	v_remaining integer := p_limit;
-	v_priority integer := 101;
+	v_priority integer := 101; -- above the highest priority
 	v_paused_at timestamptz;
 	v_lane text;
 	v_ctids tid[];
@@ -36,7 +36,7 @@ begin
 		return v_claimed;
 	end if;
 	loop
-		-- Lane u sorts last, so the first lane of a priority shows whether it has fairness keys.
+		-- The unkeyed lane sorts last, so the first lane of a priority shows whether any of its tasks has a fairness key.
 		if p_ranges is null then
 			select t.priority::integer, t.lane into v_priority, v_lane
 			from pgqueue.task_live t
@@ -51,14 +51,14 @@ begin
 			limit 1;
 		end if;
 		exit when not found;
-		if v_lane <> 'u' then
+		if v_lane <> {{ template "unkeyed lane" }} then
 			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now, v_priority, p_ranges, v_claimed);
 		else
 			if p_ranges is null then
 				v_ctids := array(
 					select t.ctid
 					from pgqueue.task_live t
-					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority and t.lane = 'u'
+					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority and t.lane = {{ template "unkeyed lane" }}
 						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 						and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 					order by t.run_after, t.id

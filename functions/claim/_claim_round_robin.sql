@@ -1,4 +1,5 @@
--- Adds up to p_limit due tasks of one priority to p_claimed, by weighted round robin over the lanes. See _claim_queue for the arguments.
+-- Claims up to p_limit due tasks of one priority by weighted round robin over its lanes, and appends them to p_claimed. See _claim_queue
+-- for the other arguments.
 create or replace function pgqueue._claim_round_robin(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_priority integer, p_ranges pgqueue._claim_range[], p_claimed pgqueue._claimed)
@@ -22,12 +23,12 @@ begin
 	if p_ranges is not null then
 		select coalesce(min(o.run_after), 'infinity') into v_timer
 		from unnest(p_ranges) o
-		where o.queue = p_queue and o.priority = p_priority and o.lane = 't';
+		where o.queue = p_queue and o.priority = p_priority and o.lane = {{ template "timer lane" }};
 	end if;
 	select (
 			select t.run_after
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = 't'
+			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = {{ template "timer lane" }}
 				and t.run_after between v_timer and p_now and (t.name = any (p_task_names)) is not false
 				and not pgqueue._past_expiry(t.expires_at, p_now)
 			order by t.run_after
@@ -39,7 +40,7 @@ begin
 		p_ranges := pgqueue._add_arrivals(p_namespace, array[p_queue], p_task_names, p_ranges, p_now, p_now, null);
 	end if;
 	v_heads := pgqueue._lane_heads(p_ranges, p_queue, p_priority, p_now);
-	if v_weighted and v_cursor.served < 100 then -- the first lap only finishes the current turn
+	if v_weighted and v_cursor.served < {{ template "turn complete" }} then -- the first round only finishes the turn that the previous claim began
 		v_current := case when v_heads is null then array[row(v_cursor.lane, '-infinity', pgqueue._min_id_at('epoch'), null)::pgqueue._lane_start]
 			else array(select h from unnest(v_heads) h where h.lane = v_cursor.lane) end;
 	end if;
@@ -50,7 +51,7 @@ begin
 			v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_round.ctids, v_claimed);
 			v_remaining := v_remaining - cardinality(v_round.ctids);
 			v_cursor.lane := v_round.lane;
-			v_cursor.served := coalesce(case when v_remaining = 0 then v_round.served end, 100); -- at the highest weight, the turn is over
+			v_cursor.served := coalesce(case when v_remaining = 0 then v_round.served end, {{ template "turn complete" }});
 		end if;
 		exit when v_remaining = 0 or v_current is null and v_round.heads is null;
 		if v_current is null then
@@ -61,9 +62,11 @@ begin
 	end loop;
 	if v_remaining < p_limit then
 		v_last := v_claimed.tasks[cardinality(v_claimed.tasks)];
+		-- If a resource key blocks this last task, the next claim ends its lane's turn (see _take_rotation).
 		v_cursor.limited_task_id := case when v_remaining = 0 and v_last.resource_keys is not null then v_last.id end;
 		perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);
 	end if;
+	-- If promoted tasks were left unclaimed, the caller must notify other workers, which skipped them while they were locked.
 	if v_promoted is not null then
 		v_claimed.promoted := v_claimed.promoted or exists (select unnest(v_promoted) except select t.id from unnest(v_claimed.tasks) t);
 	end if;

@@ -1,3 +1,7 @@
+{{- /* The index reads (see _claim_reads) that claiming one task is allowed, before the rest counts as waste. */ -}}
+{{- $readsPerTask := 10 -}}
+{{- /* How often one call claims from a queue whose tasks keep being unclaimed. */ -}}
+{{- $maxTries := 10 -}}
 create or replace function pgqueue.claim(
 	lease_id uuid,
 	queues text[] default null,
@@ -24,7 +28,7 @@ declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
 	v_task_names text[];
-	v_lease_names text[]; -- all of the lease's types, if v_task_names may be fewer
+	v_lease_names text[]; -- all of the lease's types, where v_task_names leaves some out
 	v_batch_names text[];
 	v_batch record;
 	v_max integer := coalesce(claim.max_tasks, 1);
@@ -52,7 +56,7 @@ begin
 	if v_max not between 1 and 10000 or claim.prefetch > v_max or least(claim.prefetch, claim.prefetch_bytes) < 0 then
 		raise exception using errcode = '22023', message = pgqueue._claim_error(v_max, claim.prefetch, claim.prefetch_bytes);
 	end if;
-	-- The row lock keeps the reaper from removing the lease before this claim is committed; it does not hold off a renewal.
+	-- FOR KEY SHARE keeps reap_lost from closing the lease before this claim commits, but does not block a renewal.
 	select coalesce(claim.queues, l.queues, array['default']), l.task_names, l.batch_names, l.suspects,
 		exists (select from pgqueue.pause p where p.namespace = v_namespace)
 	into v_queues, v_task_names, v_batch_names, v_suspects, v_has_pauses
@@ -61,7 +65,7 @@ begin
 	order by l.id desc -- the newest version first
 	limit 1
 	for key share;
-	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- rare cases share one test
+	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- one test for all rare cases
 		if not found then
 			raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
 				hint = 'Open a new one with pgqueue.open_lease().';
@@ -87,7 +91,7 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				v_cost := v_cost + 10 * v_batch.tasks; -- a position would not save reading these
+				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks; -- a position would not avoid reading these
 			end if;
 		end if;
 	end if;
@@ -95,6 +99,7 @@ begin
 	v_position := pgqueue._load_position(v_namespace, v_queues, v_task_names, v_now);
 	v_ranges := v_position.ranges;
 	v_cost := coalesce(v_cost, pgqueue._claim_reads(v_namespace));
+	-- Visit the named queues in order. The name * then stands for all queues, in rotation.
 	<<queues>>
 	foreach v_queue in array case when '*' = any (v_queues) then array_remove(v_queues, '*') || text '*' else v_queues end loop
 		v_retries := 0;
@@ -124,7 +129,7 @@ begin
 					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
 				end if;
 			end if;
-			if v_found.promoted or v_has_pauses or v_found.suspects or v_found.limited then -- rare cases share one test
+			if v_found.promoted or v_has_pauses or v_found.suspects or v_found.limited then -- one test for all rare cases
 				if v_found.promoted then
 					perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 				end if;
@@ -160,14 +165,15 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- Tasks that may not start have made way for others. Look for these, unless the queue was exhausted, but only ten times.
+			-- Some tasks were unclaimed, so try to replace them, unless the queue had no more. After too many tries, leave the rest to the
+			-- next claim.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
 					v_retries := v_retries + 1;
 					if v_woken is not null or v_found.promoted or v_stop_at > 0 then -- this claim has requeued tasks
 						v_ranges := pgqueue._add_arrivals(v_namespace, v_queues, v_task_names, v_ranges, v_now, v_now, null);
 					end if;
-					continue when v_retries < 10;
+					continue when v_retries < {{ $maxTries }};
 					perform pgqueue._notify(v_namespace, v_queue);
 				end if;
 			end if;
@@ -179,22 +185,24 @@ begin
 		v_rotation.lane := v_served;
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
 	end if;
-	-- Beyond what its own tasks account for, the claim has read entries that it could not use.
-	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - 10 * (v_max - v_remaining);
-	if v_cost > 500 or v_position.searched_from is not null then -- a first position must be worth 500
-		-- A save costs about as much as 50 entries and one per range, or a search of 40 ms of arrivals.
+	-- Reads beyond what the claimed tasks account for were wasted on dead or unusable index entries. A position would avoid them.
+	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
+	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
+		-- Save only if that is cheaper than the waste. It costs about as much as reading 50 entries plus one per range, or as searching the
+		-- arrivals of 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
 		end if;
 	end if;
+	-- Notifications: an idle worker registers for them, and a worker that will claim again within milliseconds turns them off.
 	if claim.wait_for is null then
 		return;
 	elsif claim.wait_for > interval '0' and v_remaining = v_max then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._register_waiter(v_namespace, v_queues, claim.wait_for, v_ranges) q;
 	elsif claim.wait_for = interval '0' and (v_remaining < v_max or claim.polling) then
 		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max); -- a batch of any size fills a slot
-		if claim.polling and not v_polling then -- a full worker turns notifications on only for the sake of other workers
+		if claim.polling and not v_polling then -- a worker without free slots turns notifications on only if other workers need them
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id
 				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);
