@@ -11,7 +11,8 @@ begin
 	if found then
 		return query
 		select p.id, p.arguments, coalesce((
-			select t.number from pgqueue.audit_task t where t.namespace = p_namespace and t.part_id = p.id order by t.number desc limit 1), 0)
+			select t.number from pgqueue.audit_task t where t.namespace = p_namespace and t.part_id = p.id order by t.number desc limit 1),
+				0)
 		from pgqueue.audit_part p
 		where p.namespace = p_namespace and p.key between v_key and v_key
 		order by p.key, p.id;

@@ -41,7 +41,8 @@ begin
 		-- An entry is listed at its first part.
 		return query
 		select h.id, h.started_at, s.ended_at, h.role_name, h.login_name, h.actor::text, h.action::text, h.reason, h.selection, h.arguments,
-			s.count, (select t.task_id from pgqueue.audit_task t where t.namespace = v_namespace and t.part_id = h.id order by t.number limit 1)
+			s.count, (select t.task_id from pgqueue.audit_task t
+				where t.namespace = v_namespace and t.part_id = h.id order by t.number limit 1)
 		from (
 			select p.*
 			from unnest(v_ids) i (id)

@@ -17,7 +17,8 @@ declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
 	-- Above READ COMMITTED a duplicate must probe its holder, which only _enqueue does.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a key's.
+	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a
+	-- key's.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
@@ -81,7 +82,8 @@ begin
 			end if;
 			if v_all_new then
 				insert into pgqueue.unique_lock (namespace, key, task_id)
-				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id) where i.key is not null order by i.key;
+				select p_namespace, i.key, i.id from (select unnest(v_lock_keys), unnest(v_ids)) i (key, id)
+				where i.key is not null order by i.key;
 			else
 				select d.* into v_receipts, v_policies
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_error_receipts, null) d;
@@ -106,7 +108,8 @@ begin
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
 					v_reasons := pgqueue._append_to_sequences(p_namespace, array(
-						select case when i.creates then (i.r).sequence_key end from (select unnest(p_requests), unnest(v_creates)) i (r, creates)), v_ids);
+						select case when i.creates then (i.r).sequence_key end
+						from (select unnest(p_requests), unnest(v_creates)) i (r, creates)), v_ids);
 				end if;
 				v_receipts := pgqueue._create_tasks(p_namespace, p_requests, v_ids, v_creates, v_receipts, v_now, v_reasons);
 			end if;

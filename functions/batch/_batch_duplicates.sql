@@ -29,7 +29,8 @@ begin
 			from (select unnest(p_receipts), unnest(p_lock_keys), unnest(p_windows)) u (receipt, lock_key, window_hash)
 		) i (lock_key, window_hash);
 	end if;
-	for v_state in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows, v_now) s where s.pending or s.expires_at is not null loop
+	for v_state in select s.* from pgqueue._key_states(p_namespace, v_lock_keys, v_windows, v_now) s
+		where s.pending or s.expires_at is not null loop
 		v_receipt := case when v_state.expires_at is not null then
 			pgqueue._with_ordinal(pgqueue._window_receipt(p_namespace, p_requests[v_state.ordinal], v_state, false), v_state.ordinal) end;
 		if v_receipt.ordinal is null then

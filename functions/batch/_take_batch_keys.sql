@@ -20,7 +20,8 @@ declare
 begin
 	if p_windows is not null then
 		v_wants_window := array(
-			select pgqueue._needs_write(i.window_hash, i.receipt) from (select unnest(p_windows), unnest(p_receipts)) i (window_hash, receipt));
+			select pgqueue._needs_write(i.window_hash, i.receipt)
+			from (select unnest(p_windows), unnest(p_receipts)) i (window_hash, receipt));
 		v_lock_start := pgqueue._now();
 	end if;
 	if true <> all (v_wants_window) then
@@ -42,8 +43,8 @@ begin
 		array_agg(i.lock_key) filter (where i.got_key and not c.creates)
 	into creates, v_unused_windows, v_unused_keys
 	from (
-		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key, u.id in (select unnest(v_with_window)) as got_window,
-			u.id in (select unnest(v_with_key)) as got_key
+		select u.wanted and u.in_order is not false as wanted, u.window_hash, u.lock_key,
+			u.id in (select unnest(v_with_window)) as got_window, u.id in (select unnest(v_with_key)) as got_key
 		from unnest(p_ids, p_windows, p_lock_keys, v_wants_key, v_in_order) u (id, window_hash, lock_key, wanted, in_order)
 		offset 0
 	) i

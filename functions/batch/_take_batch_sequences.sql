@@ -15,7 +15,8 @@ declare
 	v_taken uuid[];
 begin
 	if p_skip_busy then
-		select k.taken, k.busy into v_taken, busy from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, v_keys, p_wanted, 'sequence') k;
+		select k.taken, k.busy into v_taken, busy
+		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, v_keys, p_wanted, 'sequence') k;
 	else
 		perform pgqueue._lock_sequences(p_namespace, v_keys);
 	end if;

@@ -10,7 +10,8 @@ declare
 	v_taken uuid[];
 begin
 	with taken as (
-		insert into pgqueue.unique_window as w (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at, expires_at)
+		insert into pgqueue.unique_window as w (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
+			expires_at)
 		select distinct on (i.window_hash) p_namespace, i.window_hash, i.id, i.fingerprint, i.policy_hash, i.task_name, i.window_key, v_now,
 			pgqueue._add_delay(v_now, i.window_length)
 		from rows from (unnest(p_ids, p_wanted), unnest(p_requests)) i (id, wanted)

@@ -49,7 +49,8 @@ declare
 			payloads, metadata, resource_keys,
 			expires_ats, expires_afters, window_keys_only}',
 		array[cardinality(queues), cardinality(priorities), cardinality(run_afters), cardinality(delays), cardinality(active_keys),
-			cardinality(window_keys), cardinality(window_lengths), cardinality(max_attempts), cardinality(backoffs), cardinality(max_backoffs),
+			cardinality(window_keys), cardinality(window_lengths), cardinality(max_attempts), cardinality(backoffs),
+			cardinality(max_backoffs),
 			cardinality(timeouts), cardinality(leases), cardinality(scheduled_ats), cardinality(on_duplicates), cardinality(delays_at_most),
 			cardinality(uniques), cardinality(fairness_keys), cardinality(sequence_keys), cardinality(continue_sequences),
 			pgqueue._array_length(payloads), pgqueue._array_length(metadata), pgqueue._array_length(resource_keys),
@@ -62,9 +63,10 @@ begin
 	-- Set-returning functions stream their rows in a select list. In FROM, each would be materialized first.
 	v_receipts := pgqueue._batch(v_namespace, array(
 		select pgqueue._new_request(i.task_name, i.payload, i.queue, i.priority, i.run_after, i.delay, i.active_key, i.window_key,
-			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._to_text_array(i.resource_keys), i.metadata,
-			i.scheduled_at, i.on_duplicate, i.delay_at_most, p_fairness_key => i.fairness_key, p_unique => i.is_unique, p_ordinal => i.ordinal,
-			p_sequence_key => i.sequence_key, p_continue_sequence => i.continue_sequence,
+			i.window_length, i.max_attempts, i.backoff, i.max_backoff, i.timeout, i.lease, pgqueue._to_text_array(i.resource_keys),
+			i.metadata,
+			i.scheduled_at, i.on_duplicate, i.delay_at_most, p_fairness_key => i.fairness_key, p_unique => i.is_unique,
+			p_ordinal => i.ordinal, p_sequence_key => i.sequence_key, p_continue_sequence => i.continue_sequence,
 			p_expires_at => i.expires_at, p_expires_after => i.expires_after, p_window_key_only => i.window_key_only,
 			p_grouped => enqueue_arrays.group_id is not null, p_error_receipt => pgqueue._strings_error(i.resource_keys))
 		from (

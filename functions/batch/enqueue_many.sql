@@ -18,8 +18,8 @@ set jit = off
 as $$
 declare
 	v_namespace text := pgqueue._authorized('enqueue_many', enqueue_many.namespace);
-	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48), pgqueue._batch_size_error('items', pgqueue._array_length(enqueue_many.items)),
-		pgqueue._items_error(enqueue_many.items));
+	v_error text := coalesce(pgqueue._name_error('namespace', v_namespace, 48),
+		pgqueue._batch_size_error('items', pgqueue._array_length(enqueue_many.items)), pgqueue._items_error(enqueue_many.items));
 	v_requests pgqueue._request[];
 	v_receipts pgqueue.receipt[];
 	v_after boolean := enqueue_many.items @? '$[*].after';
@@ -27,7 +27,8 @@ declare
 begin
 	if v_after and v_error is null then
 		-- Not jsonb_path_query, whose time is quadratic in the number of results.
-		v_error := pgqueue._batch_size_error('references in after', jsonb_array_length(jsonb_path_query_array(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
+		v_error := pgqueue._batch_size_error('references in after',
+			jsonb_array_length(jsonb_path_query_array(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
 	end if;
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -36,7 +37,8 @@ begin
 		items := pgqueue._mark_dependencies(enqueue_many.items);
 	end if;
 	v_requests := pgqueue._parse_items(enqueue_many.items, v_more);
-	v_receipts := pgqueue._batch(v_namespace, v_requests, coalesce(enqueue_many.wait, true), coalesce(enqueue_many.continue_on_conflict, false));
+	v_receipts := pgqueue._batch(v_namespace, v_requests, coalesce(enqueue_many.wait, true),
+		coalesce(enqueue_many.continue_on_conflict, false));
 	if enqueue_many.group_id is not null then
 		perform pgqueue._add_members(v_namespace, enqueue_many.group_id, v_receipts);
 	end if;

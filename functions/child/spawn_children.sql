@@ -73,7 +73,8 @@ begin
 			raise exception using errcode = '22023',
 				message = format('item %s has a key of its parent, which cannot be its own child', v_own);
 		end if;
-		perform pgqueue._raise(e) from pgqueue._sequence_cycle_error(v_namespace, spawn_children.task_id, v_receipts) e where e.error_code is not null;
+		perform pgqueue._raise(e) from pgqueue._sequence_cycle_error(v_namespace, spawn_children.task_id, v_receipts) e
+		where e.error_code is not null;
 		select jsonb_agg(r.task_id order by r.ordinal) into v_ids from unnest(v_receipts) r;
 		update pgqueue.step s
 		set result = v_ids

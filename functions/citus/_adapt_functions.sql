@@ -12,8 +12,8 @@ declare
 begin
 	-- Citus does not copy a function that is older than the extension, or that uses the row type of a table that was still local.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
-	-- A shard move locks shards in ID order, so pinning the first one cannot deadlock with it. After an upgrade from schema 4, the first one
-	-- belongs to task_live.
+	-- A shard move locks shards in ID order, so pinning the first one cannot deadlock with it. After an upgrade from schema 4, the first
+	-- one belongs to task_live.
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in
@@ -31,7 +31,8 @@ begin
 				format(E'\n#variable_conflict use_column\nbegin\n\treturn %s;\nend\n',
 					case when v_routine.proretset then 'query ' || v_routine.prosrc else '(' || v_routine.prosrc || ')' end));
 		elsif v_routine.proname = '_authorized' then
-			-- Citus does not copy privileges on types, and a new node opens every function to PUBLIC. So other nodes always check the caller.
+			-- Citus does not copy privileges on types, and a new node opens every function to PUBLIC. So other nodes always check the
+			-- caller.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
 			-- In a statement that writes, Citus passes columns only to immutable functions. It runs those on the node that has the row.
@@ -41,7 +42,8 @@ begin
 		elsif v_routine.proname = '_pin_shard' then
 			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
 		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then
-			v_text := regexp_replace(v_text, 'v_namespace text := (pgqueue\._authorized\([^;]*\));', 'v_namespace text := pgqueue._pin_shard(\1);');
+			v_text := regexp_replace(v_text, 'v_namespace text := (pgqueue\._authorized\([^;]*\));',
+				'v_namespace text := pgqueue._pin_shard(\1);');
 			v_text := regexp_replace(v_text, 'select n (from pgqueue\._(audit_)?namespaces\()', 'select pgqueue._pin_shard(n) \1', 'g');
 		end if;
 		if v_text <> v_routine.definition or v_routine.oid <> all (v_copied) then

@@ -5,8 +5,8 @@
 -- but never late.
 -- tasks: the number of due tasks that it counted.
 create or replace function pgqueue._batch_due(
-	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz, p_ranges pgqueue._claim_range[],
-	out due_at timestamptz, out tasks integer)
+	p_namespace text, p_queues text[], p_task_name text, p_size integer, p_wait interval, p_now timestamptz,
+	p_ranges pgqueue._claim_range[], out due_at timestamptz, out tasks integer)
 returns record
 language plpgsql
 stable

@@ -52,13 +52,15 @@ begin
 		end if;
 		exit when not found;
 		if v_lane <> {{ template "unkeyed lane" }} then
-			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now, v_priority, p_ranges, v_claimed);
+			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now,
+				v_priority, p_ranges, v_claimed);
 		else
 			if p_ranges is null then
 				v_ctids := array(
 					select t.ctid
 					from pgqueue.task_live t
-					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority and t.lane = {{ template "unkeyed lane" }}
+					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority
+						and t.lane = {{ template "unkeyed lane" }}
 						and t.run_after <= p_now and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 						and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 					order by t.run_after, t.id

@@ -28,7 +28,8 @@ begin
 	select (
 			select t.run_after
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority and t.lane = {{ template "timer lane" }}
+			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
+				and t.lane = {{ template "timer lane" }}
 				and t.run_after between v_timer and p_now and (t.name = any (p_task_names)) is not false
 				and not pgqueue._past_expiry(t.expires_at, p_now)
 			order by t.run_after
@@ -40,13 +41,15 @@ begin
 		p_ranges := pgqueue._add_arrivals(p_namespace, array[p_queue], p_task_names, p_ranges, p_now, p_now, null);
 	end if;
 	v_heads := pgqueue._lane_heads(p_ranges, p_queue, p_priority, p_now);
-	if v_weighted and v_cursor.served < {{ template "turn complete" }} then -- the first round only finishes the turn that the previous claim began
-		v_current := case when v_heads is null then array[row(v_cursor.lane, '-infinity', pgqueue._min_id_at('epoch'), null)::pgqueue._lane_start]
+	if v_weighted and v_cursor.served < {{ template "turn complete" }} then
+		-- The first round only finishes the turn that the previous claim began.
+		v_current := case when v_heads is null then array[row(v_cursor.lane, '-infinity', pgqueue._min_id_at('epoch'),
+			null)::pgqueue._lane_start]
 			else array(select h from unnest(v_heads) h where h.lane = v_cursor.lane) end;
 	end if;
 	loop
-		v_round := pgqueue._lock_round(p_namespace, p_queue, p_task_names, p_suspect_floor, v_remaining, p_now, p_priority, coalesce(v_current, v_heads),
-			v_cursor.lane, v_turns, case when v_current is null then 0 else v_cursor.served end, v_weighted);
+		v_round := pgqueue._lock_round(p_namespace, p_queue, p_task_names, p_suspect_floor, v_remaining, p_now, p_priority,
+			coalesce(v_current, v_heads), v_cursor.lane, v_turns, case when v_current is null then 0 else v_cursor.served end, v_weighted);
 		if v_round.ctids is not null then
 			v_claimed := pgqueue._start_tasks(p_namespace, p_lease_id, p_now, v_round.ctids, v_claimed);
 			v_remaining := v_remaining - cardinality(v_round.ctids);

@@ -14,7 +14,8 @@ declare
 begin
 	-- Serialize concurrent claims under this lease. The wait cannot deadlock, because the row's other writer, a renewal, locks no task.
 	perform from pgqueue.lease l where l.namespace = p_namespace and l.id = p_lease_id for no key update;
-	select s.ids, s.lowest into v_running, v_lowest from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;
+	select s.ids, s.lowest into v_running, v_lowest
+	from pgqueue._running_suspects(p_namespace, p_lease_id, array(select c.id from unnest(p_tasks) c)) s;
 	for v_task in
 		select c.id, t.crash_limit
 		from unnest(p_tasks) with ordinality c

@@ -20,7 +20,8 @@ begin
 		from (
 			select t.run_after, t.name
 			from pgqueue.task_live t
-			where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.priority = q.priority and t.lane = a.lane and t.run_after > p_after
+			where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.priority = q.priority and t.lane = a.lane
+				and t.run_after > p_after
 			order by t.run_after
 			limit 1000
 		) s

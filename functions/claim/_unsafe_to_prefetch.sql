@@ -9,7 +9,8 @@
 --
 -- The tasks of a batch (p_batch) all start immediately, so only the byte budget applies to them. bytes_left: the rest of that budget.
 create or replace function pgqueue._unsafe_to_prefetch(
-	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[], out bytes_left bigint)
+	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[],
+	out bytes_left bigint)
 returns record
 language plpgsql
 stable

@@ -116,12 +116,12 @@ begin
 					exit when v_queue is null;
 				end if;
 			end if;
-			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_suspect_floor, v_remaining, v_now, v_ranges,
-				current_setting('transaction_isolation') <> 'read committed');
+			v_found := pgqueue._claim_queue(v_namespace, v_queue, claim.lease_id, v_task_names, v_suspect_floor, v_remaining,
+				v_now, v_ranges, current_setting('transaction_isolation') <> 'read committed');
 			v_tasks := coalesce(v_found.tasks, '{}');
 			if cardinality(v_tasks) > v_remaining - claim.prefetch then
-				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_remaining - claim.prefetch, 0), claim.prefetch_bytes,
-					claim.batch_of is not null);
+				v_prefetch := pgqueue._unsafe_to_prefetch(v_namespace, v_found, greatest(v_remaining - claim.prefetch, 0),
+					claim.prefetch_bytes, claim.batch_of is not null);
 				prefetch_bytes := v_prefetch.bytes_left;
 				if v_prefetch.ids is not null then
 					v_stop_at := claim.prefetch;
@@ -138,7 +138,8 @@ begin
 					perform pgqueue._notify(v_namespace, q) from unnest(v_woken) q;
 				end if;
 				if v_found.suspects then
-					select i.tasks, i.floor into v_tasks, v_suspect_floor from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
+					select i.tasks, i.floor into v_tasks, v_suspect_floor
+					from pgqueue._isolate_suspects(v_namespace, claim.lease_id, v_tasks) i;
 					if claim.batch_of is not null then
 						v_batch := pgqueue._separate_suspects(v_namespace, v_tasks, v_remaining = v_max);
 						v_tasks := v_batch.tasks;
@@ -208,7 +209,8 @@ begin
 				and ('*' = any (v_queues) or (l.queues && (v_queues || text '*')) is not false);
 			v_polling := not found;
 		end if;
-		perform pgqueue._notify(v_namespace, q) from pgqueue._set_polling(v_namespace, v_queues, v_polling, coalesce(v_lease_names, v_task_names)) q;
+		perform pgqueue._notify(v_namespace, q)
+		from pgqueue._set_polling(v_namespace, v_queues, v_polling, coalesce(v_lease_names, v_task_names)) q;
 	end if;
 end
 $$;

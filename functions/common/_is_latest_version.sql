@@ -14,7 +14,8 @@ begin
 	elsif not pg_try_advisory_lock_shared(v_mark) then
 		return false;
 	end if;
-	-- The order matters: a claim releases its advisory lock only after its commit is visible. currtid2 returns the ctid of the latest version.
+	-- The order matters: a claim releases its advisory lock only after its commit is visible. currtid2 returns the ctid of the latest
+	-- version.
 	return pg_advisory_unlock_shared(v_mark) and currtid2(p_table::regclass::text, p_ctid) = p_ctid;
 end
 $$;

@@ -15,5 +15,6 @@ language sql
 immutable
 parallel safe
 as $$
-select case when p_fairness_key is null then {{ template "unkeyed lane" }} when p_due then 'k' || p_fairness_key else {{ template "timer lane" }} end
+select case when p_fairness_key is null then {{ template "unkeyed lane" }} when p_due then 'k' || p_fairness_key
+	else {{ template "timer lane" }} end
 $$;

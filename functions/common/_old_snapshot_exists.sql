@@ -14,7 +14,8 @@ begin
 		from (
 			select greatest(age(a.backend_xid), age(a.backend_xmin))
 			from pg_stat_get_activity(null) a
-			where a.pid <> pg_backend_pid() and (a.datid = (select d.oid from pg_database d where d.datname = current_database())) is not false
+			where a.pid <> pg_backend_pid()
+				and (a.datid = (select d.oid from pg_database d where d.datname = current_database())) is not false
 				and a.pid not in (select v.pid from pg_stat_get_progress_info('VACUUM') v)
 			union all
 			select age(p.transaction) from pg_prepared_xacts p where p.database = current_database()

@@ -19,7 +19,8 @@ values
 	('failures', 'NAMESPACE', 'Few tasks have failed in the last hour.'),
 	('expired_leases', 'NAMESPACE', 'Tasks with expired leases are being reclaimed.'),
 	('retention', 'NAMESPACE',
-		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, unless a queue or type overrides this.',
+		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, '
+			'unless a queue or type overrides this.',
 		(select pgqueue._format_duration(k.length) from pgqueue._retention(p_namespace, 'SUCCESSFUL', '', '') k),
 		(select pgqueue._format_duration(k.length) from pgqueue._retention(p_namespace, 'FAILED', '', '') k), p_namespace)),
 	('archiving', 'NAMESPACE', 'Finished tasks are archived on time.'),

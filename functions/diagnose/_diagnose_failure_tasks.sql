@@ -8,7 +8,8 @@ as $$
 declare
 	v_names text[];
 begin
-	select array_agg(distinct y.on_failure) into v_names from pgqueue.task_type y where y.namespace = p_namespace and y.on_failure is not null;
+	select array_agg(distinct y.on_failure) into v_names from pgqueue.task_type y
+	where y.namespace = p_namespace and y.on_failure is not null;
 	if v_names is null then
 		return;
 	end if;
@@ -23,7 +24,8 @@ begin
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.lease_id is not null and t.status in ('FAILED', 'LOST') and t.name = any (v_names)
 		union all
-		select a.name, a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.status in ('FAILED', 'LOST') and a.name = any (v_names)
+		select a.name, a.tasks from pgqueue._archived a
+		where a.namespace = p_namespace and a.status in ('FAILED', 'LOST') and a.name = any (v_names)
 	) f
 	group by f.name
 	order by f.name;

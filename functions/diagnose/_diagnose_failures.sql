@@ -1,5 +1,5 @@
--- Task types with at least five failures and a 10% failure rate in a sample of the last hour. No index finds the latest attempts, so the sample is the
--- newest tasks and, because those may all be waiting, the tasks around the newest failure.
+-- Task types with at least five failures and a 10% failure rate in a sample of the last hour. No index finds the latest attempts, so the
+-- sample is the newest tasks and, because those may all be waiting, the tasks around the newest failure.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -28,11 +28,13 @@ with recent as not materialized (
 			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted, n.name, n.permanent, e.error),
+	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted,
+		n.name, n.permanent, e.error),
 	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
 		case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
 	|| case n.permanent
-		when 0 then case when n.unretried then 'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
+		when 0 then case when n.unretried then
+			'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
 			else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
 		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
 			pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace))

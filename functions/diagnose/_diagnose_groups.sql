@@ -8,8 +8,8 @@ as $$
 select 'groups', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Task %s of type %s has waited for %s: its group is open, and it cannot start until the group is sealed.',
 		g.id, g.name, pgqueue._format_duration(p_now - g.created_at)),
-	format('If the group is complete or approved, run `select pgqueue.seal_group(%L, namespace => %L)`. If the task is no longer needed, run `select pgqueue.discard(%L, %L)`.',
-		g.id, p_namespace, g.id, p_namespace)
+	format('If the group is complete or approved, run `select pgqueue.seal_group(%L, namespace => %L)`. If the task is no longer needed, '
+		'run `select pgqueue.discard(%L, %L)`.', g.id, p_namespace, g.id, p_namespace)
 from pgqueue._dependent_tasks(p_namespace, 10000) g
 where pgqueue._group_wait(g.id, 'open') = any (g.waits) and g.created_at <= p_now - interval '1 day'
 order by g.id

@@ -8,7 +8,8 @@ select distinct on (s.task_name) 'stuck_handlers', 'WARNING'::pgqueue.severity, 
 	format('Task %s of type %s is still running on worker %s, %s after its %s.', s.task_id, s.task_name, s.worker,
 		pgqueue._format_duration(p_now - s.since), s.cause)
 		|| coalesce(' Stuck handlers of this type: ' || nullif(count(*) over (partition by s.task_name), 1) || '.', ''),
-	format('Check the worker''s log for the stack. Restart the worker, or discard the task and free its keys while the handler keeps running: '
+	format('Check the worker''s log for the stack. Restart the worker, or discard the task and free its keys while the handler keeps '
+		'running: '
 		'`select pgqueue.cancel(%L, %L, force => true)`.', s.task_id, p_namespace)
 from pgqueue._stuck_handlers(p_namespace, p_now, p_thorough) s
 order by s.task_name, s.since, s.task_id

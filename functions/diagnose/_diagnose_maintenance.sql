@@ -45,14 +45,16 @@ begin
 	union all
 	select 'archiving', 'WARNING', p_namespace,
 		'At least 1000 tasks that finished over an hour ago are not archived or not counted, which slows down statistics and recovery.',
-		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, for example with pg_cron. '
+		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, '
+		'for example with pg_cron. '
 			|| 'If it does run, look for an old snapshot or a stalled session, or for skipped rows in the server log.'
 	-- The hour starts no earlier than the upgrade that introduced archiving.
 	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
 		and 1000 <= (
 		select count(*)
 		from (
-			select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id limit 5000
+			select t.finished_at from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id is not null order by t.lease_id
+			limit 5000
 		) f
 		where f.finished_at < v_an_hour_ago
 	) + (select count(*) from (select from pgqueue.count_log c where c.namespace = p_namespace and c.id < v_old_id limit 1000) c)
@@ -66,7 +68,8 @@ begin
 	-- Keys are hashes, so the first 10,000 are a random sample.
 	select 'stale_locks', 'WARNING', p_namespace,
 		format('Of %s sampled active keys, %s belong to finished or deleted tasks.', k.seen, k.stale),
-		'`select pgqueue.release_stale(1000000)`. Go workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'
+		'`select pgqueue.release_stale(1000000)`. Go workers do this automatically. Without them, schedule pgqueue.maintain(), '
+		'for example with pg_cron.'
 	from (
 		select count(*) as seen, count(*) filter (where h.status is null or h.status not in ('READY', 'RUNNING')) as stale
 		from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace order by u.key limit 10000) u

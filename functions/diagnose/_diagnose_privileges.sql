@@ -50,7 +50,8 @@ select 'privileges', 'WARNING'::pgqueue.severity, null::text,
 		case h.privileges when 1 then 'a privilege' else h.privileges || ' privileges' end, h.example),
 	case
 		when h.public then h.revokes
-		else format('`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. For a backup role: `grant pg_read_all_data to %I`.',
+		else format(
+			'`select pgqueue.revoke_grants(%L)`, then grant what it needs with grant_*. For a backup role: `grant pg_read_all_data to %I`.',
 			h.role_name, h.role_name)
 	end
 from (select * from manual o order by o.public desc, o.role_name) h

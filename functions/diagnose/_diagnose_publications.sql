@@ -11,8 +11,8 @@ declare
 begin
 	return query
 	select distinct 'CRITICAL'::pgqueue.severity,
-		format('Publication %I has a row filter or column list on %s that does not fit the replica identity, so PostgreSQL rejects updates.',
-			l.publication, l.id),
+		format('Publication %I has a row filter or column list on %s that does not fit the replica identity, '
+			'so PostgreSQL rejects updates.', l.publication, l.id),
 		format('Filter only by namespace and list the key''s columns, or publish the whole table: '
 			'`alter publication %1$I drop table %2$s; alter publication %1$I add table %2$s`', l.publication, l.id)
 	from pgqueue._publication_limits() l
@@ -54,7 +54,8 @@ begin
 		if not v_publication.every_change then
 			return query
 			select 'WARNING'::pgqueue.severity,
-				format('Publication %I omits inserts, updates or deletes, so a subscriber gets a wrong copy of the queue.', v_publication.name),
+				format('Publication %I omits inserts, updates or deletes, so a subscriber gets a wrong copy of the queue.',
+					v_publication.name),
 				format('`alter publication %I set (publish = ''insert, update, delete, truncate'')`, then create the subscribers again. '
 					'If they do not need the queue, publish only your own tables.', v_publication.name);
 		end if;

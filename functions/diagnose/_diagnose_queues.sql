@@ -30,7 +30,8 @@ begin
 				-- The unkeyed lane sorts after all tasks with a fairness key, even those that are not due, so sample it separately.
 				(select t.name, t.run_after
 				from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = {{ template "unkeyed lane" }} and t.priority = (
+				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = {{ template "unkeyed lane" }}
+					and t.priority = (
 					select o.priority
 					from pgqueue.task_live o
 					where o.namespace = p_namespace and o.queue = q.name and o.claimable
@@ -58,7 +59,8 @@ begin
 		format(case when s.served then 'Start a worker with a handler for %2$s. If a name is wrong, discard its tasks: %3$s.'
 			else 'Start a worker for queue %s.' end,
 			s.queue, s.types, pgqueue._bulk_command('discard', '{READY}', s.type, p_namespace))
-			|| format(' If the queue is wrong, move the tasks, repeating until none is left: `select count(*) from pgqueue.find_tasks(''{READY}'', '
+			|| format(' If the queue is wrong, move the tasks, repeating until none is left: '
+				'`select count(*) from pgqueue.find_tasks(''{READY}'', '
 				'queue => %L, %smax_tasks => 10000, time_limit => ''1 minute'', namespace => %L) f, '
 				'pgqueue.change_tasks(f.task_ids, queue => ''RIGHT_QUEUE'', namespace => %3$L)`.',
 				s.queue, case when s.served then format('task_name => %L, ', s.type) end, p_namespace)

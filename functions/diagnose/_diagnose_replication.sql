@@ -11,7 +11,8 @@ begin
 	select max(m.version) into v_recorded from pgqueue.schema_migration m where m.version <> v_version;
 	if v_recorded is not null then
 		return next row('replication', 'WARNING', null,
-			format('The tables have schema version %s, but pgqueue.schema_migration has version %s from another database.', v_version, v_recorded),
+			format('The tables have schema version %s, but pgqueue.schema_migration has version %s from another database.', v_version,
+				v_recorded),
 			format('`pgqueue migrate`, with a binary of schema version %s', greatest(v_recorded, v_version)))::pgqueue.finding;
 	end if;
 	return query select 'replication', f.severity, null::text, f.description, f.remedy from pgqueue._diagnose_publications() f;

@@ -9,7 +9,8 @@ select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Schedule %s has been due for %s: ', to_jsonb(s.name::text), pgqueue._format_duration(p_now - s.next_at))
 		|| coalesce('its task cannot be enqueued (' || s.error || ').', 'run_schedules is not being called.'),
 	case when s.error is null
-		then format('`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.',
+		then format(
+			'`select pgqueue.run_schedules(namespace => %L)`. Go workers call it automatically. Without them, call it every second.',
 			p_namespace)
 		else format('Declare it with another task, or end it: `select pgqueue.end_schedule(%L, %L)`.', s.name, p_namespace)
 	end

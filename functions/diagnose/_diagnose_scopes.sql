@@ -36,7 +36,8 @@ begin
 	return query
 	select 'resource_keys', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Resource key %s blocks %s, due for %s: ', b.key,
-			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end, pgqueue._format_duration(p_now - b.since))
+			case b.tasks when 1 then '1 task' when 1000 then '1000 tasks or more' else b.tasks || ' tasks' end,
+			pgqueue._format_duration(p_now - b.since))
 		|| case c.kind
 			when 'closed' then format('it is closed for another %s.', pgqueue._format_duration(l.closed_until - p_now))
 			when 'full' then format('its capacity is %s%s.', l.capacity, h.detail)

@@ -17,11 +17,13 @@ declare
 	v_sequence pgqueue.halted_sequence;
 begin
 	for v_sequence in select s.* from pgqueue._halted_sequences(p_namespace, null, 3) s loop
-		select pgqueue._past_expiry(t.expires_at, p_now) into v_expired from pgqueue.task t where t.namespace = p_namespace and t.id = v_sequence.task_id;
+		select pgqueue._past_expiry(t.expires_at, p_now) into v_expired from pgqueue.task t
+		where t.namespace = p_namespace and t.id = v_sequence.task_id;
 		return next row('sequences', 'WARNING', p_namespace,
-			format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(v_sequence.sequence_key), v_sequence.task_id,
-				v_sequence.task_name, v_sequence.status, pgqueue._format_duration(p_now - v_sequence.finished_at),
-				case v_sequence.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait' else v_sequence.tasks_behind || ' tasks wait' end),
+			format('Sequence %s is halted: task %s of type %s became %s %s ago, and %s behind it.', to_jsonb(v_sequence.sequence_key),
+				v_sequence.task_id, v_sequence.task_name, v_sequence.status, pgqueue._format_duration(p_now - v_sequence.finished_at),
+				case v_sequence.tasks_behind when 1 then '1 task waits' when 10000 then 'at least 10000 tasks wait'
+					else v_sequence.tasks_behind || ' tasks wait' end),
 			format(case when v_expired
 				then 'It has expired. Continue without it: `select pgqueue.discard(%1$L, %2$L)`, or run it anyway: '
 					'`select pgqueue.retry(%1$L, %2$L, ignore_expiry => true)`.'
@@ -54,8 +56,8 @@ begin
 	limit 1;
 	if found then
 		return next row('sequences', 'CRITICAL', p_namespace,
-			format('Task %s is next in its sequence, but has not got its turn: maintenance is not running, or an open transaction has locked it.',
-				v_next),
+			format('Task %s is next in its sequence, but has not got its turn: maintenance is not running, '
+				'or an open transaction has locked it.', v_next),
 			format('`select pgqueue.wake_step(%L)`. Go workers call it automatically; without them, schedule it or maintain.',
 				p_namespace))::pgqueue.finding;
 	end if;

@@ -19,13 +19,14 @@ union all
 select 'notify_queue', case when u.used < 0.5 then 'WARNING' else 'CRITICAL' end::pgqueue.severity, null,
 	format('The server''s notification queue is %s%% full. When it is full, every commit that notifies fails.',
 		round((u.used * 100)::numeric, 1)),
-	'Terminate the listening session that has a long-running transaction. Find it with `select pid, datname, xact_start, query from pg_stat_activity order by xact_start`.'
+	'Terminate the listening session that has a long-running transaction. '
+	'Find it with `select pid, datname, xact_start, query from pg_stat_activity order by xact_start`.'
 from (select pg_notification_queue_usage() as used) u
 where u.used >= 0.01
 union all
 select 'statistics', 'UNKNOWN', null,
-	format('Role %s, which owns the functions, cannot see other roles'' sessions, so transaction age is known only as a transaction count, not as a duration.',
-		current_user),
+	format('Role %s, which owns the functions, cannot see other roles'' sessions, so transaction age is known only as a transaction count, '
+		'not as a duration.', current_user),
 	format('`grant pg_monitor to %I`', current_user)
 where not pg_has_role(current_user, 'pg_read_all_stats', 'usage')
 $$;

@@ -6,7 +6,8 @@ stable
 parallel safe
 as $$
 select 'settings', 'WARNING'::pgqueue.severity, null::text, format('%s is off: %s', s.name, s.effect),
-	format('Turn it on: `alter system set %s = on`, then `select pg_reload_conf()`. On a managed server, use the provider''s console.', s.name)
+	format('Turn it on: `alter system set %s = on`, then `select pg_reload_conf()`. On a managed server, use the provider''s console.',
+		s.name)
 from (values
 	('autovacuum', 'dead rows from finished tasks accumulate and slow down every call.'),
 	('track_counts', 'autovacuum cannot detect dead rows.'),

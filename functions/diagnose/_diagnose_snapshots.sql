@@ -9,13 +9,15 @@ as $$
 with holder as (
 	select case
 			when a.datid is null then format('A standby (session %s, user %s)', a.pid, coalesce(a.usename, 'unknown'))
-			else format('Session %s (%s)', a.pid, concat_ws(', ', 'user ' || a.usename, 'application ' || nullif(a.application_name, ''), a.state))
+			else format('Session %s (%s)', a.pid,
+				concat_ws(', ', 'user ' || a.usename, 'application ' || nullif(a.application_name, ''), a.state))
 		end as name,
 		a.xact_start as since, greatest(age(a.backend_xid), age(a.backend_xmin)) as transactions,
 		case
 			when a.datid is null then 'End the long query on the standby, or set `hot_standby_feedback = off` there.'
-			else format('Wait for it, or terminate it: `select pg_terminate_backend(%s)`. Set `idle_in_transaction_session_timeout` to end abandoned transactions automatically.',
-				a.pid)
+			else format(
+				'Wait for it, or terminate it: `select pg_terminate_backend(%s)`. '
+				'Set `idle_in_transaction_session_timeout` to end abandoned transactions automatically.', a.pid)
 		end as remedy
 	from pg_stat_activity a
 	where a.pid <> pg_backend_pid() and (a.datid is null and a.backend_type = 'walsender' or a.datname = current_database())

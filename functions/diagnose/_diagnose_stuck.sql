@@ -21,10 +21,12 @@ begin
 		limit 3)
 		union all
 		(select 'CRITICAL', s.task_id, s.details || case when not s.overdue then ', but it was not released'
-				when v_substituted then ', but a stalled maintenance session has not released it' else ', but maintenance is not running' end,
+				when v_substituted then ', but a stalled maintenance session has not released it'
+				else ', but maintenance is not running' end,
 			case when s.overdue and v_substituted
 				then 'Commit or terminate the open transaction that called wake_step or maintain; see pg_stat_activity.'
-				when s.overdue then format('`select pgqueue.wake_step(%L)`. Go workers call it automatically; without them, schedule it or maintain.',
+				when s.overdue then
+					format('`select pgqueue.wake_step(%L)`. Go workers call it automatically; without them, schedule it or maintain.',
 					p_namespace) end
 		from pgqueue._stuck_tasks(p_namespace, p_now, 10000) s
 		limit 3)
@@ -34,7 +36,8 @@ begin
 		limit 3)
 		union all
 		(select 'WARNING', d.id, format('it was retried, but its %s has not succeeded', d.waits[1]),
-			format('Retry the member with `select pgqueue.retry(%3$L, %2$L)`, or run the task without it: `select pgqueue.discard(%1$L, %2$L), pgqueue.retry(%1$L, %2$L, ignore_members => true)`.',
+			format('Retry the member with `select pgqueue.retry(%3$L, %2$L)`, or run the task without it: '
+				'`select pgqueue.discard(%1$L, %2$L), pgqueue.retry(%1$L, %2$L, ignore_members => true)`.',
 				d.id, p_namespace, pgqueue._waited_task(d.waits[1]))
 		from pgqueue._dependent_tasks(p_namespace, 3) d
 		where pgqueue._is_wait(d.waits[1], 'member'))

@@ -26,7 +26,8 @@ begin
 			case when s.locks = 1 then 'a' else 'no' end)
 	from (
 		select u.key, count(u.number) as entries, count(*) filter (where u.has_turn) as turns, count(*) - count(u.number) as locks,
-			min(u.number) as first_number, max(u.number) as last_number, min(u.number) filter (where u.has_turn and u.attended) as turn_number
+			min(u.number) as first_number, max(u.number) as last_number,
+			min(u.number) filter (where u.has_turn and u.attended) as turn_number
 		from (
 			select e.key, e.number, e.has_turn, e.task_id is not null or e.check_at is not null as attended
 			from pgqueue.sequence_entry e

@@ -25,7 +25,8 @@ begin
 	from pgqueue.task t
 	where t.namespace = p_namespace and (t.finished_at is null) <> (t.status in ('READY', 'RUNNING'))
 	union all
-	select p_namespace, 'attempts stay within their bounds', t.id, format('attempt %s of %s, status %s', t.attempt, t.max_attempts, t.status)
+	select p_namespace, 'attempts stay within their bounds', t.id,
+		format('attempt %s of %s, status %s', t.attempt, t.max_attempts, t.status)
 	from pgqueue.task t
 	where t.namespace = p_namespace
 		and (t.attempt < 0 or t.attempt > t.max_attempts or t.status = 'READY' and t.attempt >= t.max_attempts)

@@ -17,7 +17,8 @@ begin
 		format('its lane is %s, its key %s, and it is due at %s', t.lane, coalesce(t.fairness_key, 'none'), t.run_after)
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.status = 'READY' and t.lane <> pgqueue._lane(t.fairness_key, false)
-		and t.lane <> pgqueue._lane(t.fairness_key, t.run_after <= greatest(p_now, t.created_at, t.requeued_at)) -- the clock can be set back
+		-- The clock can be set back.
+		and t.lane <> pgqueue._lane(t.fairness_key, t.run_after <= greatest(p_now, t.created_at, t.requeued_at))
 	union all
 	select p_namespace, 'a READY task waits only for a resource key of its own', t.id,
 		format('it waits for %s, its keys are %s', t.waits_for, coalesce(t.resource_keys::text, 'none'))

@@ -28,7 +28,8 @@ begin
 		select i.id
 		from unnest(report_stuck.task_ids, report_stuck.lease_numbers) i (id, number)
 		cross join lateral (
-			select a.error_type from pgqueue.attempt a where a.namespace = v_namespace and a.task_id = i.id and a.lease_number = i.number limit 1
+			select a.error_type from pgqueue.attempt a
+			where a.namespace = v_namespace and a.task_id = i.id and a.lease_number = i.number limit 1
 		) a
 		where a.error_type = 'pgqueue.ForcedCancel');
 end

@@ -11,8 +11,8 @@ begin
 	raise exception using errcode = 'PQP00', message = 'probe done';
 exception
 	when sqlstate 'PQP00' or lock_not_available then
-		-- PQP00: the lock was granted, so the row is unchanged. lock_not_available: another transaction is writing the row but has not committed,
-		-- so the version in this snapshot is still current.
+		-- PQP00: the lock was granted, so the row is unchanged. lock_not_available: another transaction is writing the row but has not
+		-- committed, so the version in this snapshot is still current.
 		return false;
 	when serialization_failure then
 		return true;

@@ -113,7 +113,8 @@ begin
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);
 			end if;
 			if r.awaits is not null or v_follows is not null then
-				v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits), v_waits_for]);
+				v_waits := pgqueue._ordered_waits('READY', array[pgqueue._task_wait(v_follows), pgqueue._group_wait(v_id, r.awaits),
+					v_waits_for]);
 				v_waits_for := v_waits[1];
 				v_also_waits_for := nullif(v_waits[2:], '{}');
 			end if;
@@ -126,7 +127,7 @@ begin
 		v_waits_for, v_also_waits_for, coalesce(r.priority, 0), coalesce(r.max_attempts, 10), coalesce(r.run_after, v_now), r.scheduled_at,
 		v_now, r.lock_key, r.active_key, coalesce(r.payload, 'null'), nullif(r.metadata, 'null'), r.resource_keys, r.grouped, r.policy,
 		r.fairness_key, coalesce(v_lane, pgqueue._lane(null, true)), r.sequence_key, v_requeued_at, r.expires_at);
-	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0), coalesce(r.run_after, v_now),
-		0, v_now, null, null, null, null, null)::pgqueue.receipt;
+	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
+		coalesce(r.run_after, v_now), 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end
 $$;

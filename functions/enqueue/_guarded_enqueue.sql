@@ -38,7 +38,8 @@ begin
 			when lock_not_available then
 				get stacked diagnostics v_context = pg_exception_context;
 				if pgqueue._waited_for_row(v_context) then
-					return pgqueue._race_error(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name, p_request.active_key, sqlerrm);
+					return pgqueue._race_error(case when p_wait then 'lock_timeout' else 'busy' end, p_request.task_name,
+						p_request.active_key, sqlerrm);
 				elsif p_wait or v_timeout_ms * interval '1 millisecond' >= nullif(v_lock_timeout, '0')::interval then
 					return pgqueue._error_receipt('55P03', 'timed out waiting for a lock other than a key''s: ' || sqlerrm);
 				end if;

@@ -2,8 +2,8 @@
 -- sequence_changed, lock_timeout or busy (see docs/errors.md).
 -- p_fresh_read_key: the active key, if _fresh_read may look up its holder instead of failing. It is null for a request with a window key,
 -- because linking that key to the holder needs a write.
-create or replace function pgqueue._race_error(p_cause text, p_task_name text, p_active_key text, p_error text default null, p_holder_id uuid default null,
-	p_fresh_read_key text default null)
+create or replace function pgqueue._race_error(p_cause text, p_task_name text, p_active_key text, p_error text default null,
+	p_holder_id uuid default null, p_fresh_read_key text default null)
 returns pgqueue.receipt
 language sql
 stable

@@ -25,20 +25,24 @@ begin
 				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start, -- the new payload inherits no wait
 				case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end as at_most
 			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
-			cross join lateral (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1) l
+			cross join lateral (
+				select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key = r.lock_key limit 1
+			) l
 			cross join lateral (
 				select o.ctid as row_id, o.queue as old_queue, o.run_after as old_start, o.suspended_in = o.lease_number as suspended,
-					case when o.backoff_until < o.run_after then o.backoff_until when o.backoff_until is not null then o.run_after end as earliest
+					case when o.backoff_until < o.run_after then o.backoff_until
+						when o.backoff_until is not null then o.run_after end as earliest
 				from pgqueue.task_live o
-				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY' and not pgqueue._past_expiry(o.expires_at, v_now)
+				where o.namespace = p_namespace and o.id = l.task_id and o.status = 'READY'
+					and not pgqueue._past_expiry(o.expires_at, v_now)
 					and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
 				limit 1
 				for no key update skip locked
 			) h
 		)
 		update pgqueue.task_live t
-		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys, policy = i.policy,
-			max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
+		set payload = coalesce(i.payload, 'null'), metadata = nullif(i.metadata, 'null'), resource_keys = i.resource_keys,
+			policy = i.policy, max_attempts = t.attempt + coalesce(i.max_attempts, 10), generation = i.generation, progress = null,
 			suspended_in = nullif(t.suspended_in, t.lease_number),
 			run_after = {{ $start }},
 			expires_at = coalesce(i.expires_at, pgqueue._add_delay(greatest(v_now, {{ $start }}), i.expires_after)),
@@ -54,11 +58,11 @@ begin
 				then t.requeued_at else v_now end
 		from locked i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at, t.lease_number,
-			t.waits_for, t.also_waits_for, i.fairness_key
+		returning i.ordinal, i.awaits, i.old_queue, i.old_start, t.id, t.queue, t.priority, t.run_after, t.attempt, t.created_at,
+			t.lease_number, t.waits_for, t.also_waits_for, i.fairness_key
 	loop
-		v_receipts := array_append(v_receipts, row(v_row.ordinal, v_row.id, 'REPLACED', 'ACTIVE', false, v_row.queue, 'READY', v_row.priority, v_row.run_after,
-			v_row.attempt, v_row.created_at, null, null, null, null, null)::pgqueue.receipt);
+		v_receipts := array_append(v_receipts, row(v_row.ordinal, v_row.id, 'REPLACED', 'ACTIVE', false, v_row.queue, 'READY',
+			v_row.priority, v_row.run_after, v_row.attempt, v_row.created_at, null, null, null, null, null)::pgqueue.receipt);
 		if v_row.lease_number > 0 then
 			v_started := array_append(v_started, v_row.id);
 		end if;

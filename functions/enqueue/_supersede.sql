@@ -30,7 +30,8 @@ begin
 		return null;
 	elsif v_dependent then
 		begin
-			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY' for no key update;
+			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
+			for no key update;
 			raise no_data_found; -- the rollback releases the lock, because the holder may have been unblocked and claimed during the wait
 		exception when no_data_found then
 			return null;

@@ -15,7 +15,8 @@ begin
 		v_now := pgqueue._now();
 		perform from pgqueue.unique_window w where w.namespace = p_namespace and w.key = r.window_hash;
 		if not found then
-			insert into pgqueue.unique_window (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at, expires_at)
+			insert into pgqueue.unique_window (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
+				expires_at)
 			values (p_namespace, r.window_hash, p_task_id, r.fingerprint, r.policy_hash, r.task_name, r.window_key, v_now,
 				pgqueue._add_delay(v_now, r.window_length))
 			on conflict do nothing;

@@ -7,6 +7,7 @@ immutable
 parallel safe
 as $$
 begin
-	return exists (select from pg_catalog.pg_attribute a where a.attrelid = pg_catalog.to_regclass('pgqueue.task_claim_idx') and a.attname = 'lane');
+	return exists (select from pg_catalog.pg_attribute a
+		where a.attrelid = pg_catalog.to_regclass('pgqueue.task_claim_idx') and a.attname = 'lane');
 end
 $$;

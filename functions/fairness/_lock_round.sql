@@ -33,7 +33,8 @@ begin
 		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text {{ template "end of key lanes" }} collate "C"
 		where p_heads is null
 		union all
-		select s.step + 1, coalesce(n.lane, {{ template "unkeyed lane" }}), coalesce(n.run_after, '-infinity'), coalesce(n.id, v_nil), n.ctid,
+		select s.step + 1, coalesce(n.lane, {{ template "unkeyed lane" }}), coalesce(n.run_after, '-infinity'),
+			coalesce(n.id, v_nil), n.ctid,
 			case when n.lane is null then v_start else s.last_lane end
 		from scanned s
 		left join lateral (
@@ -41,7 +42,8 @@ begin
 			-- page.
 			select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
-			where t.lane > case when s.lane = {{ template "unkeyed lane" }} then '' else s.lane end and t.lane <= s.last_lane and (t.run_after <= p_now) is true
+			where t.lane > case when s.lane = {{ template "unkeyed lane" }} then '' else s.lane end and t.lane <= s.last_lane
+				and (t.run_after <= p_now) is true
 				and {{ $lockable }}
 			order by t.lane, t.run_after, t.id
 			limit 1

@@ -6,7 +6,8 @@
 {{- end -}}
 {{- define "due timers" }}
 				select t.ctid as row_id from pgqueue.task_live t
-				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = {{ template "timer lane" }}
+				where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority
+					and t.lane = {{ template "timer lane" }}
 					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 {{- end -}}
@@ -16,7 +17,8 @@
 -- order, and moves only those that this claim could take. If more are due than it ranks, it also moves the next 1000, so that the keys
 -- behind them are reached, and the newest 100, so that those do not wait for the whole backlog.
 create or replace function pgqueue._promote_timers(
-	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_since timestamptz)
+	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
+	p_since timestamptz)
 returns uuid[]
 language plpgsql
 volatile
@@ -29,14 +31,18 @@ begin
 	with due as not materialized (
 		select t.ctid as row_id, t.fairness_key, t.run_after, t.id
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority and t.lane = {{ template "timer lane" }} and t.run_after between p_since and p_now
-			and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false and not pgqueue._past_expiry(t.expires_at, p_now)
+		where t.namespace = p_namespace and t.queue = r.queue and t.claimable and t.priority = r.priority
+			and t.lane = {{ template "timer lane" }} and t.run_after between p_since and p_now
+			and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
+			and not pgqueue._past_expiry(t.expires_at, p_now)
 	), oldest as materialized (
-		select d.row_id, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane, row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
+		select d.row_id, d.fairness_key, pgqueue._lane(d.fairness_key, true) as lane,
+			row_number() over (partition by d.fairness_key order by d.run_after, d.id) - 1 as ahead
 		from (select * from due d order by d.run_after, d.id limit v_ranked) d
 	), ranked as materialized (
 		select o.row_id, o.lane,
-			row_number() over (order by (o.ahead + case when o.lane = r.lane then least(r.served, w.weight) else 0 end) / w.weight, o.lane < r.lane, o.lane, o.ahead) as rank
+			row_number() over (order by (o.ahead + case when o.lane = r.lane then least(r.served, w.weight) else 0 end) / w.weight,
+				o.lane < r.lane, o.lane, o.ahead) as rank
 		from oldest o
 		cross join lateral (
 			select {{ template "fairness weight" "o.fairness_key" }} as weight
@@ -45,8 +51,13 @@ begin
 	), in_turn as materialized (
 		-- A locked task is replaced by the next of its key, so that the key keeps its turn.
 		select l.row_id
-		from (select array_agg(o.row_id order by o.rank) as ctids, count(*) filter (where o.rank <= p_limit) as quota from ranked o group by o.lane) k
-		cross join lateral (select x.row_id from unnest(k.ctids) o (row_id) cross join lateral ({{ template "lock timer" }}) x limit k.quota) l
+		from (
+			select array_agg(o.row_id order by o.rank) as ctids, count(*) filter (where o.rank <= p_limit) as quota
+			from ranked o group by o.lane
+		) k
+		cross join lateral (
+			select x.row_id from unnest(k.ctids) o (row_id) cross join lateral ({{ template "lock timer" }}) x limit k.quota
+		) l
 	), substitute as materialized (
 		select x.row_id
 		from (select k.row_id from ranked k where k.rank > p_limit and k.row_id not in (table in_turn) order by k.rank offset 0) o
@@ -56,7 +67,8 @@ begin
 		select l.row_id
 		from (select d.run_after, d.id from due d order by d.run_after, d.id offset v_ranked limit 1) e
 		cross join lateral (
-			select * from ({{ template "due timers" }} and (t.run_after, t.id) >= (e.run_after, e.id) and (t.name = any (p_task_names)) is not false
+			select * from ({{ template "due timers" }} and (t.run_after, t.id) >= (e.run_after, e.id)
+				and (t.name = any (p_task_names)) is not false
 				order by t.run_after, t.id limit greatest(1000, p_limit) for no key update skip locked) oldest
 			union all
 			select * from ({{ template "due timers" }} and t.run_after > e.run_after

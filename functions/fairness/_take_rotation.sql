@@ -30,9 +30,11 @@ begin
 	order by o.used_at desc
 	limit 1;
 	if not found then
-		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, {{ template "unkeyed lane" }}, {{ template "turn complete" }}, null, null, null, null, null)::pgqueue.rotation;
+		return row(p_namespace, p_queue, p_priority, v_hash, v_slot, null, {{ template "unkeyed lane" }}, {{ template "turn complete" }},
+			null, null, null, null, null)::pgqueue.rotation;
 	elsif v_cursor.limited_task_id is not null then
-		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id limit 1) is not null then
+		if (select t.waits_for from pgqueue.task_live t where t.namespace = p_namespace and t.id = v_cursor.limited_task_id
+			limit 1) is not null then
 			v_cursor.served := {{ template "turn complete" }}; -- a resource key blocked the lane's last task, so move on to the next lane
 		end if;
 	end if;

@@ -19,7 +19,8 @@ begin
 	if v_max not between 1 and 1000 then
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be from 1 to 1000', v_max);
 	elsif list_fairness_keys.order_by not in ('backlog', 'wait') then
-		raise exception using errcode = '22023', message = format('order_by is %s, it must be backlog or wait', to_jsonb(list_fairness_keys.order_by));
+		raise exception using errcode = '22023',
+			message = format('order_by is %s, it must be backlog or wait', to_jsonb(list_fairness_keys.order_by));
 	end if;
 	return query
 	with pending as (
@@ -28,13 +29,15 @@ begin
 			count(*) filter (where t.status = 'READY' and t.run_after <= v_now and t.waits_for is not null) as blocked,
 			count(*) filter (where t.status = 'READY' and t.run_after > v_now) as scheduled,
 			count(*) filter (where t.status = 'RUNNING') as running,
-			min(t.run_after) filter (where t.status = 'READY' and t.run_after <= v_now and pgqueue._is_wait(t.waits_for, 'key') is not false) as due,
+			min(t.run_after) filter (where t.status = 'READY' and t.run_after <= v_now
+				and pgqueue._is_wait(t.waits_for, 'key') is not false) as due,
 			count(t.fairness_key) over (partition by t.queue) as keys
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.status in ('READY', 'RUNNING') and (t.queue = list_fairness_keys.queue) is not false
 		group by t.queue, t.fairness_key
 	), ranked as (
-		select p.*, row_number() over (order by case when list_fairness_keys.order_by = 'wait' then p.due end, p.ready desc, p.due, p.queue, p.fairness_key) as rank
+		select p.*, row_number() over (order by case when list_fairness_keys.order_by = 'wait' then p.due end, p.ready desc, p.due, p.queue,
+			p.fairness_key) as rank
 		from pending p
 		where p.keys > 0
 	)
@@ -43,7 +46,8 @@ begin
 	cross join lateral (
 		select coalesce(
 			(select f.weight from pgqueue.fairness_weight f where f.namespace = v_namespace and f.key = r.fairness_key limit 1),
-			(select f.weight from pgqueue.fairness_weight f where f.namespace = v_namespace and f.key = pgqueue._key_class(r.fairness_key) limit 1),
+			(select f.weight from pgqueue.fairness_weight f
+				where f.namespace = v_namespace and f.key = pgqueue._key_class(r.fairness_key) limit 1),
 			1) as weight
 	) w
 	where r.rank <= v_max

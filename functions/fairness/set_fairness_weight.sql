@@ -13,7 +13,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('set_fairness_weight', set_fairness_weight.namespace);
 	v_error text := coalesce(pgqueue._scope_error(v_namespace, set_fairness_weight.key),
-		case when set_fairness_weight.weight not between 1 and 100 then format('weight is %s, it must be from 1 to 100', set_fairness_weight.weight) end);
+		case when set_fairness_weight.weight not between 1 and 100 then format('weight is %s, it must be from 1 to 100',
+			set_fairness_weight.weight) end);
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;

@@ -17,7 +17,8 @@ begin
 	into v_ids, v_reused, v_rejected
 	from unnest(p_receipts) r;
 	select min(array[i.ordinal, a.position]) filter (where v_rejected[a.position]) as rejected,
-		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond', v_ids[a.position])::pgqueue._membership)
+		array_agg(row(i.task_id, v_now + (i.earlier_references + a.number) * interval '1 microsecond',
+			v_ids[a.position])::pgqueue._membership)
 			filter (where i.disposition <> 'REUSED') as members,
 		array_agg(v_reused[a.position]) filter (where i.disposition <> 'REUSED') as reused,
 		array_agg(i.task_id) filter (where i.disposition = 'REPLACED' or i.disposition = 'CREATED' and v_reused[a.position]) as maybe_done,
@@ -36,7 +37,8 @@ begin
 	) a;
 	if v_row.rejected is not null then
 		perform pgqueue._raise(pgqueue._error_receipt('22023',
-			format('item %s waits for item %s, which was rejected: %s', v_row.rejected[1], v_row.rejected[2], (p_receipts[v_row.rejected[2]]).error_message)));
+			format('item %s waits for item %s, which was rejected: %s', v_row.rejected[1], v_row.rejected[2],
+				(p_receipts[v_row.rejected[2]]).error_message)));
 	end if;
 	perform pgqueue._insert_members(p_namespace, v_row.members, v_row.reused);
 	perform pgqueue._mark_if_large(p_namespace, g.id) from (select distinct u from unnest(v_row.maybe_large) u) g (id);

@@ -26,9 +26,11 @@ declare
 	v_decision record;
 	v_deferred uuid[];
 begin
-	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE') and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
+		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
 		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
-		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance runs.
+		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance
+		-- runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

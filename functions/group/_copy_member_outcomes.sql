@@ -1,4 +1,5 @@
--- Copies the outcomes of deleted tasks into their groups. A group whose task has succeeded can never run again, so it keeps no result or error.
+-- Copies the outcomes of deleted tasks into their groups. A group whose task has succeeded can never run again, so it keeps no result or
+-- error.
 create or replace function pgqueue._copy_member_outcomes(p_namespace text, p_tasks pgqueue.member_result[])
 returns void
 language plpgsql

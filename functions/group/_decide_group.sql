@@ -18,8 +18,8 @@ declare
 	v_member text;
 	v_progress record;
 	v_end record;
-	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending, they
-	-- serialize on the lock of the group's task, and the last one sees all changes.
+	-- Transactions that end the last members concurrently cannot see each other's changes. So when at most this many members are pending,
+	-- they serialize on the lock of the group's task, and the last one sees all changes.
 	v_serialize_below constant integer := case when p_caller = 'OUTCOME' then 16 else 0 end;
 begin
 	verdict := 'UNDECIDED';
@@ -30,7 +30,8 @@ begin
 		where t.namespace = p_namespace and t.id = v_id;
 		v_member := pgqueue._find_wait(v_task.waits, 'member');
 		if not found then
-			select w.verdict, w.woken into verdict, woken from pgqueue._wake_parent(p_namespace, p_changed_member, p_caller, p_lock_timeout) w;
+			select w.verdict, w.woken into verdict, woken
+			from pgqueue._wake_parent(p_namespace, p_changed_member, p_caller, p_lock_timeout) w;
 			return;
 		elsif v_task.status = 'DISCARDED' then
 			changed := pgqueue._revive_dependent(p_namespace, v_id, v_task.waits, p_caller = 'RETRY');
@@ -38,11 +39,13 @@ begin
 				return;
 			end if;
 			v_locked := changed is not null;
-		elsif v_task.status <> 'READY' or not pgqueue._waits_for_members(v_id, v_task.waits) or p_caller = 'OUTCOME' and v_task.large_group then
+		elsif v_task.status <> 'READY' or not pgqueue._waits_for_members(v_id, v_task.waits) or p_caller = 'OUTCOME'
+			and v_task.large_group then
 			return;
 		elsif v_locked then
 			exit;
-		elsif p_caller <> 'RETRY' and v_member is null and pgqueue._pending_members(p_namespace, p_changed_member, v_serialize_below + 1) > v_serialize_below then
+		elsif p_caller <> 'RETRY' and v_member is null and pgqueue._pending_members(p_namespace, p_changed_member, v_serialize_below + 1)
+			> v_serialize_below then
 			return;
 		else
 			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);

@@ -26,19 +26,24 @@ begin
 				array_agg(t.superseded_by) filter (where t.superseded_by is not null)
 			into p_members, v_followers
 			from rows from (unnest(p_reused), unnest(p_members)) with ordinality i (reused, group_id, joined_at, task_id, ordinal)
-			left join lateral (select o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1) t on true;
+			left join lateral (
+				select o.superseded_by from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1
+			) t on true;
 			exit when v_followers is null;
 			perform pgqueue._pin_tasks(p_namespace, v_followers);
 		end loop;
-		select array_agg(case when i.reused then case when t.id is null then pgqueue._member_state(w.task_status) else 'UNTRACKED' end end order by i.ordinal),
-			array_agg(w.task_name order by i.ordinal), array_agg(w.task_status order by i.ordinal)
+		select array_agg(case when i.reused then case when t.id is null then pgqueue._member_state(w.task_status) else 'UNTRACKED' end end
+			order by i.ordinal), array_agg(w.task_name order by i.ordinal), array_agg(w.task_status order by i.ordinal)
 		into v_states, v_names, v_statuses
 		from rows from (unnest(p_reused), unnest(p_members)) with ordinality i (reused, group_id, joined_at, task_id, ordinal)
-		left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1) t on true
+		left join lateral (
+			select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = i.task_id and i.reused limit 1
+		) t on true
 		left join lateral (
 			select u.task_name, u.task_status
 			from pgqueue.unique_window u
-			where u.namespace = p_namespace and u.task_id between i.task_id and i.task_id and u.task_id <> '00000000-0000-0000-0000-000000000000'
+			where u.namespace = p_namespace and u.task_id between i.task_id and i.task_id
+				and u.task_id <> '00000000-0000-0000-0000-000000000000'
 				and u.task_status is not null and i.reused and t.id is null
 			order by u.task_id
 			limit 1

@@ -17,7 +17,9 @@ begin
 		select v_all and count(coalesce(p.id, m.id)) = count(i.id), array_agg(m.id) filter (where m.id is not null) into v_all, p_task_ids
 		from unnest(p_task_ids) i (id)
 		left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id limit 1 for key share) p on true
-		left join lateral (select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id and p.id is null limit 1) m on true;
+		left join lateral (
+			select t.id from pgqueue.task t where t.namespace = p_namespace and t.id = i.id and p.id is null limit 1
+		) m on true;
 	end loop;
 	return v_all;
 end

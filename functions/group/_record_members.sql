@@ -23,7 +23,8 @@ begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as deleted, array_agg(t.superseded_by) as followers,
 		count(t.superseded_by) as superseded,
 		-- Null for a task that is locked, running or superseded.
-		array_agg(case when e.id is null or t.status is not null and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
+		array_agg(case when e.id is null or t.status is not null
+			and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged
 	into v_row
 	from unnest(p_task_ids) i (id)
@@ -62,7 +63,8 @@ begin
 		cross join lateral (
 			select o.ctid as row_id
 			from pgqueue.group_member o
-			where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state <> i.state and not (i.deleted and o.state = 'SUCCEEDED')
+			where o.namespace = p_namespace and o.task_id between i.id and i.id and o.state <> i.state
+				and not (i.deleted and o.state = 'SUCCEEDED')
 			order by o.task_id
 			for no key update skip locked
 		) s

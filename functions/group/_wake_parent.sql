@@ -21,7 +21,8 @@ begin
 	limit 1;
 	if p_caller in ('MAINTENANCE', 'SUBSTITUTE') then
 		if v_parent_id is not null then
-			perform from pgqueue.step s where s.namespace = p_namespace and s.task_id = v_parent_id and s.group_id = p_changed_member.group_id limit 1;
+			perform from pgqueue.step s
+			where s.namespace = p_namespace and s.task_id = v_parent_id and s.group_id = p_changed_member.group_id limit 1;
 			if found then
 				perform pgqueue._defer_step_check(p_namespace, v_parent_id);
 				verdict := 'DONE';
@@ -39,7 +40,8 @@ begin
 	select array_agg(s.until) into v_conditions
 	from pgqueue.task_live t
 	join pgqueue.step s on s.namespace = p_namespace and s.task_id = v_parent_id and s.lease_number = t.lease_number and s.state = 'WAITING'
-	where t.namespace = p_namespace and t.id = v_parent_id and t.status = 'READY' and t.suspended_in = t.lease_number and t.run_after > v_now
+	where t.namespace = p_namespace and t.id = v_parent_id and t.status = 'READY' and t.suspended_in = t.lease_number
+		and t.run_after > v_now
 		and s.group_id = p_changed_member.group_id;
 	if v_conditions is null then
 		return;

@@ -28,7 +28,8 @@ declare
 	v_groups uuid[];
 begin
 	if v_max not between 1 and 200 or v_max_neighbors not between 1 and 200 then
-		raise exception using errcode = '22023', message = format('max_tasks is %s and max_neighbors %s, each must be from 1 to 200', v_max, v_max_neighbors);
+		raise exception using errcode = '22023',
+			message = format('max_tasks is %s and max_neighbors %s, each must be from 1 to 200', v_max, v_max_neighbors);
 	end if;
 	while cardinality(v_truncated) < cardinality(v_ids) loop
 		v_id := v_ids[cardinality(v_truncated) + 1];
@@ -88,7 +89,8 @@ begin
 	) c
 	left join lateral (select o.name, o.status from pgqueue.task o where o.namespace = v_namespace and o.id = n.id limit 1) t on true
 	left join lateral (
-		select m.name, m.status from pgqueue.group_member m where m.namespace = v_namespace and m.task_id between n.id and n.id order by m.task_id limit 1
+		select m.name, m.status from pgqueue.group_member m where m.namespace = v_namespace and m.task_id between n.id and n.id
+		order by m.task_id limit 1
 	) d on true
 	order by n.ordinal;
 end

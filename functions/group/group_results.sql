@@ -18,7 +18,8 @@ declare
 	v_namespace text := pgqueue._authorized('group_results', group_results.namespace);
 begin
 	return query
-	select m.task_id, coalesce(t.name::text, m.name), coalesce(t.status, m.status), coalesce(t.result, m.result), coalesce(t.reason, a.error, m.error)
+	select m.task_id, coalesce(t.name::text, m.name), coalesce(t.status, m.status), coalesce(t.result, m.result),
+		coalesce(t.reason, a.error, m.error)
 	from (
 		select o.task_id, o.joined_at, o.name, o.status, o.result, o.error
 		from pgqueue.group_member o
@@ -33,7 +34,8 @@ begin
 		limit 1
 	) t on true
 	left join lateral (
-		select n.error from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = m.task_id and t.status <> 'SUCCESSFUL' order by n.lease_number desc limit 1
+		select n.error from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = m.task_id and t.status <> 'SUCCESSFUL'
+		order by n.lease_number desc limit 1
 	) a on true
 	order by m.joined_at, m.task_id;
 end

@@ -1,6 +1,7 @@
 -- Prepares a task that may have finished for a change: afterwards it is in task_live and locked, and any outcome it had is counted.
 -- Returns false if the task has none of these statuses, or another lease number than the given one.
-create or replace function pgqueue._reopen(p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_lease_number integer default null)
+create or replace function pgqueue._reopen(p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[],
+	p_lease_number integer default null)
 returns boolean
 language plpgsql
 as $$
@@ -9,14 +10,17 @@ declare
 	v_old record;
 begin
 	loop
-		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at into v_task
+		select t.claimable is null as archived, t.queue, t.name, t.status, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at
+		into v_task
 		from pgqueue.task t
-		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses) and t.lease_number = coalesce(p_lease_number, t.lease_number)
+		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
+			and t.lease_number = coalesce(p_lease_number, t.lease_number)
 		for no key update;
 		exit when found;
 		-- A task that moved to the other partition meanwhile looks deleted to that statement.
 		perform from pgqueue.task t
-		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses) and t.lease_number = coalesce(p_lease_number, t.lease_number);
+		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
+			and t.lease_number = coalesce(p_lease_number, t.lease_number);
 		if not found then
 			return false;
 		end if;

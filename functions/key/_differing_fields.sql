@@ -13,7 +13,8 @@ declare
 	v_delay interval;
 	v_stored jsonb;
 begin
-	select t.payload, t.metadata, t.queue, t.priority, t.active_key, t.resource_keys, t.fairness_key, t.sequence_key, t.scheduled_at, t.created_at
+	select t.payload, t.metadata, t.queue, t.priority, t.active_key, t.resource_keys, t.fairness_key, t.sequence_key, t.scheduled_at,
+		t.created_at
 	into v_task
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id;
@@ -25,7 +26,8 @@ begin
 	v_delay := v_task.scheduled_at - v_task.created_at;
 	-- The task does not say how its start was requested, and '1 day' has another fingerprint than '24 hours'.
 	for v_first.run_after, v_first.delay in
-		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay), (null, pgqueue._normalize_interval(v_delay))
+		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay),
+			(null, pgqueue._normalize_interval(v_delay))
 	loop
 		continue when pgqueue._fingerprint(v_first) <> p_fingerprint;
 		return array(

@@ -18,7 +18,8 @@ select pgqueue._sha256(jsonb_build_array(
 		extract(hour from p_request.delay) * 3600 + extract(minute from p_request.delay) * 60 + extract(second from p_request.delay))
 	end,
 	p_request.active_key, p_request.window_key, to_jsonb(p_request.resource_keys), p_request.payload,
-	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}') else p_request.metadata end)
+	case when jsonb_typeof(p_request.metadata) = 'object' then nullif(p_request.metadata - array['traceparent', 'tracestate'], '{}')
+		else p_request.metadata end)
 	-- Newer fields are hashed only if set, so that older fingerprints stay valid. The prefix U+0001, which no fairness key contains, tells
 	-- a sequence key from a fairness key.
 	|| to_jsonb(array_remove(array[p_request.fairness_key, E'\x01' || p_request.sequence_key], null)))

@@ -7,9 +7,13 @@ stable
 parallel safe
 as $$
 select l.task_id, (t.status in ('READY', 'RUNNING')) is true,
-	row(1, l.task_id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null, null, null)::pgqueue.receipt,
+	row(1, l.task_id, 'REUSED', 'ACTIVE', false, t.queue, t.status, t.priority, t.run_after, t.attempt, t.created_at, null, null, null,
+		null, null)::pgqueue.receipt,
 	t.expires_at
-from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key order by u.key desc limit 1) l
+from (
+	select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace and u.key between p_key and p_key
+	order by u.key desc limit 1
+) l
 -- LIMIT 1 forces an index lookup, even if the table has no statistics yet.
 left join lateral (
 	select h.queue, h.status, h.priority, h.run_after, h.attempt, h.created_at, h.expires_at

@@ -1,7 +1,8 @@
 -- Whether a window whose fingerprint differs from the request's was opened by the same request under schema 13 or earlier. Those schemas
 -- did not sort the resource keys of a type that declares some. So the fingerprint is compared again with the old order, first as recomputed
 -- and then as stored in the window's task.
-create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
+create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
+	p_task_id uuid)
 returns boolean
 language plpgsql
 stable

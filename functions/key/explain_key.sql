@@ -39,7 +39,9 @@ begin
 				)) as task_id
 		) l
 		left join lateral (select h.* from pgqueue.task h where h.namespace = v_namespace and h.id = l.task_id limit 1) t on true
-		left join lateral (select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1) s on true;
+		left join lateral (
+			select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1
+		) s on true;
 		v_result.kind := 'ACTIVE';
 		v_result.task_id := v_row.task_id;
 		v_result.status := v_row.status;
@@ -55,12 +57,15 @@ begin
 			when not v_result.held then format('The key is free: its last task %s is %s since %s%s.',
 				v_row.task_id, v_row.status, date_trunc('second', v_row.finished_at), ', last run by worker ' || v_row.worker)
 			when v_row.status = 'READY' then format(
-				'Task %s holds the key and %s %s for attempt %s of %s. The key is released when the task finishes, or by pgqueue.discard().',
+				'Task %s holds the key and %s %s for attempt %s of %s. The key is released when the task finishes, '
+				'or by pgqueue.discard().',
 				v_row.task_id, case when v_row.run_after > v_now then 'waits until' else 'waits for a worker, due since' end,
 				date_trunc('second', v_row.run_after), v_row.attempt + 1, v_row.max_attempts)
 			else format(
-				'Task %s holds the key and is running on worker %s, attempt %s of %s. The key is released when the task finishes. If the worker is dead, the task is reclaimed after its lease expires at %s.',
-				v_row.task_id, coalesce(v_row.worker, 'unknown'), v_row.attempt, v_row.max_attempts, coalesce(date_trunc('second', v_row.expires_at)::text, 'an unknown time'))
+				'Task %s holds the key and is running on worker %s, attempt %s of %s. The key is released when the task finishes. '
+				'If the worker is dead, the task is reclaimed after its lease expires at %s.',
+				v_row.task_id, coalesce(v_row.worker, 'unknown'), v_row.attempt, v_row.max_attempts,
+				coalesce(date_trunc('second', v_row.expires_at)::text, 'an unknown time'))
 		end || coalesce(case when v_result.held then
 			' The task expires at ' || date_trunc('second', v_row.task_expires_at) || ', which also releases it.' end, '');
 		return next v_result;
@@ -78,10 +83,14 @@ begin
 		v_result.since := v_row.accepted_at;
 		v_result.until := v_row.expires_at;
 		v_result.explanation := case
-			when v_row.task_id is null then 'The key is free: no request has it.' || pgqueue._unknown_type_hint(v_namespace, explain_key.task_name)
-			when not v_result.held then format('The key is free: its window for task %s ended at %s.', v_row.task_id, date_trunc('second', v_row.expires_at))
-			else format('The key identifies the request accepted at %s as task %s (%s), until %s. pgqueue.forget_window() frees it earlier.',
-				date_trunc('second', v_row.accepted_at), v_row.task_id, coalesce(v_row.status::text, 'pruned'), date_trunc('second', v_row.expires_at))
+			when v_row.task_id is null then
+				'The key is free: no request has it.' || pgqueue._unknown_type_hint(v_namespace, explain_key.task_name)
+			when not v_result.held then
+				format('The key is free: its window for task %s ended at %s.', v_row.task_id, date_trunc('second', v_row.expires_at))
+			else format(
+				'The key identifies the request accepted at %s as task %s (%s), until %s. pgqueue.forget_window() frees it earlier.',
+				date_trunc('second', v_row.accepted_at), v_row.task_id, coalesce(v_row.status::text, 'pruned'),
+				date_trunc('second', v_row.expires_at))
 		end;
 		return next v_result;
 	end if;

@@ -22,7 +22,8 @@ as $$
 begin
 	return pgqueue._fingerprint(jsonb_populate_record(null::pgqueue._request, jsonb_build_object(
 		'task_name', fingerprint.task_name, 'payload', fingerprint.payload, 'queue', fingerprint.queue, 'priority', fingerprint.priority,
-		'run_after', fingerprint.run_after, 'delay', fingerprint.delay, 'active_key', fingerprint.active_key, 'window_key', fingerprint.window_key,
+		'run_after', fingerprint.run_after, 'delay', fingerprint.delay, 'active_key', fingerprint.active_key, 'window_key',
+		fingerprint.window_key,
 		'resource_keys', fingerprint.resource_keys, 'metadata', fingerprint.metadata, 'fairness_key', fingerprint.fairness_key,
 		'sequence_key', fingerprint.sequence_key)));
 end

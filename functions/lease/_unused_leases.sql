@@ -17,8 +17,10 @@ begin
 	return array(
 		select l.ctid
 		from pgqueue.lease l
-		where l.namespace = p_namespace and l.id between p_first and p_last and l.closed_at is not null and (l.lost_at > v_yesterday) is not true
-			and (select true from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id between l.id and l.id order by t.lease_id limit 1) is null
+		where l.namespace = p_namespace and l.id between p_first and p_last and l.closed_at is not null
+			and (l.lost_at > v_yesterday) is not true
+			and (select true from pgqueue.task_live t where t.namespace = p_namespace and t.lease_id between l.id and l.id
+				order by t.lease_id limit 1) is null
 		order by l.id
 		offset p_offset
 		limit p_max

@@ -33,7 +33,8 @@ begin
 	from newest n
 	left join (
 		select l.worker, l.instance, count(*) as running,
-			to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at, t.id))[:5]) as longest
+			to_jsonb((array_agg(jsonb_build_object('id', t.id, 'name', t.name, 'started_at', t.started_at) order by t.started_at,
+				t.id))[:5]) as longest
 		from listed l
 		cross join lateral (
 			select o.id, o.name, o.started_at

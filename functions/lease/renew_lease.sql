@@ -23,8 +23,10 @@ begin
 		select t.id
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.lease_id = renew_lease.lease_id
-			and t.cancel_requested_at is not null and (t.status = 'RUNNING' or v_now - t.finished_at < v_renewal.expires_at - v_now and 'pgqueue.ForcedCancel' = (
-				select a.error_type from pgqueue.attempt a where a.namespace = v_namespace and a.task_id = t.id and a.lease_number = t.lease_number)));
+			and t.cancel_requested_at is not null and (t.status = 'RUNNING' or v_now - t.finished_at < v_renewal.expires_at - v_now
+				and 'pgqueue.ForcedCancel' = (
+				select a.error_type from pgqueue.attempt a
+				where a.namespace = v_namespace and a.task_id = t.id and a.lease_number = t.lease_number)));
 	return v_renewal;
 end
 $$;

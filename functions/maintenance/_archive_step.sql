@@ -1,5 +1,5 @@
--- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more work is ready.
--- Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup). p_isolate: see _run_batch.
+-- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more
+-- work is ready. Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup). p_isolate: see _run_batch.
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer, p_isolate boolean default false)
 returns boolean
 language plpgsql
@@ -35,25 +35,30 @@ begin
 		update pgqueue.chore c set due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
 		return false;
 	end if;
-	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000) else 1000 end);
+	v_search := pgqueue._mark_finished(p_namespace, v_chore.position::uuid, case when p_due_by = 'infinity' then greatest(p_max, 1000)
+		else 1000 end);
 	v_skipped := pgqueue._failure_offset(p_namespace, 'archive');
 	with finished as materialized (
-		select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0) + coalesce(pg_column_size(t.progress), 0) as bytes
+		select t.ctid as row_id, pg_column_size(t.payload) + coalesce(pg_column_size(t.result), 0)
+			+ coalesce(pg_column_size(t.progress), 0) as bytes
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
 			-- renew_lease reports a forced cancel for one lease length.
 			and (t.cancel_requested_at is null or (
 				select true
 				from pgqueue.lease l
-				where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length and 'pgqueue.ForcedCancel' = (
-					select a.error_type from pgqueue.attempt a where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
+				where l.namespace = p_namespace and l.id = t.lease_id and l.closed_at is null and v_now - t.finished_at < l.length
+					and 'pgqueue.ForcedCancel' = (
+					select a.error_type from pgqueue.attempt a
+					where a.namespace = p_namespace and a.task_id = t.id and a.lease_number = t.lease_number)) is null)
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		order by t.lease_id
 		offset v_skipped
 		limit p_max
 		for update skip locked
 	)
-	select array_agg(f.row_id) filter (where f.bytes_before < v_max_bytes), count(*) = p_max or coalesce(max(f.bytes_before) >= v_max_bytes, false) into v_ctids, v_more
+	select array_agg(f.row_id) filter (where f.bytes_before < v_max_bytes), count(*) = p_max
+		or coalesce(max(f.bytes_before) >= v_max_bytes, false) into v_ctids, v_more
 	from (select o.row_id, sum(o.bytes) over (rows unbounded preceding) - o.bytes as bytes_before from finished o) f;
 	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
 	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
@@ -65,7 +70,8 @@ begin
 	v_chore.position := v_search.last_id::text;
 	-- With a backlog, the job must stay due for this caller. That may be wake_step, which runs it only when it is overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
-	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at where c.namespace = p_namespace and c.name = v_chore.name;
+	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at
+	where c.namespace = p_namespace and c.name = v_chore.name;
 	return v_more;
 exception when data_exception or integrity_constraint_violation or program_limit_exceeded or plpgsql_error or data_corrupted then
 	if p_isolate then

@@ -11,7 +11,8 @@ declare
 	v_batch record;
 begin
 	-- Estimate the number of tallies at 100 bytes each, because pg_column_size does not have to read the array.
-	select array_agg(l.row_id) filter (where l.bytes_before / 100 < p_max), count(*) = p_max or coalesce(max(l.bytes_before) / 100 >= p_max, false)
+	select array_agg(l.row_id) filter (where l.bytes_before / 100 < p_max), count(*) = p_max
+		or coalesce(max(l.bytes_before) / 100 >= p_max, false)
 	into v_ctids, v_full
 	from (
 		select o.row_id, sum(o.bytes) over (order by o.id) - o.bytes as bytes_before

@@ -1,5 +1,5 @@
--- Discards one batch of the READY tasks that are past their expiry, starting after p_time and p_id in task_cancel_expiry_idx, or at the front if
--- p_time is null. last_time, last_id: where to continue. last_id is null when no expired task is left after that position.
+-- Discards one batch of the READY tasks that are past their expiry, starting after p_time and p_id in task_cancel_expiry_idx, or at the
+-- front if p_time is null. last_time, last_id: where to continue. last_id is null when no expired task is left after that position.
 --
 -- Continuing from a position skips the rows that are locked or fail, and the dead index entries that an old snapshot keeps.
 create or replace function pgqueue._discard_expired(

@@ -1,6 +1,7 @@
 -- An upper bound for the IDs of tasks past their retention. It holds because IDs sort by creation time, and a task is created before it
 -- ends.
-create or replace function pgqueue._prunable_id_bound(p_namespace text, p_now timestamptz, p_retention interval, p_failed_retention interval)
+create or replace function pgqueue._prunable_id_bound(p_namespace text, p_now timestamptz, p_retention interval,
+	p_failed_retention interval)
 returns uuid
 language sql
 stable

@@ -1,4 +1,5 @@
--- Deletes up to p_max tasks past their retention, up to p_max expired windows, and unused closed leases. p_overrides: see _retention_override.
+-- Deletes up to p_max tasks past their retention, up to p_max expired windows, and unused closed leases. p_overrides: see
+-- _retention_override.
 -- p_exhaustive: delete fewer than p_max tasks only if no expired task is left, even in task_live. Otherwise the work is bounded, and
 -- unfinished reports whether more is ready.
 create or replace function pgqueue._prune(
@@ -55,6 +56,7 @@ begin
 	v_ctids := pgqueue._unused_leases(p_namespace, '00000000-0000-0000-0000-000000000000', 'ffffffff-ffff-ffff-ffff-ffffffffffff',
 		v_skipped, 10000);
 	v_batch := pgqueue._run_batch(p_namespace, 'delete leases', v_ctids::text[], p_now);
-	perform pgqueue._save_failure_offset(p_namespace, 'delete leases', v_skipped, cardinality(v_ctids) = 10000, cardinality(v_batch.failed));
+	perform pgqueue._save_failure_offset(p_namespace, 'delete leases', v_skipped, cardinality(v_ctids) = 10000,
+		cardinality(v_batch.failed));
 end
 $$;

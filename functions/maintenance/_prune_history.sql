@@ -34,7 +34,8 @@ begin
 			v_ctids := array(
 				select t.ctid
 				from pgqueue.task_history t
-				where t.namespace = p_namespace and t.kept_for is null and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status
+				where t.namespace = p_namespace and t.kept_for is null and t.queue = v_kind.queue and t.name = v_kind.name
+					and t.status = v_kind.status
 					and t.finished_at between v_kind.oldest and v_kind.cutoff
 				order by t.finished_at
 				offset v_skipped
@@ -42,12 +43,15 @@ begin
 				for update skip locked);
 			v_batch := pgqueue._run_batch(p_namespace, 'prune', v_ctids::text[], p_now, p_isolate => p_isolate);
 			v_ids := coalesce(v_batch.deleted, '{}');
-			v_more := pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, cardinality(v_ctids) = v_remaining, cardinality(v_batch.failed));
+			v_more := pgqueue._save_failure_offset(p_namespace, v_pass, v_skipped, cardinality(v_ctids) = v_remaining,
+				cardinality(v_batch.failed));
 			exit when v_ctids = '{}';
-			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null, null)::pgqueue._tally;
+			v_tallies := v_tallies || row(v_kind.queue, v_kind.name, v_kind.status, -cardinality(v_ids), null, null, null,
+				null)::pgqueue._tally;
 			tasks := tasks + cardinality(v_ids);
 			last_id := coalesce(v_ids[cardinality(v_ids)], last_id);
-			v_remaining := v_remaining - case when p_exhaustive then cardinality(v_ids) else cardinality(v_ctids) - cardinality(v_batch.failed) end;
+			v_remaining := v_remaining - case when p_exhaustive then cardinality(v_ids)
+				else cardinality(v_ctids) - cardinality(v_batch.failed) end;
 			exit when not v_more;
 			if not p_exhaustive then -- after failures, the next step continues with this kind
 				unfinished := true;

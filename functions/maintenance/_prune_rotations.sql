@@ -17,6 +17,7 @@ declare
 		for update skip locked);
 begin
 	v_batch := pgqueue._run_batch(p_namespace, 'delete rotations', v_ctids::text[], null);
-	perform pgqueue._save_failure_offset(p_namespace, 'delete rotations', v_skipped, cardinality(v_ctids) = p_max, cardinality(v_batch.failed));
+	perform pgqueue._save_failure_offset(p_namespace, 'delete rotations', v_skipped, cardinality(v_ctids) = p_max,
+		cardinality(v_batch.failed));
 end
 $$;

@@ -12,13 +12,15 @@ begin
 	with recursive holder (id) as (
 		select '00000000-0000-0000-0000-000000000000'::uuid
 		union all
-		select (select t.kept_for from pgqueue.task_history t where t.namespace = p_namespace and t.kept_for > h.id order by t.kept_for limit 1)
+		select (select t.kept_for from pgqueue.task_history t
+			where t.namespace = p_namespace and t.kept_for > h.id order by t.kept_for limit 1)
 		from holder h
 		where h.id is not null
 	), finished as materialized (
 		select h.id
 		from holder h
-		where (select true from pgqueue.task_live g where g.namespace = p_namespace and g.id = h.id and g.status in ('READY', 'RUNNING')) is null
+		where (select true from pgqueue.task_live g
+			where g.namespace = p_namespace and g.id = h.id and g.status in ('READY', 'RUNNING')) is null
 	)
 	select array(
 		select k.row_id

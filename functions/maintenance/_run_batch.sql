@@ -5,8 +5,8 @@
 -- row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try p_isolate =>
 -- false first, in an exception block that includes their locks.
 create or replace function pgqueue._run_batch(
-	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false, p_numbers integer[] default null,
-	p_isolate boolean default true,
+	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
+	p_numbers integer[] default null, p_isolate boolean default true,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint, out failed text[])
 returns record
 language plpgsql
@@ -31,7 +31,8 @@ begin
 	while v_first <= v_count loop
 		v_size := v_last - v_first + 1;
 		begin
-			v_part := pgqueue._run_operation(p_namespace, p_operation, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now, p_substitute);
+			v_part := pgqueue._run_operation(p_namespace, p_operation, p_items[v_first:v_last], p_numbers[v_first:v_last], p_now,
+				p_substitute);
 			woken := woken || v_part.woken;
 			more := more or v_part.more is true;
 			deleted := deleted || v_part.deleted;

@@ -64,8 +64,10 @@ begin
 	woken := v_batch.woken;
 	unfinished := v_batch.more;
 	if v_batch.failed <> '{}' then
-		perform pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)), true),
-			pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)), false);
+		perform pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_members)),
+			true),
+			pgqueue._defer_group_check(p_namespace, array(select unnest(v_batch.failed::uuid[]) intersect select unnest(v_checks.groups)),
+				false);
 	end if;
 	perform pgqueue._save_failure_offset(p_namespace, 'group checks', v_skipped_checks, v_checks.taken = 1000,
 			(select count(*) from unnest(v_checks.members || v_checks.groups) i where i::text = any (v_batch.failed))),

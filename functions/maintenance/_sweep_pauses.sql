@@ -27,7 +27,8 @@ declare
 	v_job record;
 begin
 	unfinished := false;
-	select bit_xor(hashtextextended(concat(p.kind, p.key, extract(epoch from p.paused_at)), 0)), array_agg(pgqueue._pause_wait(p.kind, p.key))
+	select bit_xor(hashtextextended(concat(p.kind, p.key, extract(epoch from p.paused_at)), 0)),
+		array_agg(pgqueue._pause_wait(p.kind, p.key))
 	into v_hash, v_reasons
 	from pgqueue.pause p
 	where p.namespace = p_namespace;

@@ -33,7 +33,8 @@ begin
 		-- Keys are hashes, so starting at a random key eventually covers all of them without a stored position.
 		select array_agg(e.row_id) into v_deleted
 		from (
-			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key limit 100)
+			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key >= v_start order by l.key
+				limit 100)
 			union all
 			(select l.key, 2 from pgqueue.sequence_lock l where l.namespace = p_namespace and l.key < v_start order by l.key limit 100)
 			order by part, key

@@ -32,7 +32,8 @@ begin
 		) t on true
 		where c.namespace = p_namespace
 			and (t.status is not null
-				or not p_substitute and (select true from pgqueue.task o where o.namespace = p_namespace and o.id = c.task_id limit 1) is null)
+				or not p_substitute and (select true from pgqueue.task o
+					where o.namespace = p_namespace and o.id = c.task_id limit 1) is null)
 		offset v_skipped
 		limit 500
 	) k;

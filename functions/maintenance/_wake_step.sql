@@ -67,7 +67,8 @@ begin
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
 	-- Repeat sooner after finding work: it shows that concurrent calls are missing each other's changes, and may do so again.
-	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0' when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
+	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
+		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'
 		when more_keys then interval '0.5 seconds' when v_freed.more then interval '0.1 seconds' else interval '1 second' end);
 	v_chore.due_at := v_now + pause;

@@ -47,7 +47,8 @@ begin
 		limit 1;
 		if not found then
 			v_parent_ids := pgqueue._unchecked_parents(v_namespace);
-			perform from (select o.task_id from pgqueue.step_check o where o.namespace = v_namespace union all select unnest(v_parent_ids)) c
+			perform from (select o.task_id from pgqueue.step_check o
+				where o.namespace = v_namespace union all select unnest(v_parent_ids)) c
 			cross join lateral (
 				select o.queue, o.name, o.status from pgqueue.task_live o where o.namespace = v_namespace and o.id = c.task_id limit 1
 			) t

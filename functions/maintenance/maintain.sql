@@ -19,7 +19,8 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('maintain', maintain.namespace, null);
 	v_reaped pgqueue.reaped := pgqueue.reap_lost(maintain.max_tasks, v_namespace);
-	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention], maintain.max_tasks, false);
+	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
+		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
 	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain of dependencies for 200 tasks
 	v_more boolean;

@@ -18,7 +18,8 @@ begin
 		v_more := pg_catalog.current_setting('pgqueue.maintenance_unfinished')::boolean;
 		commit;
 		exit when not v_more
-			and greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks, v_done.windows)
+			and greatest(v_done.requeued operator(pg_catalog.+) v_done.lost operator(pg_catalog.+) v_done.discarded, v_done.tasks,
+				v_done.windows)
 			operator(pg_catalog.<) v_batch;
 	end loop;
 end

@@ -39,7 +39,8 @@ begin
 	elsif not v_waiting and not exists (select from pgqueue.group_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.step_check c where c.namespace = v_namespace)
 		and not exists (select from pgqueue.pause p where p.namespace = v_namespace)
-		and (select true from pgqueue.sequence_entry e where e.namespace = v_namespace and e.check_at <= v_now order by e.check_at limit 1) is null
+		and (select true from pgqueue.sequence_entry e where e.namespace = v_namespace and e.check_at <= v_now order by e.check_at
+			limit 1) is null
 		and not exists (select from pgqueue.group_member m where m.namespace = v_namespace and m.state in ('PENDING', 'UNTRACKED'))
 		and (
 			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
@@ -58,7 +59,8 @@ begin
 		where c.namespace = v_namespace and c.name = 'wake' and (v_waiting or exists (
 			select from pgqueue.step_check k
 			cross join lateral (
-				select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o where o.namespace = v_namespace and o.id = k.task_id limit 1
+				select o.status, o.suspended_in, o.lease_number from pgqueue.task_live o
+				where o.namespace = v_namespace and o.id = k.task_id limit 1
 			) t
 			where k.namespace = v_namespace and t.status = 'READY' and t.suspended_in = t.lease_number));
 		return coalesce(v_next, interval '1 second');

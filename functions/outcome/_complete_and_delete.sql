@@ -43,7 +43,8 @@ begin
 				-- A task with a key may have joined a group after the snapshot.
 				and not (v_fixed_snapshot and (t.lock_key is not null
 					or (select w.key from pgqueue.unique_window w
-						where w.namespace = p_namespace and w.task_id between u.id and u.id and w.task_id <> '00000000-0000-0000-0000-000000000000'
+						where w.namespace = p_namespace and w.task_id between u.id and u.id
+							and w.task_id <> '00000000-0000-0000-0000-000000000000'
 						order by w.task_id limit 1) is not null))
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
@@ -53,11 +54,14 @@ begin
 		delete from pgqueue.task_live t
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted, -- see _on_deleted
-			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now, t.run_after, t.started_at) as tally,
+		-- See _on_deleted.
+		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted,
+			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now,
+				t.run_after, t.started_at) as tally,
 			pgqueue._to_release(t.id, 'SUCCESSFUL', t.lock_key, t.resource_keys, t.grouped, t.sequence_key) as ended
 	)
-	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null), array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),
+	select array_agg(g.id), array_agg(g.ended) filter (where g.ended is not null),
+		array_agg(row(g.id, g.name, 'SUCCESSFUL', g.result, null)::pgqueue.member_result),
 		array_agg(g.id) filter (where g.attempted), array_agg(g.tally)
 	into done, v_ended, v_deleted, v_attempted, v_tallies
 	from deleted g;

@@ -18,7 +18,8 @@ begin
 		where s.namespace = p_namespace and s.ctid = any (array(
 			select k.row_id
 			from unnest(p_task_ids) i (id)
-			cross join lateral (select o.ctid as row_id from pgqueue.step o where o.namespace = p_namespace and o.task_id = i.id offset 0) k))
+			cross join lateral (select o.ctid as row_id from pgqueue.step o
+				where o.namespace = p_namespace and o.task_id = i.id offset 0) k))
 		returning s.task_id, s.group_id, s.kind
 	)
 	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
@@ -40,6 +41,7 @@ begin
 	where s.namespace = p_namespace and s.ctid = any (array(
 		select k.row_id
 		from unnest(p_task_ids) i (id)
-		cross join lateral (select o.ctid as row_id from pgqueue.signal o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+		cross join lateral (select o.ctid as row_id from pgqueue.signal o
+			where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
 end
 $$;

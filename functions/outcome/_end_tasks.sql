@@ -38,7 +38,8 @@ begin
 				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
 		left join lateral (
-			select o.ctid as row_id, o.lock_key, o.cancel_requested_at is not null as cancelled, pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
+			select o.ctid as row_id, o.lock_key, o.cancel_requested_at is not null as cancelled,
+				pgqueue._waits(o.waits_for, o.also_waits_for) as waits,
 				o.name, o.queue, o.status, o.attempt, o.lease_number, o.backoff_until, o.counted, o.created_at, o.run_after, o.started_at,
 				o.expires_at, o.suspended_in = o.lease_number as suspended
 			from pgqueue.task_live o
@@ -51,25 +52,29 @@ begin
 			where o.namespace = p_namespace and i.status = 'READY' and not t.cancelled and t.lock_key is not null
 				and o.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = t.lock_key)
 			limit 1
-		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id) and not pgqueue._past_expiry(least(t.expires_at, f.expires_at), p_now)
+		) f on f.status = 'READY' and f.waits_for = pgqueue._task_wait(i.id)
+			and not pgqueue._past_expiry(least(t.expires_at, f.expires_at), p_now)
 		cross join lateral (
 			select i.status = 'READY' and not t.cancelled and f.id is null and pgqueue._past_expiry(t.expires_at,
 				case when p_refund and t.suspended then p_now else greatest(i.run_after, p_now) end) as expired
 		) x
 		cross join lateral (
 			select case when t.cancelled or f.id is not null or x.expired then 'DISCARDED' else i.status end as status,
-				case when t.status <> 'RUNNING' then t.backoff_until when not p_refund then coalesce(i.run_after, p_now) end as backoff_until
+				case when t.status <> 'RUNNING' then t.backoff_until
+					when not p_refund then coalesce(i.run_after, p_now) end as backoff_until
 		) s
 		left join lateral (
 			select o.on_failure
 			from pgqueue.task_type o
-			where o.namespace = p_namespace and o.name = t.name and s.status <> 'READY' and t.status in ('READY', 'RUNNING') and f.id is null
+			where o.namespace = p_namespace and o.name = t.name and s.status <> 'READY' and t.status in ('READY', 'RUNNING')
+				and f.id is null
 				and (s.status <> 'DISCARDED' or o.on_failure_discarded)
 			limit 1
 		) y on true
 		cross join lateral (
 			select case when t.waits <> '{}' then
-				pgqueue._ordered_waits(s.status, array_remove(t.waits, pgqueue._find_wait(t.waits, 'member')) || pgqueue._member_wait(p_failed_member)) end as waits
+				pgqueue._ordered_waits(s.status, array_remove(t.waits, pgqueue._find_wait(t.waits, 'member'))
+					|| pgqueue._member_wait(p_failed_member)) end as waits
 			offset 0
 		) w
 	), written as (
@@ -80,7 +85,8 @@ begin
 			counted = case when (i.tally).status is null then t.counted else true end,
 			suspended_in = case when p_refund then t.suspended_in end, -- a signal does not shorten a backoff
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
-			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end, -- a task that reports an outcome has not crashed its worker
+			-- A task that reports an outcome has not crashed its worker.
+			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end,
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
 			lane = case when i.run_after > p_now then pgqueue._lane(t.fairness_key, false) else t.lane end,

@@ -28,8 +28,8 @@ begin
 		v_now := pgqueue._now();
 		v_id := pgqueue._new_id(v_now);
 		v_receipt := (pgqueue._create_tasks(p_namespace, array[v_new.request], array[v_id], null, null, v_now))[1];
-		insert into pgqueue.failure_record (namespace, task_id, failed_task_id, generation, failed_at, status, attempt, outdated, task_name, queue,
-			error, error_type, error_trace, progress, steps)
+		insert into pgqueue.failure_record (namespace, task_id, failed_task_id, generation, failed_at, status, attempt, outdated,
+			task_name, queue, error, error_type, error_trace, progress, steps)
 		select t.namespace, v_id, t.id, coalesce(t.generation, t.id), t.finished_at, t.status, t.attempt, false, t.name, t.queue,
 			coalesce(pgqueue._discard_reason(t.status, t.waits_for, t.superseded_by, t.expired), a.error, case
 				when t.cancel_requested_at is not null then 'cancelled' when t.status = 'DISCARDED' then 'discarded' end),
@@ -56,9 +56,11 @@ begin
 	end loop;
 	if v_rejected is not null then
 		-- The recursion ends, because declare_task allows no loop.
-		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]), v_now);
+		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]),
+			v_now);
 		perform pgqueue._notify(p_namespace, q) from pgqueue._on_ended(p_namespace, v_end.ended) q;
 	end if;
-	perform pgqueue._notify(p_namespace, q) from unnest(v_queues) n (queue), pgqueue._queues_to_notify(p_namespace, n.queue, v_now, v_now) q;
+	perform pgqueue._notify(p_namespace, q)
+	from unnest(v_queues) n (queue), pgqueue._queues_to_notify(p_namespace, n.queue, v_now, v_now) q;
 end
 $$;

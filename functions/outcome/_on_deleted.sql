@@ -54,7 +54,8 @@ begin
 			cross join lateral (
 				-- A locked window is being deleted or reused.
 				select o.ctid as row_id from pgqueue.unique_window o
-				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id and o.task_id <> '00000000-0000-0000-0000-000000000000'
+				where o.namespace = p_namespace and o.task_id between d.task_id and d.task_id
+					and o.task_id <> '00000000-0000-0000-0000-000000000000'
 				order by o.task_id for no key update skip locked
 			) k
 		)
@@ -63,7 +64,8 @@ begin
 	if p_attempted is not null then
 		with links as (
 			delete from pgqueue.task_copy c
-			where c.namespace = p_namespace and exists (select from pgqueue.task_copy o where o.namespace = p_namespace) and c.ctid = any (array(
+			where c.namespace = p_namespace and exists (select from pgqueue.task_copy o where o.namespace = p_namespace)
+				and c.ctid = any (array(
 				select k.row_id
 				from unnest(p_attempted) i (id)
 				cross join lateral (
@@ -73,7 +75,8 @@ begin
 		where a.namespace = p_namespace and a.ctid = any (array(
 			select k.row_id
 			from unnest(p_attempted) i (id)
-			cross join lateral (select o.ctid as row_id from pgqueue.attempt o where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+			cross join lateral (select o.ctid as row_id from pgqueue.attempt o
+				where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
 	end if;
 end
 $$;

@@ -73,7 +73,8 @@ begin
 			for update skip locked
 		) h;
 		perform pgqueue._transfer_key(p_namespace, h.key, h.task_id, null) from unnest(v_keys, v_holders) h (key, task_id);
-		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e where e.lock_key is not null)));
+		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e
+			where e.lock_key is not null)));
 	end if;
 	if v_limited_tasks > 0 then
 		select array_agg(k) filter (where k is not null), count(e.sequence_status) > 0 into v_resource_keys, v_sequenced
@@ -87,7 +88,8 @@ begin
 		end if;
 	end if;
 	if v_members is not null then
-		return query select unnest(a.woken) from pgqueue._advance_groups(p_namespace, v_members, null, 'OUTCOME', 200 + 2 * cardinality(v_members)) a;
+		return query select unnest(a.woken)
+			from pgqueue._advance_groups(p_namespace, v_members, null, 'OUTCOME', 200 + 2 * cardinality(v_members)) a;
 	end if;
 end
 $$;

@@ -44,7 +44,8 @@ begin
 	if not pgqueue._reopen(p_namespace, p_task_id, '{FAILED,LOST,DISCARDED}') then
 		return null;
 	end if;
-	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_task_id;
+	select pgqueue._waits(t.waits_for, t.also_waits_for) into v_waits from pgqueue.task_live t
+	where t.namespace = p_namespace and t.id = p_task_id;
 	v_member := pgqueue._find_wait(v_waits, 'member');
 	if p_cause <> 'RETRIED' and v_member is null then
 		return null;
@@ -82,7 +83,8 @@ begin
 		lane = pgqueue._lane(t.fairness_key, false), failure_task_id = null, backoff_until = null,
 		expired = null, expires_at = case when p_ignore_expiry is not true then t.expires_at end,
 		policy = case when p_ignore_expiry then nullif(t.policy - '{expires_at,expires_after}'::text[], '{}') else t.policy end,
-		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false, lease_number = t.lease_number + 1
+		max_attempts = greatest(t.max_attempts, t.attempt + 1), lease_id = null, worker = null, counted = false,
+		lease_number = t.lease_number + 1
 	where t.namespace = p_namespace and t.id = p_task_id;
 	perform pgqueue._set_waits(p_namespace, p_task_id, v_waits);
 	v_retried.task_id := p_task_id;

@@ -10,7 +10,8 @@ parallel safe
 as $$
 select case
 	when (p_lock_key is not null or p_grouped or p_sequence_key is not null) and p_status not in ('READY', 'RUNNING') then
-		array[row(p_id, p_lock_key, p_resource_keys, p_grouped, case when p_sequence_key is not null then p_status end)::pgqueue._ended_task]
+		array[row(p_id, p_lock_key, p_resource_keys, p_grouped,
+			case when p_sequence_key is not null then p_status end)::pgqueue._ended_task]
 	when p_resource_keys is not null and p_status <> 'RUNNING' then
 		array[row(p_id, null, p_resource_keys, null, null)::pgqueue._ended_task]
 end

@@ -14,7 +14,8 @@ begin
 		select r.task_id, r.failed_task_id
 		from unnest(p_task_ids) i (id)
 		cross join lateral (
-			select o.task_id, o.failed_task_id, o.steps from pgqueue.failure_record o where o.namespace = p_namespace and o.task_id = i.id limit 1
+			select o.task_id, o.failed_task_id, o.steps from pgqueue.failure_record o
+			where o.namespace = p_namespace and o.task_id = i.id limit 1
 		) r
 		cross join lateral (
 			select jsonb_object_agg(s.name, jsonb_build_object('state', s.state)) as states

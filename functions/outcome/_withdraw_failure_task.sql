@@ -56,7 +56,8 @@ begin
 	elsif not p_by_operator then
 		return false;
 	elsif v_status = 'RUNNING' then
-		raise exception using errcode = 'PQ009', message = format('invalid state: cannot retry task %s, its failure task is running', p_task_id),
+		raise exception using errcode = 'PQ009',
+			message = format('invalid state: cannot retry task %s, its failure task is running', p_task_id),
 			detail = v_detail, hint = 'Wait until the failure task has ended, or cancel it.';
 	end if;
 	raise exception using errcode = 'PQ009',

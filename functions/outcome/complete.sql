@@ -27,7 +27,8 @@ begin
 		end if;
 	end if;
 	if exists (select from pgqueue.retention r where r.namespace = v_namespace and r.retention = interval '0') then
-		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
+		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number],
+			array[complete.result]);
 		if v_deleted.done is not null then
 			perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
 			return 'OK'::pgqueue.write_result;
@@ -43,7 +44,8 @@ begin
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
 		-- The task was LOST, but its worker has finished it after all. With a retention of 0, the update finds no row.
-		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number], array[complete.result]);
+		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number],
+			array[complete.result]);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;
 		update pgqueue.task_live t
 		set status = 'SUCCESSFUL', counted = false, finished_at = v_now, result = complete.result

@@ -34,7 +34,8 @@ begin
 		or v_count <> cardinality(fail_many.error_types) or v_count <> cardinality(fail_many.error_traces)
 		or v_count <> cardinality(fail_many.retry_after) or v_count <> cardinality(fail_many.discard) then
 		raise exception using errcode = '22023', message = format(
-			'the arrays must have one length: task_ids has %s elements, lease_numbers %s, errors %s, error_types %s, error_traces %s, retry_after %s, discard %s',
+			'the arrays must have one length: task_ids has %s elements, lease_numbers %s, errors %s, error_types %s, error_traces %s, '
+			'retry_after %s, discard %s',
 			v_count, cardinality(fail_many.lease_numbers), cardinality(fail_many.errors), cardinality(fail_many.error_types),
 			cardinality(fail_many.error_traces), cardinality(fail_many.retry_after), cardinality(fail_many.discard));
 	elsif exists (select from unnest(fail_many.retry_after) r (delay) where r.delay < interval '0') then
@@ -55,9 +56,12 @@ begin
 		perform pgqueue._reopen(v_namespace, v_lost.id, '{LOST}', v_lost.number);
 	end loop;
 	select array_agg(e.status order by i.ordinal), array_agg(case when e.status <> 'DISCARDED' then
-			pgqueue._add_delay(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.failures)), interval '3650 days')) end order by i.ordinal),
-		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end, coalesce(l.worker, t.worker), t.started_at, v_now,
-			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt) filter (where t.id is not null)
+			pgqueue._add_delay(v_now, least(coalesce(i.retry_after, pgqueue._backoff(t.policy, t.failures)), interval '3650 days')) end
+				order by i.ordinal),
+		array_agg(row(v_namespace, i.id, i.number, t.attempt, case when e.status = 'DISCARDED' then 'DISCARDED' else 'FAILED' end,
+			coalesce(l.worker, t.worker), t.started_at, v_now,
+			left(i.error, 65536), left(nullif(i.type, ''), 200), left(nullif(i.trace, ''), 65536))::pgqueue.attempt)
+				filter (where t.id is not null)
 	into v_statuses, v_run_afters, v_attempts
 	from unnest(fail_many.task_ids, fail_many.lease_numbers, fail_many.errors, fail_many.error_types, fail_many.error_traces,
 		fail_many.retry_after, fail_many.discard) with ordinality i (id, number, error, type, trace, retry_after, discard, ordinal)
@@ -90,7 +94,8 @@ begin
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
 	return query
-	select f.id, case when f.status is null then 'LEASE_LOST' else 'OK' end::pgqueue.write_result, f.status, case when f.status = 'READY' then f.run_after end
+	select f.id, case when f.status is null then 'LEASE_LOST' else 'OK' end::pgqueue.write_result, f.status,
+		case when f.status = 'READY' then f.run_after end
 	from unnest(fail_many.task_ids, v_end.statuses, v_run_afters) f (id, status, run_after);
 end
 $$;

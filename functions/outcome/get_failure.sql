@@ -14,8 +14,8 @@ declare
 	v_failure pgqueue.task_failure;
 	v_outdated boolean;
 begin
-	select r.failed_task_id, r.task_name, r.queue, r.status, r.attempt, r.failed_at, r.error, r.error_type, r.error_trace, r.progress, r.steps,
-		r.generation
+	select r.failed_task_id, r.task_name, r.queue, r.status, r.attempt, r.failed_at, r.error, r.error_type, r.error_trace,
+		r.progress, r.steps, r.generation
 	into v_failure
 	from pgqueue.failure_record r
 	where r.namespace = v_namespace and r.task_id = get_failure.task_id;

@@ -39,8 +39,8 @@ begin
 		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
 	perform pgqueue._lock_tasks(v_namespace, snooze_many.task_ids, snooze_many.lease_numbers);
-	select array_agg(i.id), array_agg('READY'::pgqueue.task_status), array_agg(pgqueue._add_delay(v_now, least(i.delay, interval '3650 days'))),
-		array_agg(i.id) filter (where t.suspended_in = i.number)
+	select array_agg(i.id), array_agg('READY'::pgqueue.task_status),
+		array_agg(pgqueue._add_delay(v_now, least(i.delay, interval '3650 days'))), array_agg(i.id) filter (where t.suspended_in = i.number)
 	into v_done, v_statuses, v_run_afters, v_suspended
 	from unnest(snooze_many.task_ids, snooze_many.lease_numbers, snooze_many.delays) i (id, number, delay)
 	cross join lateral (

@@ -10,7 +10,8 @@ coalesce(
 {{- /* Whether its stored reason disagrees with the pauses. A task with a dependency is left until that has ended. */ -}}
 {{- define "pause is outdated" -}}
 case when {{ . }}.status = 'READY' and pgqueue._checked_by_claims({{ . }}.waits_for) is not false then
-			case when pgqueue._is_wait({{ . }}.waits_for, 'pause') then {{ . }}.waits_for end is distinct from {{ template "pause of" . }} end
+			case when pgqueue._is_wait({{ . }}.waits_for,
+				'pause') then {{ . }}.waits_for end is distinct from {{ template "pause of" . }} end
 {{- end -}}
 
 -- Updates the wait reasons of these tasks to match the pauses: blocks those that a pause applies to, and unblocks those whose pause has
@@ -53,6 +54,7 @@ begin
 	into changed, v_queues, v_dues
 	from (select w.queue, count(*) as tasks, min(w.run_after) filter (where w.claimable) as due from written w group by w.queue) q;
 	woken := array(
-		select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
+		select l from unnest(v_queues, v_dues) q (queue, due)
+		cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
 end
 $$;

@@ -20,7 +20,8 @@ begin
 	where q.namespace = v_namespace and q.paused_at is not null
 	order by q.name;
 	return query
-	select null::text, (case when p.kind = 'type' then p.key end)::text, (case when p.kind = 'fairness' then p.key end)::text, p.paused_at, (
+	select null::text, (case when p.kind = 'type' then p.key end)::text, (case when p.kind = 'fairness' then p.key end)::text,
+		p.paused_at, (
 			select count(*)
 			from (
 				select from pgqueue.task_live t

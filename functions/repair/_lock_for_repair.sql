@@ -21,8 +21,8 @@ begin
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
-	-- A new row version keeps transactions whose snapshot lacks the repair from claiming the task. The generation tells _complete_and_delete
-	-- that the task has dependent rows.
+	-- A new row version keeps transactions whose snapshot lacks the repair from claiming the task. The generation tells
+	-- _complete_and_delete that the task has dependent rows.
 	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end

@@ -27,7 +27,8 @@ begin
 	end if;
 	if pgqueue._reopen(p_namespace, p_task_id, v_statuses) then
 		woken := array(
-			select q from pgqueue._end_tasks(p_namespace, array[p_task_id], '{DISCARDED}', p_now) e, pgqueue._on_ended(p_namespace, e.ended) q);
+			select q from pgqueue._end_tasks(p_namespace, array[p_task_id], '{DISCARDED}', p_now) e,
+				pgqueue._on_ended(p_namespace, e.ended) q);
 	end if;
 	receipt := pgqueue._enqueue(p_namespace, r, false);
 	if receipt.disposition <> 'CREATED' then

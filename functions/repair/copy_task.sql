@@ -21,7 +21,8 @@ declare
 	v_now timestamptz;
 	v_error text := case
 		when copy_task.payload is not null and copy_task.patch is not null then 'pass either payload or patch'
-		when jsonb_typeof(copy_task.patch) <> 'object' then format('patch is a JSON %s, it must be an object', jsonb_typeof(copy_task.patch))
+		when jsonb_typeof(copy_task.patch) <> 'object' then
+			format('patch is a JSON %s, it must be an object', jsonb_typeof(copy_task.patch))
 		when jsonb_typeof(copy_task.options) <> 'object' then
 			format('options is a JSON %s, it must be an object', jsonb_typeof(copy_task.options))
 		when copy_task.options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
@@ -37,7 +38,8 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	perform pgqueue._lock_for_repair(v_namespace, copy_task.task_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}', 'copy', 'READY or finished');
+	perform pgqueue._lock_for_repair(v_namespace, copy_task.task_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}', 'copy',
+		'READY or finished');
 	v_now := pgqueue._now();
 	select 1, c.copy_id, 'REUSED'::pgqueue.disposition, null::pgqueue.duplicate_match, false, t.queue, t.status, t.priority::integer,
 		t.run_after, t.attempt, c.copied_at, null::text, null::text, null::jsonb, null::uuid, null::uuid

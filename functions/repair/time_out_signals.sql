@@ -55,7 +55,8 @@ begin
 		where t.namespace = v_namespace and t.ctid = any (array(
 			select l.row_id
 			from unnest(v_changed) i (id)
-			cross join lateral (select o.ctid as row_id from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id limit 1) l))
+			cross join lateral (select o.ctid as row_id from pgqueue.task_live o
+				where o.namespace = v_namespace and o.id = i.id limit 1) l))
 		returning t.queue
 	)
 	select array_agg(distinct r.queue) into v_queues from resumed r;

@@ -47,12 +47,13 @@ begin
 		limit 1;
 	end if;
 	if v_message is not null then
-		return pgqueue._error_receipt(case when p_namespace is null or p_request.task_name is null then '22004' else '22023' end, v_message);
+		return pgqueue._error_receipt(case when p_namespace is null or p_request.task_name is null then '22004' else '22023' end,
+			v_message);
 	end if;
 	foreach v_key in array coalesce(p_request.resource_keys, '{}') loop
 		if v_key ~ '\*' then
-			return pgqueue._error_receipt('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes', to_jsonb(v_key)),
-				jsonb_build_object('key_kind', 'resource key', 'rule', 'star'));
+			return pgqueue._error_receipt('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes',
+				to_jsonb(v_key)), jsonb_build_object('key_kind', 'resource key', 'rule', 'star'));
 		end if;
 		if v_key is null or (pgqueue._key_error('resource key', v_key)).error_code is not null then
 			return pgqueue._key_error('resource key', coalesce(v_key, ''));

@@ -11,14 +11,15 @@ declare
 	-- Claims find new tasks by the time in their IDs, which is out of date if the batch has waited for a key.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
-	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after, scheduled_at,
-		created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at,
+	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,
+		scheduled_at, created_at, lock_key, active_key, payload, metadata, resource_keys, grouped, policy, fairness_key, lane, requeued_at,
 		sequence_key, also_waits_for,
 		expires_at)
 	select p_namespace, i.id, i.task_name, coalesce(i.queue, 'default'), 'READY', pgqueue._claimable('READY', coalesce(i.awaits, i.reason)),
 		case when i.awaits is not null then pgqueue._group_wait(i.id, i.awaits) else i.reason end, coalesce(i.priority, 0),
 		coalesce(i.max_attempts, 10),
-		coalesce(i.run_after, pgqueue._add_delay(p_now, i.delay), p_now), coalesce(i.scheduled_at, i.run_after, pgqueue._add_delay(p_now, i.delay)),
+		coalesce(i.run_after, pgqueue._add_delay(p_now, i.delay), p_now),
+		coalesce(i.scheduled_at, i.run_after, pgqueue._add_delay(p_now, i.delay)),
 		p_now, i.lock_key, i.active_key, coalesce(i.payload, 'null'), nullif(i.metadata, 'null'), i.resource_keys, i.grouped, i.policy,
 		i.fairness_key, pgqueue._lane(i.fairness_key, (i.run_after > p_now or i.delay > interval '0') is not true), v_requeued_at,
 		i.sequence_key, case when i.awaits is not null and i.reason is not null then array[i.reason] end,
@@ -28,7 +29,8 @@ begin
 	return array(
 		select case when i.creates is false then i.receipt else
 			row((i.r).ordinal, i.id, 'CREATED', null, false, coalesce((i.r).queue, 'default'), 'READY', coalesce((i.r).priority, 0),
-				coalesce((i.r).run_after, pgqueue._add_delay(p_now, (i.r).delay), p_now), 0, p_now, null, null, null, null, null)::pgqueue.receipt end
+				coalesce((i.r).run_after, pgqueue._add_delay(p_now, (i.r).delay), p_now), 0, p_now, null, null, null, null,
+				null)::pgqueue.receipt end
 		from (select unnest(p_ids), unnest(p_creates), unnest(p_requests), unnest(p_receipts)) i (id, creates, r, receipt));
 end
 $$;

@@ -40,7 +40,8 @@ begin
 	end if;
 	if key is null then
 		refusal := pgqueue._error_receipt('PQ004',
-			format('uniqueness_required: selector %s of %s for task %s finds nothing in the payload', p_selector, p_what, to_jsonb(p_task_name)),
+			format('uniqueness_required: selector %s of %s for task %s finds nothing in the payload', p_selector, p_what,
+				to_jsonb(p_task_name)),
 			jsonb_build_object('what', p_what, 'selector', p_selector::text));
 	elsif p_given <> key then
 		refusal := pgqueue._mismatch_error(p_task_name, p_what, p_given, key);

@@ -58,7 +58,8 @@ create or replace function pgqueue._new_request(
 	p_on_duplicate text default null, p_delay_at_most interval default null, p_group_id uuid default null,
 	p_fairness_key text default null, p_sequence_key text default null, p_continue_sequence boolean default null,
 	p_expires_at timestamptz default null, p_expires_after interval default null, p_window_key_only boolean default null,
-	p_unique boolean default false, p_grouped boolean default null, p_ordinal integer default 1, p_error_receipt pgqueue.receipt default null)
+	p_unique boolean default false, p_grouped boolean default null, p_ordinal integer default 1,
+	p_error_receipt pgqueue.receipt default null)
 returns pgqueue._request
 language sql
 immutable

@@ -11,6 +11,7 @@ begin
 exception when data_exception then
 	-- A time or interval is invalid. Parse the items one by one, so that only the invalid ones are rejected.
 	return array(
-		select pgqueue._parse_item(i.item || p_more, i.ordinal::integer) from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
+		select pgqueue._parse_item(i.item || p_more, i.ordinal::integer)
+		from jsonb_array_elements(p_items) with ordinality i (item, ordinal));
 end
 $$;

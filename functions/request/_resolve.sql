@@ -11,7 +11,8 @@ declare
 	v_key_rules boolean; -- true if the keys need _resolve_keys, not just a hash of the given key
 	v_valid boolean := octet_length(p_namespace) <@ int4range '[1,48]' and coalesce(octet_length(r.task_name), 0) <@ int4range '[1,200]'
 		and p_namespace || r.task_name || coalesce(r.active_key, '') !~ E'[\u0001-\u001f\u007f-\u009f]'
-		and (octet_length(r.active_key) <@ int4range '[1,512]' and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
+		and (octet_length(r.active_key) <@ int4range '[1,512]'
+			and pgqueue._fits(r.payload, coalesce(y.max_payload_bytes, 1048576))) is not false;
 begin
 	if num_nonnulls(r.queue, r.priority, r.max_attempts, y.queue, y.priority, y.max_attempts) > 0 then
 		v_valid := v_valid and (r.priority <@ int4range '[-100,100]' and r.max_attempts <@ int4range '[1,10000]'
@@ -30,8 +31,8 @@ begin
 				coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease))) then y.policy end;
 		end if;
 		if r.policy is null then
-			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff), coalesce(r.timeout, y.timeout),
-				coalesce(r.lease, y.lease));
+			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff),
+				coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease));
 			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
 		end if;
 	end if;
@@ -41,7 +42,8 @@ begin
 			r := pgqueue._resolve_sequence(r, y);
 		end if;
 		if r.window_key_only and r.window_key is null and y.window_required is not true then
-			r.refusal := coalesce(r.refusal, pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
+			r.refusal := coalesce(r.refusal,
+				pgqueue._error_receipt('PQ007', 'invalid_window: window_key_only is given without window_key'));
 		elsif num_nonnulls(r.expires_at, r.expires_after, y.expires_after) > 0 then
 			r := pgqueue._resolve_expiry(r, y.expires_after);
 		end if;
@@ -52,7 +54,8 @@ begin
 			exit resolving;
 		elsif num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
 			v_valid := v_valid and (r.run_after is null or r.delay is null) and (r.delay between interval '0' and interval '1000 years'
-				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at) < '10000-01-01 UTC') is not false;
+				and least(r.run_after, r.scheduled_at) >= '0001-01-01 UTC' and greatest(r.run_after, r.scheduled_at)
+					< '10000-01-01 UTC') is not false;
 		end if;
 		if num_nonnulls(r.on_duplicate, r.delay_at_most, y.on_duplicate) > 0 then
 			v_given_on_duplicate := r.on_duplicate;

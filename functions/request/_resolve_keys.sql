@@ -1,6 +1,7 @@
--- For _resolve: selects, derives, validates and hashes the active key and the window key. p_given_on_duplicate: on_duplicate as the caller passed it.
--- A derived active key is not stored, so it leaves active_key null and sets only lock_key.
-create or replace function pgqueue._resolve_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type, p_given_on_duplicate text)
+-- For _resolve: selects, derives, validates and hashes the active key and the window key. p_given_on_duplicate: on_duplicate as the caller
+-- passed it. A derived active key is not stored, so it leaves active_key null and sets only lock_key.
+create or replace function pgqueue._resolve_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type,
+	p_given_on_duplicate text)
 returns pgqueue._request
 language plpgsql
 stable
@@ -26,13 +27,15 @@ begin
 		r.window_key := v_declared.key;
 		r.refusal := v_declared.refusal;
 		if r.window_length <> y.window_length then
-			r.refusal := coalesce(r.refusal, pgqueue._mismatch_error(r.task_name, 'window_length', r.window_length::text, y.window_length::text));
+			r.refusal := coalesce(r.refusal, pgqueue._mismatch_error(r.task_name, 'window_length', r.window_length::text,
+				y.window_length::text));
 		end if;
 		r.window_length := y.window_length;
 		r.window_key_only := coalesce(r.window_key_only, y.window_key_only);
 	end if;
 	-- A window key replaces the derived key, unless on_duplicate asks for an active key.
-	if v_derive or r.active_key is null and (p_given_on_duplicate = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_given_on_duplicate = 'LATEST')) then
+	if v_derive or r.active_key is null
+		and (p_given_on_duplicate = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_given_on_duplicate = 'LATEST')) then
 		v_derived := pgqueue._derived_key(p_namespace, r.task_name, r.queue, r.payload);
 		if r.active_key <> v_derived then
 			r.refusal := coalesce(r.refusal, pgqueue._mismatch_error(r.task_name, 'active_key', r.active_key, v_derived));
@@ -46,7 +49,8 @@ begin
 	if p_given_on_duplicate = 'LATEST' and r.lock_key is null or p_given_on_duplicate = 'BY_PAYLOAD' and v_given is not null
 			or num_nonnulls(r.window_key, r.window_length) = 1 then
 		r.refusal := coalesce(r.refusal, case
-			when p_given_on_duplicate = 'LATEST' and r.lock_key is null then pgqueue._error_receipt('22023', 'on_duplicate is LATEST, which needs an active key')
+			when p_given_on_duplicate = 'LATEST' and r.lock_key is null then
+				pgqueue._error_receipt('22023', 'on_duplicate is LATEST, which needs an active key')
 			when p_given_on_duplicate = 'BY_PAYLOAD' and v_given is not null then
 				pgqueue._error_receipt('22023', 'on_duplicate is BY_PAYLOAD, which cannot be combined with active_key')
 			when r.window_key is null then pgqueue._error_receipt('PQ007', 'invalid_window: window_length is given without window_key')

@@ -6,7 +6,7 @@ stable
 parallel safe
 as $$
 select pgqueue._error_receipt('PQ005',
-	format('key_selector_failed: %s %s of task %s must select one string, number or boolean, and not be empty', p_what, to_jsonb(p_template),
-		to_jsonb(p_task_name)),
+	format('key_selector_failed: %s %s of task %s must select one string, number or boolean, and not be empty', p_what,
+		to_jsonb(p_template), to_jsonb(p_task_name)),
 	jsonb_build_object('what', p_what, 'selector', p_template))
 $$;

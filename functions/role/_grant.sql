@@ -1,5 +1,5 @@
--- Records a grant in role_grant and the audit log, and applies its privileges. The role name comes from the caller, so it is quoted in every
--- dynamic command.
+-- Records a grant in role_grant and the audit log, and applies its privileges. The role name comes from the caller, so it is quoted in
+-- every dynamic command.
 create or replace function pgqueue._grant(p_role_name text, p_kind pgqueue.role_kind, p_namespace text)
 returns void
 language plpgsql

@@ -17,7 +17,8 @@ exception
 		null;
 	when insufficient_privilege then
 		raise exception using errcode = '42501',
-			message = format('pgqueue.%s may not be called by an index, a materialized view or the like while roles have grants for single namespaces',
+			message = format(
+				'pgqueue.%s may not be called by an index, a materialized view or the like while roles have grants for single namespaces',
 				p_function),
 			hint = 'The calling role cannot be determined in this context.';
 end

@@ -21,7 +21,8 @@ begin
 			from jsonb_array_elements(p_tasks) with ordinality t (keys, ordinal)
 			cross join lateral jsonb_array_elements_text(t.keys) k (key)
 			where t.ordinal <= v_size);
-		select jsonb_object_agg(r.key, r.free) into v_free from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r;
+		select jsonb_object_agg(r.key, r.free) into v_free
+		from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r;
 		select count(*) into v_count
 		from (
 			select
@@ -30,7 +31,9 @@ begin
 				from (
 					select t.ordinal, k.key, k.free, min(k.free) over (partition by t.ordinal) as fewest
 					from jsonb_array_elements(p_tasks) with ordinality t (keys, ordinal)
-					cross join lateral (select distinct e.key, (v_free ->> e.key)::integer as free from jsonb_array_elements_text(t.keys) e (key)) k
+					cross join lateral (
+						select distinct e.key, (v_free ->> e.key)::integer as free from jsonb_array_elements_text(t.keys) e (key)
+					) k
 					where t.ordinal <= v_size
 				) u
 				where u.fewest > 0

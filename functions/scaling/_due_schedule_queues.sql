@@ -10,7 +10,8 @@ declare
 begin
 	return array(
 		select coalesce(s.task ->> 'queue',
-			(select y.queue from pgqueue.task_type y where y.namespace = p_namespace and y.name = s.task ->> 'task_name' limit 1), 'default')
+			(select y.queue from pgqueue.task_type y where y.namespace = p_namespace and y.name = s.task ->> 'task_name' limit 1),
+			'default')
 		from pgqueue.schedule s
 		where s.namespace = p_namespace and s.due_at <= p_now
 			and (s.task ->> 'task_name' = any (v_paused_types) or s.task ->> 'fairness_key' = any (v_paused_keys)) is not true

@@ -20,13 +20,15 @@ declare
 	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if '*' = any (p_queues) then
-		v_queues := array(select r.queue from unnest(coalesce(v_ranges, pgqueue._find_ranges(p_namespace, '{*}', null, p_now, null, false))) r);
+		v_queues := array(select r.queue
+			from unnest(coalesce(v_ranges, pgqueue._find_ranges(p_namespace, '{*}', null, p_now, null, false))) r);
 	end if;
 	v_queues := pgqueue._unpaused_queues(p_namespace, v_queues);
 	v_ranges := coalesce(v_ranges, pgqueue._find_ranges(p_namespace, v_queues, null, p_now, p_limit, true));
 	v_share := greatest(p_limit / greatest(cardinality(v_ranges), 1), 1);
 	select count(*) filter (where s.startable and s.resource_keys is null),
-		coalesce(jsonb_agg(s.resource_keys order by s.priority desc, s.run_after, s.id) filter (where s.startable and s.resource_keys is not null), '[]'),
+		coalesce(jsonb_agg(s.resource_keys order by s.priority desc, s.run_after, s.id)
+			filter (where s.startable and s.resource_keys is not null), '[]'),
 		count(*) >= p_limit or v_position.ranges is null and cardinality(v_ranges) = p_limit
 	into unlimited, limited, cut_off
 	from (
@@ -61,7 +63,8 @@ begin
 	) s;
 	-- Subtract the reads that a position would not avoid: about 2 per counted task and 50 per lane.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
-	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null) and not current_setting('transaction_read_only')::boolean then
+	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null)
+		and not current_setting('transaction_read_only')::boolean then
 		perform pgqueue._save_position(p_namespace, p_queues, null, p_now, v_position, greatest(v_cost, 0));
 	end if;
 end

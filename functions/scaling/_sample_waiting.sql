@@ -36,7 +36,8 @@ begin
 				) w);
 		end if;
 	end if;
-	v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r where r.waiting and r.free > 0);
+	v_capacities := array(select r from pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_keys), p_now) r
+		where r.waiting and r.free > 0);
 	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;

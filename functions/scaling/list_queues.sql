@@ -40,7 +40,8 @@ begin
 		union
 		select coalesce(y.queue, 'default') collate "C" from pgqueue.task_type y where y.namespace = v_namespace
 		union
-		select unnest(array_remove(l.queues, '*')) collate "C" from pgqueue.lease l where l.namespace = v_namespace and l.closed_at is null);
+		select unnest(array_remove(l.queues, '*')) collate "C" from pgqueue.lease l
+		where l.namespace = v_namespace and l.closed_at is null);
 	-- Search the claim index only in the gaps between known queues. Unknown queues have run no task yet, so they have no dead entries to
 	-- skip.
 	return query

@@ -15,7 +15,8 @@ declare
 begin
 	begin
 		-- The server needs spaces between the parts of 1h0m0.5s, and none in ISO 8601.
-		v_every := (case when p_text ~* '^p' then upper(p_text) else regexp_replace(p_text, '([A-Za-z])([0-9.])', '\1 \2', 'g') end)::interval;
+		v_every := (case when p_text ~* '^p' then upper(p_text)
+			else regexp_replace(p_text, '([A-Za-z])([0-9.])', '\1 \2', 'g') end)::interval;
 	exception when data_exception then
 		v_error := 'it must be a duration such as 90s, 1h30m or 10 minutes';
 	end;

@@ -40,7 +40,8 @@ begin
 					when v_item ~* '#|^([0-9]+|l)w$|^l-' then ': #, W and offsets from L are not supported'
 					when v_part[2] is not null and v_from > v_to then ': the range runs backwards'
 				end),
-				hint = format('Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.',
+				hint = format(
+					'Write values from %s to %s%s, ranges such as %s-%s, steps such as */2 or %s-%s/2, or a list of these with commas.',
 					p_min, p_max,
 					case when p_names <> '{}' then format(' or %s to %s', left(p_names[1], 3), left(p_names[cardinality(p_names)], 3)) end,
 					p_min + 1, p_min + 5, p_min + 1, p_min + 5);

@@ -16,7 +16,8 @@ begin
 	select string_agg(format('The step in %s %s exceeds the field''s %s values, so only its first value matches.',
 		f.name, to_jsonb(i.item), f.size), ' ' order by f.field_number)
 	into v_steps
-	from (values (1, 'minute', 60), (2, 'hour', 24), (3, 'day of month', 31), (4, 'month', 12), (5, 'day of week', 7)) f (field_number, name, size)
+	from (values (1, 'minute', 60), (2, 'hour', 24), (3, 'day of month', 31), (4, 'month', 12), (5, 'day of week', 7)) f (field_number,
+		name, size)
 	cross join lateral unnest(string_to_array(split_part(v_parts[2], ' ', f.field_number), ',')) i (item)
 	where substring(i.item from '/([0-9]{1,4})$')::integer > f.size;
 	return nullif(concat_ws(' ', v_steps || ' For a fixed interval, use @every.', case when lower(v_zone) <> lower(v_parts[1]) then

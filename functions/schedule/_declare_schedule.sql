@@ -24,7 +24,8 @@ begin
 		s.cron := v_parts[2];
 	end if;
 	s.zone := case when s.cron is not null then coalesce(v_parts[1], pgqueue._cron_zone(s.zone), 'UTC') end;
-	s.next_at := case when s.cron is null then pgqueue._add_delay(p_now, s.every) else pgqueue._next_tick(p_schedule.cron, s.zone, p_now) end;
+	s.next_at := case when s.cron is null then pgqueue._add_delay(p_now, s.every)
+		else pgqueue._next_tick(p_schedule.cron, s.zone, p_now) end;
 	insert into pgqueue.schedule as k (namespace, name, owner, task, cron, zone, every, catch_up, next_at, due_at, errors)
 	values (s.namespace, s.name, s.owner, s.task, s.cron, s.zone, s.every, s.catch_up, s.next_at, s.next_at, 0)
 	on conflict on constraint schedule_pkey do update

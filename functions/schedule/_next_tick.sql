@@ -33,7 +33,8 @@ begin
 		raise exception using errcode = '22023',
 			message = format('cron is %s, it must have five fields%s', coalesce(to_jsonb(p_cron)::text, 'null'),
 				case when cardinality(v_fields) = 6 then ': the extra one could be seconds, a year or a command' end),
-			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, @yearly or @every 90s.';
+			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, '
+				'@yearly or @every 90s.';
 	elsif v_zone collate "C" !~* '^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$'
 			and lower(v_zone collate "C") <> all ('{
 			cuba, egypt, eire, gb, hongkong, iceland, iran, israel, jamaica, japan, libya, nz, poland, portugal, prc, roc, rok,

@@ -15,7 +15,8 @@ declare
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
 	-- The tick is in this hour or the next listed one. On a day that does not have 24 hours, it can also come from up to two hours away.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
-	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone = interval '24 hours'
+	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone
+		= interval '24 hours'
 		then 0 else 2 end;
 begin
 	return (

@@ -23,7 +23,8 @@ declare
 	s pgqueue.schedule;
 begin
 	if jsonb_typeof(declare_schedules.schedules) is distinct from 'array' then
-		v_error := format('schedules must be a JSON array of objects, it is %s', coalesce(jsonb_typeof(declare_schedules.schedules), 'NULL'));
+		v_error := format('schedules must be a JSON array of objects, it is %s',
+			coalesce(jsonb_typeof(declare_schedules.schedules), 'NULL'));
 	end if;
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -48,7 +49,8 @@ begin
 	-- Lock the rows in name order, so that applications that start concurrently cannot deadlock.
 	perform from pgqueue.schedule k where k.namespace = v_namespace and k.owner = declare_schedules.owner order by k.name for update;
 	begin
-		for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r order by r.name collate "C" loop
+		for s in select r.* from jsonb_populate_recordset(null::pgqueue.schedule, declare_schedules.schedules) r
+			order by r.name collate "C" loop
 			s.namespace := v_namespace;
 			s.owner := declare_schedules.owner;
 			if (pgqueue._declare_schedule(s, v_now)).changed then

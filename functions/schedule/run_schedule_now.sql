@@ -21,10 +21,12 @@ begin
 	if v_receipt.error_code is not null then
 		perform pgqueue._raise(v_receipt);
 	elsif v_receipt.disposition = 'CREATED' then
-		perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
+		perform pgqueue._notify(v_namespace, q)
+		from pgqueue._queues_to_notify(v_namespace, v_receipt.queue, v_receipt.created_at, v_receipt.run_after) q;
 	end if;
 	if v_receipt.disposition <> 'REUSED' then
-		perform pgqueue._audit(v_namespace, 'run_schedule_now', jsonb_build_object('name', run_schedule_now.name), array[v_receipt.task_id]);
+		perform pgqueue._audit(v_namespace, 'run_schedule_now', jsonb_build_object('name', run_schedule_now.name),
+			array[v_receipt.task_id]);
 	end if;
 	return v_receipt;
 end

@@ -13,8 +13,9 @@ declare
 	v_namespace text := pgqueue._authorized('schedule_warning', schedule_warning.namespace);
 begin
 	return (
-		select format('Task type %s is declared unique (%s): a scheduled enqueue coalesces with a pending manual enqueue of the same key, and the scheduled run is then skipped.',
-			to_jsonb(y.name::text),
+		select format(
+			'Task type %s is declared unique (%s): a scheduled enqueue coalesces with a pending manual enqueue of the same key, '
+			'and the scheduled run is then skipped.', to_jsonb(y.name::text),
 			concat_ws(' and ', case when y.active_required then 'active key' end, case when y.window_required then 'window key' end))
 		from pgqueue.task_type y
 		where y.namespace = v_namespace and y.name = schedule_warning.task_name

@@ -1,8 +1,8 @@
 -- Inserts the rows of resource keys that have none, and returns those keys. It already records the tasks as holders: most of them will
 -- start, and one that does not uses no slot.
 --
--- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. The list is then bisected, so that
--- only the contended keys are omitted.
+-- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. The list is then bisected, so
+-- that only the contended keys are omitted.
 create or replace function pgqueue._add_resource_keys(p_namespace text, p_requests pgqueue._asking[], p_fence bigint,
 	p_lock_timeout text default '50ms')
 returns pgqueue._asking[]

@@ -42,13 +42,15 @@ begin
 	-- Usually all tasks fit, and need not be checked one by one.
 	if v_contended or cardinality(v_keys.taken) < cardinality(v_requests) then
 		v_blocking := pgqueue._blocking_keys(p_namespace, p_tasks, v_capacities);
-		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(t.full_key) into v_waiting, v_waiting_ids, v_waiting_keys
+		select coalesce(jsonb_object_agg(t.id, true), '{}'), array_agg(t.id), array_agg(t.full_key) into v_waiting, v_waiting_ids,
+			v_waiting_keys
 		from rows from (unnest(v_blocking), unnest(p_tasks)) t (full_key)
 		where t.full_key is not null;
 		perform pgqueue._unclaim(p_namespace, v_waiting_ids, v_waiting_keys);
 		v_before_admission := v_capacities;
 		v_capacities := array(
-			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i where not v_waiting ? i::text),
+			select row(r.key, r.free, r.opens_at, r.per, r.place, r.holders, array(select i from unnest(r.asking) i
+				where not v_waiting ? i::text),
 				r.first_priority, r.first_due, r.first_id, r.waiting, r.capacity, r.rate, r.closed_until, r.writes, r.fence,
 					r.floors)::pgqueue._room
 			from unnest(v_before_admission) r);

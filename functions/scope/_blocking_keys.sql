@@ -1,6 +1,6 @@
 -- For each task, in order, returns the resource key that blocks it, or null if it may start. All tasks are from one queue.
--- A task that starts takes one slot of each of its keys. A key that is missing from p_capacities counts as full. One slot is reserved for the
--- key's first task (see _reserve_slots) and one for each waiting task, if these precede the task in claim order.
+-- A task that starts takes one slot of each of its keys. A key that is missing from p_capacities counts as full. One slot is reserved for
+-- the key's first task (see _reserve_slots) and one for each waiting task, if these precede the task in claim order.
 create or replace function pgqueue._blocking_keys(p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._room[])
 returns text[]
 language plpgsql
@@ -24,8 +24,8 @@ declare
 	v_index integer;
 	v_waiter integer;
 begin
-	select jsonb_object_agg(r.key, r.ordinality), array_agg(r.free), array_agg(r.waiting), array_agg(r.first_id), array_agg(r.first_priority),
-		array_agg(r.first_due)
+	select jsonb_object_agg(r.key, r.ordinality), array_agg(r.free), array_agg(r.waiting), array_agg(r.first_id),
+		array_agg(r.first_priority), array_agg(r.first_due)
 	into v_indexes, v_free, v_waiting, v_first_id, v_first_priority, v_first_due
 	from unnest(p_capacities) with ordinality r;
 	foreach v_task in array p_tasks loop
@@ -35,7 +35,8 @@ begin
 			v_index := (v_indexes -> v_key)::integer;
 			v_slots := v_free[v_index]
 				- case when v_first_id[v_index] is not null
-					and (-v_first_priority[v_index], v_first_due[v_index], v_first_id[v_index]) < (-v_task.priority, v_task.run_after, v_task.id) then 1 else 0 end;
+					and (-v_first_priority[v_index], v_first_due[v_index], v_first_id[v_index])
+						< (-v_task.priority, v_task.run_after, v_task.id) then 1 else 0 end;
 			if v_waiting[v_index] and v_slots > 0 then
 				if not v_read then
 					v_waiters := pgqueue._first_waiters(p_namespace, v_task.queue, p_capacities);
@@ -43,7 +44,8 @@ begin
 				end if;
 				v_waiter := width_bucket(v_index - 1, v_waiters.key_indexes) + v_slots; -- the waiting task that would get the last slot
 				if v_waiters.key_indexes[v_waiter] = v_index
-					and (-v_waiters.priorities[v_waiter], v_waiters.dues[v_waiter], v_waiters.ids[v_waiter]) < (-v_task.priority, v_task.run_after, v_task.id) then
+					and (-v_waiters.priorities[v_waiter], v_waiters.dues[v_waiter], v_waiters.ids[v_waiter])
+						< (-v_task.priority, v_task.run_after, v_task.id) then
 					v_slots := 0;
 				end if;
 			end if;

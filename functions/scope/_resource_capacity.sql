@@ -11,9 +11,12 @@ select a.key,
 	l.per, k.row_id, h.holders, a.tasks, f.priority, f.run_after, f.id, w.waits_for is not null, l.capacity, l.rate, l.closed_until,
 	k.writes, k.fence, k.floors
 from unnest(p_requests) a
-left join lateral (select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = a.key limit 1) s on true
 left join lateral (
-	select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
+	select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o where o.namespace = p_namespace and o.key = a.key limit 1
+) s on true
+left join lateral (
+	select o.capacity, o.rate, o.per, o.closed_until from pgqueue.scope o
+	where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
 ) c on true
 cross join lateral (
 	-- The row * replaces the default capacity of 1. Only the upgrade from schema 3, which did not enforce resource keys, writes it.
@@ -41,7 +44,9 @@ cross join lateral (
 	select array(
 		select i.id
 		from (select unnest(k.holders) except select unnest(a.tasks)) i (id)
-		cross join lateral (select t.status, t.resource_keys from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1) t
+		cross join lateral (
+			select t.status, t.resource_keys from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1
+		) t
 		where t.status = 'RUNNING' and a.key = any (t.resource_keys)) -- LATEST may have replaced the keys of an earlier holder
 	offset 0
 ) h (holders)

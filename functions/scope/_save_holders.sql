@@ -27,7 +27,9 @@ begin
 			where k.namespace = p_namespace and k.ctid = any (array(
 				select o.place
 				from unnest(p_capacities) r
-				cross join lateral (select u.ctid as place from pgqueue.resource_key u where u.namespace = p_namespace and u.key = r.key limit 1) o
+				cross join lateral (
+					select u.ctid as place from pgqueue.resource_key u where u.namespace = p_namespace and u.key = r.key limit 1
+				) o
 				where r.writes = 7));
 		end if;
 	end if;

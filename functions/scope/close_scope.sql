@@ -18,7 +18,8 @@ declare
 	v_error text := coalesce(
 		pgqueue._scope_error(v_namespace, close_scope.key),
 		case when num_nonnulls(close_scope.until, close_scope.delay) <> 1 then 'pass either until or delay'
-			when close_scope.until >= '10000-01-01 UTC' or close_scope.delay > interval '1000 years' then 'it must open within 1000 years' end);
+			when close_scope.until >= '10000-01-01 UTC' or close_scope.delay > interval '1000 years' then
+				'it must open within 1000 years' end);
 	v_until timestamptz := coalesce(close_scope.until, pgqueue._add_delay(v_now, close_scope.delay));
 	v_lock_timeout text;
 begin

@@ -20,7 +20,8 @@ declare
 			then pgqueue._name_error('namespace', v_namespace, 48)
 			else pgqueue._scope_error(v_namespace, declare_scope.key) end,
 		case
-			when declare_scope.capacity not between 0 and 1000 then format('capacity is %s, it must be from 0 to 1000', declare_scope.capacity)
+			when declare_scope.capacity not between 0 and 1000 then
+				format('capacity is %s, it must be from 0 to 1000', declare_scope.capacity)
 			when declare_scope.rate not between 1 and 1000000 then format('rate is %s, it must be from 1 to 1000000', declare_scope.rate)
 			when num_nonnulls(declare_scope.rate, declare_scope.per) = 1
 				then 'rate and per must be used together, as in rate => 100, per => ''1 minute'''
@@ -47,7 +48,8 @@ begin
 		v_changed := v_changed or found;
 	end if;
 	if v_changed then
-		perform pgqueue._audit(v_namespace, 'declare_scope', jsonb_build_object('key', declare_scope.key, 'capacity', declare_scope.capacity,
+		perform pgqueue._audit(v_namespace, 'declare_scope',
+			jsonb_build_object('key', declare_scope.key, 'capacity', declare_scope.capacity,
 			'rate', declare_scope.rate, 'per', declare_scope.per));
 	end if;
 end

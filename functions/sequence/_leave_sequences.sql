@@ -20,7 +20,8 @@ declare
 	v_passed uuid[];
 	v_woken text[];
 begin
-	select array_agg(e.row_id) filter (where h.halts and not e.halts), array_agg(e.row_id) filter (where h.halts is null and not e.has_turn),
+	select array_agg(e.row_id) filter (where h.halts and not e.halts),
+		array_agg(e.row_id) filter (where h.halts is null and not e.has_turn),
 		array_agg(e.key) filter (where h.halts is null and e.has_turn), array_agg(e.number) filter (where h.halts is null and e.has_turn),
 		array_agg(e.row_id) filter (where h.halts is null and e.has_turn)
 	into v_halting, v_vacated, v_keys, v_numbers, v_ctids

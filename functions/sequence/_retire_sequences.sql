@@ -16,7 +16,8 @@ begin
 	with last as materialized (
 		select h.key, h.number
 		from unnest(p_keys, p_numbers) h (key, number)
-		where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null
+		where (select true from pgqueue.sequence_entry n
+			where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null
 	)
 	select array_agg(h.key), array_agg(h.number), array_agg(l.row_id) into p_keys, p_numbers, v_locks
 	from last h
@@ -37,7 +38,8 @@ begin
 	into p_keys, v_emptied, v_expired, v_locks
 	from unnest(p_keys, p_numbers, v_locks) h (key, number, lock_row_id)
 	cross join lateral (
-		select o.ctid as row_id, o.idle from pgqueue.sequence_entry o where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
+		select o.ctid as row_id, o.idle from pgqueue.sequence_entry o
+		where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
 	-- Changing the number causes a serialization failure for a producer whose snapshot still shows a task in this entry. Otherwise it would

@@ -23,7 +23,8 @@ begin
 		cross join lateral (
 			select o.ctid as row_id, o.number, o.task_id is not null as occupied
 			from pgqueue.sequence_entry o
-			where o.namespace = p_namespace and o.key = h.key and o.number between h.number and coalesce(n.number - 1, h.number + p_max_skip)
+			where o.namespace = p_namespace and o.key = h.key
+				and o.number between h.number and coalesce(n.number - 1, h.number + p_max_skip)
 			order by o.number desc
 			limit 1
 		) l

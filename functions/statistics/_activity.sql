@@ -21,7 +21,8 @@ begin
 	loop
 		return query
 		-- Counts are encoded like histogram elements, as 1000 * count + bucket, with bucket 0.
-		select s.queue::text, s.name::text, date_bin(p_step, s.at, 'epoch'), m.measure, (m.element % 1000)::integer, sum(m.element / 1000)::bigint
+		select s.queue::text, s.name::text, date_bin(p_step, s.at, 'epoch'), m.measure, (m.element % 1000)::integer,
+			sum(m.element / 1000)::bigint
 		from pgqueue.statistic s
 		cross join lateral unnest(
 			'{created,successful,unsuccessful}' || array_fill('waited'::text, array[coalesce(cardinality(s.waited), 0)])
@@ -70,13 +71,14 @@ begin
 			case when e.finished_at >= p_since then date_bin(p_step, e.finished_at, 'epoch') end as finished_at,
 			pgqueue._bucket(e.started_at - e.run_after) as waited, pgqueue._bucket(e.finished_at - e.started_at) as ran, count(*) as tasks
 		from entry e
-		where greatest(e.created_at, e.finished_at) >= p_since and (p_queue is null or e.queue = p_queue) and (p_name is null or e.name = p_name)
+		where greatest(e.created_at, e.finished_at) >= p_since and (p_queue is null or e.queue = p_queue)
+			and (p_name is null or e.name = p_name)
 		group by 1, 2, 3, 4, 5, 6, 7
 	)
 	select g.queue::text, g.name::text, m.at, m.measure, m.bucket, g.tasks
 	from grouped g
-	cross join lateral unnest(array['created', g.outcome, 'waited', 'ran'], array[g.created_at, g.finished_at, g.finished_at, g.finished_at],
-		array[0, 0, g.waited, g.ran]) m (measure, at, bucket)
+	cross join lateral unnest(array['created', g.outcome, 'waited', 'ran'],
+		array[g.created_at, g.finished_at, g.finished_at, g.finished_at], array[0, 0, g.waited, g.ran]) m (measure, at, bucket)
 	where m.at is not null and m.bucket is not null;
 end
 $$;

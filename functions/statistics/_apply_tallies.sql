@@ -29,7 +29,8 @@ begin
 	select array(
 		select row(p_namespace, e.queue, e.name, e.status, sum(e.kept), coalesce(sum(e.tasks) filter (where e.finished_at is not null), 0),
 			coalesce(sum(e.tasks) filter (where e.ran is not null), 0),
-			sum(e.waited_days::numeric * 86400 + extract(epoch from e.waited_sum)), sum(extract(epoch from e.ran_sum)), p_now)::pgqueue.task_count
+			sum(e.waited_days::numeric * 86400 + extract(epoch from e.waited_sum)), sum(extract(epoch from e.ran_sum)),
+			p_now)::pgqueue.task_count
 		from entry e
 		group by e.queue, e.name, e.status
 	), array(
@@ -38,7 +39,8 @@ begin
 			coalesce(sum(e.tasks) filter (where e.status in ('FAILED', 'LOST')), 0),
 			coalesce(sum(e.tasks) filter (where e.status = 'DISCARDED'), 0),
 			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.waited) filter (where e.waited is not null and p.seconds > 1)),
-			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)), 0)::pgqueue.statistic
+			pgqueue._merge_buckets(array_agg(e.tasks * 1000 + e.ran) filter (where e.ran is not null and p.seconds > 1)),
+			0)::pgqueue.statistic
 		from event e
 		join pgqueue._periods(p_now) p on e.at >= p.kept_from and (p.seconds > 1 or e.status is not null)
 		cross join lateral (select date_bin(p.seconds * interval '1 second', e.at, 'epoch') as at) b

@@ -9,5 +9,6 @@ immutable
 parallel safe
 as $$
 select row(p_queue, p_name, p_status, p_kept, case when p_counted is null then p_created_at end,
-	case when p_counted is not true then p_finished_at end, p_run_after, case when p_counted is not true then p_started_at end)::pgqueue._tally
+	case when p_counted is not true then p_finished_at end, p_run_after,
+	case when p_counted is not true then p_started_at end)::pgqueue._tally
 $$;

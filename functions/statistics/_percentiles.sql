@@ -15,7 +15,8 @@ begin
 		select array[min(b.duration) filter (where b.share >= 0.5), min(b.duration) filter (where b.share >= 0.95),
 			min(b.duration) filter (where b.share >= 0.99)]
 		from (
-			select case when e % 1000 = 0 then 0 else least(10 ^ ((e % 1000)::float8 / 24), 9.2e15) end * interval '1 microsecond' as duration,
+			select case when e % 1000 = 0 then 0
+				else least(10 ^ ((e % 1000)::float8 / 24), 9.2e15) end * interval '1 microsecond' as duration,
 				sum(e / 1000) over (order by e % 1000) / sum(e / 1000) over () as share
 			from unnest(p_elements) e
 		) b);

@@ -36,7 +36,8 @@ begin
 		) t
 		group by t.queue
 	)
-	select coalesce(c.queue, q.name)::text, coalesce(c.ready, 0), coalesce(c.scheduled, 0), coalesce(c.running, 0), coalesce(c.successful, 0),
+	select coalesce(c.queue, q.name)::text, coalesce(c.ready, 0), coalesce(c.scheduled, 0), coalesce(c.running, 0),
+		coalesce(c.successful, 0),
 		coalesce(c.failed, 0), coalesce(c.lost, 0), coalesce(c.discarded, 0), c.oldest_ready_at, coalesce(q.paused_at is not null, false)
 	from counted c
 	full join (

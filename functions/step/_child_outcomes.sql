@@ -15,7 +15,8 @@ begin
 		select count(*) filter (where c.ended_at is null) as pending,
 			(array_agg(c.ordinal order by c.ended_at, c.ordinal) filter (
 				where p_until = 'FIRST' and c.ended_at is not null or p_until = 'FIRST_SUCCESS' and c.status = 'SUCCESSFUL'))[1] as first,
-			jsonb_object_agg(c.ordinal, jsonb_build_object('task_id', c.task_id, 'status', c.status, 'error', left(c.error, c.error_length)))
+			jsonb_object_agg(c.ordinal, jsonb_build_object('task_id', c.task_id, 'status', c.status, 'error',
+				left(c.error, c.error_length)))
 				filter (where c.status is distinct from 'SUCCESSFUL') as others
 		from (
 			select o.*, (1000000 / greatest(count(o.error) over (), 1))::integer as error_length

@@ -19,7 +19,8 @@ declare
 	v_namespace text := pgqueue._authorized('await_signal', await_signal.namespace);
 	v_wait pgqueue.signal_wait;
 begin
-	v_wait := pgqueue._await(v_namespace, await_signal.task_id, await_signal.lease_number, await_signal.name, 'SIGNAL', await_signal.timeout);
+	v_wait := pgqueue._await(v_namespace, await_signal.task_id, await_signal.lease_number, await_signal.name, 'SIGNAL',
+		await_signal.timeout);
 	return row(v_wait.state, v_wait.value, v_wait.delay)::pgqueue.wait_result;
 end
 $$;

@@ -26,8 +26,8 @@ begin
 	from pgqueue.step s
 	where s.namespace = v_namespace and s.task_id = list_steps.task_id and s.state = 'DONE' and s.signals is not null;
 	return query
-	select coalesce(s.name, g.name)::text, coalesce(case when s.kind <> 'CHILD_WAIT' then s.result end, g.value), coalesce(s.saved_at, g.sent_at),
-		coalesce(s.kind, 'SIGNAL'),
+	select coalesce(s.name, g.name)::text, coalesce(case when s.kind <> 'CHILD_WAIT' then s.result end, g.value),
+		coalesce(s.saved_at, g.sent_at), coalesce(s.kind, 'SIGNAL'),
 		case when s.state <> 'WAITING' or g.name is null then s.state when g.value is null then 'TIMED_OUT' else 'UNREAD' end,
 		coalesce(s.created_at, g.sent_at), s.deadline
 	from (

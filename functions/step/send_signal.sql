@@ -65,13 +65,13 @@ begin
 	from pgqueue.signal g
 	where g.namespace = v_namespace and g.task_id = v_id and g.generation = v_task.generation;
 	if v_total.differs then
-		raise notice using message = format('task %s already has signal %s with another value, which stays', v_id, to_jsonb(send_signal.name)),
-			hint = 'To correct it, call pgqueue.replace_signal.';
+		raise notice using message = format('task %s already has signal %s with another value, which stays', v_id,
+			to_jsonb(send_signal.name)), hint = 'To correct it, call pgqueue.replace_signal.';
 	elsif v_stored and v_task.suspended and v_wait.lease_number is null then
 		v_awaited := pgqueue._awaited_signals(v_namespace, v_id, v_now);
 		if v_awaited <> '{}' then
-			raise notice using message = format('task %s keeps signal %s for later, and still waits for %s', v_id, to_jsonb(send_signal.name),
-				to_jsonb(v_awaited));
+			raise notice using message = format('task %s keeps signal %s for later, and still waits for %s', v_id,
+				to_jsonb(send_signal.name), to_jsonb(v_awaited));
 		end if;
 	end if;
 	if not v_stored then

@@ -19,10 +19,13 @@ begin
 		'#', 'g');
 	-- Enclose status codes, with the words that identify them, in U+0001. The loop below masks only the text outside these markers.
 	v_text := regexp_replace(v_text,
-		'(?:\mhttp(?:/[0-9.]+)?|\msmtp|status(?: of)?|\m(?:status|error|exit|response|http)?_?code|errno|\msignal)[ :=("''_]{0,4}-?[0-9]{1,4}\M'
+		'(?:\mhttp(?:/[0-9.]+)?|\msmtp|status(?: of)?|\m(?:status|error|exit|response|http)?_?code|errno|\msignal)[ '
+		':=("''_]{0,4}-?[0-9]{1,4}\M'
 		'|\msqlstate[ :=[]{1,2}[0-9a-z]{5}\M|\mora-[0-9]{5}\M|\merror [0-9]{3,4}\M(?![-/])'
-		'|(?:^|: |\[|\(|\m(?:returned|responded|replied|answered|response|received|got|with) )[345][0-9][0-9](?=$|[]):,;]|\.$| -| (?:from|for|on|after|while|when)\M| [{(]| [45]\.)'
-		'|\m[345][0-9][0-9] \(?(?:bad (?:request|gateway)|unauthorized|payment required|forbidden|method not|request (?:timeout|entity)|unprocessable'
+		'|(?:^|: |\[|\(|\m(?:returned|responded|replied|answered|response|received|got|with) )[345][0-9][0-9](?=$|[]):,;]|\.$| -| '
+		'(?:from|for|on|after|while|when)\M| [{(]| [45]\.)'
+		'|\m[345][0-9][0-9] \(?(?:bad (?:request|gateway)|unauthorized|payment required|forbidden|method not|request '
+		'(?:timeout|entity)|unprocessable'
 		'|too many requests|internal server|service (?:temporarily )?unavailable|gateway time|(?:client|server) error)'
 		'|:[0-9]{2,4}: connect\M', -- the port tells services apart
 		E'\x01\\&\x01', 'gi');
@@ -31,7 +34,8 @@ begin
 			v_part := regexp_replace(v_part,
 				'[A-Za-z]*[0-9][A-Za-z0-9]*|\m[a-f]{8,}\M'
 				'|\m(?=[\w-]{20})(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]*[0-9][\w-]*' -- base64url
-				'|\m(?=[A-Za-z]{12})(?:[A-Za-z]*[A-Z][a-z]{1,2}){3}[A-Z][A-Za-z]*\M', -- random letters change case more often than CamelCase
+				-- Random letters change case more often than CamelCase.
+				'|\m(?=[A-Za-z]{12})(?:[A-Za-z]*[A-Z][a-z]{1,2}){3}[A-Z][A-Za-z]*\M',
 				'#', 'g');
 			v_part := regexp_replace(v_part, '-?#(?:(?:[-.:_+,/ ]|, )#)*', '#', 'g');
 		end if;

@@ -2,7 +2,8 @@
 -- In task_history, each combination of queue, type and status gets an equal share of the limit, and unused shares go to the larger ones. So
 -- many failures of one type do not hide the others.
 create or replace function pgqueue._failed_tasks(
-	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[], out truncated boolean)
+	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],
+	out truncated boolean)
 returns record
 language plpgsql
 stable
@@ -13,7 +14,8 @@ declare
 	v_share integer;
 	v_part pgqueue._failed_task[];
 begin
-	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}')
+	into v_part
 	from (
 		select t.id, t.name, t.queue, t.status, t.finished_at
 		from (
@@ -33,15 +35,18 @@ begin
 	for v_kind in
 		select c.queue, c.name, c.status, row_number() over (order by c.tasks desc) as remaining
 		from pgqueue._archived c
-		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST') and c.name = coalesce(p_task_name, c.name) and c.queue = coalesce(p_queue, c.queue)
+		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST') and c.name = coalesce(p_task_name, c.name)
+			and c.queue = coalesce(p_queue, c.queue)
 		order by remaining desc
 	loop
 		v_share := (p_limit - cardinality(tasks)) / v_kind.remaining::integer;
-		select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+		select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc),
+			'{}') into v_part
 		from (
 			select t.id, t.name, t.queue, t.status, t.finished_at
 			from pgqueue.task_history t
-			where t.namespace = p_namespace and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status and t.kept_for is null
+			where t.namespace = p_namespace and t.queue = v_kind.queue and t.name = v_kind.name and t.status = v_kind.status
+				and t.kept_for is null
 				and t.finished_at >= v_since
 			order by t.finished_at desc
 			limit v_share + 1
@@ -49,11 +54,13 @@ begin
 		tasks := tasks || v_part[:v_share];
 		truncated := truncated or cardinality(v_part) > v_share;
 	end loop;
-	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}') into v_part
+	select coalesce(array_agg(row(f.id, f.name, f.queue, f.status, f.finished_at)::pgqueue._failed_task order by f.finished_at desc), '{}')
+	into v_part
 	from (
 		select t.id, t.name, t.queue, t.status, t.finished_at
 		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.lease_id is not null and pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt)
+		where t.namespace = p_namespace and t.lease_id is not null
+			and pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt)
 			and t.finished_at >= v_since and t.name = coalesce(p_task_name, t.name) and t.queue = coalesce(p_queue, t.queue)
 		union all
 		(select t.id, t.name, t.queue, t.status, t.finished_at

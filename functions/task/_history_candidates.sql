@@ -31,7 +31,8 @@ begin
 			select h.id
 			from unnest(v_keys) k (key)
 			cross join lateral (
-				select t.id from pgqueue.task_history t where t.namespace = p_namespace and t.lock_key between k.key and k.key order by t.lock_key
+				select t.id from pgqueue.task_history t where t.namespace = p_namespace and t.lock_key between k.key and k.key
+				order by t.lock_key
 			) h
 			limit v_max_by_key + 1
 		) f;

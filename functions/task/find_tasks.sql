@@ -77,7 +77,8 @@ begin
 	v_candidates := pgqueue._history_candidates(v_namespace, v_statuses, find_tasks.task_name, find_tasks.queue, find_tasks.active_key);
 	loop
 		select s.live, s.history, s.next_id into v_live, v_history, v_page.next_id
-		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}', 'SUCCESSFUL' = any (v_statuses), v_candidates) s;
+		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}',
+			'SUCCESSFUL' = any (v_statuses), v_candidates) s;
 		v_oldest := coalesce(v_page.next_id, v_from);
 		-- For each partition, read the tasks that the step lists or, if its list is null, its whole range of IDs.
 		select array_agg(c.id order by c.id desc) into v_found
@@ -97,12 +98,15 @@ begin
 			where i.id >= v_oldest
 			union all
 			(select {{ $columns }}
-			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
+			from pgqueue.task_live o where v_live is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before
+			order by o.id offset 0)
 			union all
 			(select {{ $columns }}
-			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before order by o.id offset 0)
+			from pgqueue.task_history o where v_history is null and o.namespace = v_namespace and o.id >= v_oldest and o.id < v_before
+			order by o.id offset 0)
 		) c
-		where pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for, c.suspended_in = c.lease_number, v_now)
+		where pgqueue._in_states(v_statuses, c.status, c.attempt + coalesce(c.earlier_failures, 0), c.run_after, c.waits_for,
+			c.suspended_in = c.lease_number, v_now)
 			and (c.id >= v_inner_from or c.created_at >= v_since) and (c.id < v_inner_before or c.created_at < v_until)
 			and c.name = coalesce(find_tasks.task_name, c.name) and c.queue = coalesce(find_tasks.queue, c.queue)
 			and (find_tasks.active_key is null or c.active_key = find_tasks.active_key)
@@ -111,8 +115,10 @@ begin
 			and (find_tasks.metadata_contains is null or c.metadata @> find_tasks.metadata_contains)
 			and (find_tasks.resource_key is null or find_tasks.resource_key = any (c.resource_keys)
 				or v_class is not null and exists (select from unnest(c.resource_keys) k where starts_with(k, v_class)))
-			and (find_tasks.fairness_key is null or c.fairness_key = find_tasks.fairness_key or v_fairness_class is not null and starts_with(c.fairness_key, v_fairness_class))
-			and (find_tasks.sequence_key is null or c.sequence_key = find_tasks.sequence_key or starts_with(c.sequence_key, v_sequence_class))
+			and (find_tasks.fairness_key is null or c.fairness_key = find_tasks.fairness_key or v_fairness_class is not null
+				and starts_with(c.fairness_key, v_fairness_class))
+			and (find_tasks.sequence_key is null or c.sequence_key = find_tasks.sequence_key
+				or starts_with(c.sequence_key, v_sequence_class))
 			and (find_tasks.awaited_signal is null or c.suspended_in = c.lease_number and (
 				select true from {{ template "signal waits of" "c.id" }} w
 				where w.deadline > v_now and (find_tasks.awaited_signal = '*' or find_tasks.awaited_signal = any (w.signals))

@@ -44,7 +44,8 @@ begin
 		select t.id, t.name, t.queue, t.status, a.finished_at
 		from pgqueue.task_live t
 		cross join lateral (
-			select n.finished_at from pgqueue.attempt n where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
+			select n.finished_at from pgqueue.attempt n
+			where n.namespace = v_namespace and n.task_id = t.id order by n.lease_number desc limit 1
 		) a
 		where t.namespace = v_namespace
 			and pgqueue._in_states('{RETRYING}', t.status, t.attempt, t.run_after, t.waits_for, t.suspended_in = t.lease_number, null)

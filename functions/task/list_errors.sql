@@ -20,7 +20,8 @@ declare
 	v_namespace text := pgqueue._authorized('list_errors', list_errors.namespace);
 	v_tasks pgqueue._failed_task[];
 begin
-	select f.tasks into v_tasks from pgqueue._failed_tasks(v_namespace, list_errors.since, list_errors.task_name, list_errors.queue, 10000) f;
+	select f.tasks into v_tasks
+	from pgqueue._failed_tasks(v_namespace, list_errors.since, list_errors.task_name, list_errors.queue, 10000) f;
 	return query
 	select f.error, count(*), min(f.finished_at), max(f.finished_at), array_agg(distinct f.name::text), array_agg(distinct f.queue::text),
 		(array_agg(f.id order by f.finished_at desc, f.id desc))[1]

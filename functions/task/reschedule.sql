@@ -30,8 +30,8 @@ begin
 		perform pgqueue._raise(v_error_receipt);
 	end if;
 	update pgqueue.task_live t
-	set run_after = coalesce(reschedule.run_after, pgqueue._add_delay(v_now, reschedule.delay), t.run_after), priority = coalesce(reschedule.priority, t.priority),
-		lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now,
+	set run_after = coalesce(reschedule.run_after, pgqueue._add_delay(v_now, reschedule.delay), t.run_after),
+		priority = coalesce(reschedule.priority, t.priority), lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now,
 		expires_at = case when t.expires_at <= v_now then t.expires_at else coalesce(reschedule.expires_at, t.expires_at) end,
 		policy = coalesce(coalesce(t.policy, '{}') - 'expires_after' || v_policy, t.policy)
 	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
@@ -42,7 +42,8 @@ begin
 	elsif v_expires_at <= greatest(v_due, v_now) and num_nonnulls(reschedule.run_after, reschedule.delay) > 0
 			or v_expires_at <> reschedule.expires_at then
 		raise exception using errcode = 'PQ009',
-			message = format('invalid state: cannot reschedule task %s, it cannot start after its expiry at %s', reschedule.task_id, v_expires_at),
+			message = format('invalid state: cannot reschedule task %s, it cannot start after its expiry at %s', reschedule.task_id,
+				v_expires_at),
 			detail = jsonb_build_object('task_id', reschedule.task_id, 'expires_at', v_expires_at)::text;
 	elsif pgqueue._is_wait(v_waits_for, 'key') then
 		perform pgqueue._set_waits(v_namespace, reschedule.task_id, null);
@@ -50,7 +51,8 @@ begin
 	if v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then
 		perform pgqueue._move_deadline(v_namespace, reschedule.task_id, v_due);
 	end if;
-	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_due) q; -- idle workers reset their timers
+	-- Idle workers reset their timers.
+	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_due) q;
 	perform pgqueue._audit(v_namespace, 'reschedule', jsonb_build_object('run_after', reschedule.run_after, 'delay', reschedule.delay,
 		'priority', reschedule.priority, 'expires_at', reschedule.expires_at), array[reschedule.task_id]);
 	return v_due;

@@ -22,7 +22,8 @@ declare
 	v_own_group uuid[];
 	v_generation uuid;
 begin
-	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task, retry.ignore_expiry);
+	v_retried := pgqueue._revive(v_namespace, retry.task_id, 'RETRIED', retry.ignore_members, retry.ignore_failure_task,
+		retry.ignore_expiry);
 	if v_retried.task_id is null then
 		perform pgqueue._raise_invalid_state(v_namespace, 'retry', retry.task_id, 'FAILED, LOST or DISCARDED');
 	elsif retry.start_over then
@@ -44,7 +45,8 @@ begin
 		order by o.task_id
 	) m
 	cross join lateral (
-		select o.status, o.waits_for, o.also_waits_for from pgqueue.task_live o where o.namespace = v_namespace and o.id = m.group_id limit 1
+		select o.status, o.waits_for, o.also_waits_for from pgqueue.task_live o
+		where o.namespace = v_namespace and o.id = m.group_id limit 1
 	) t
 	where t.status = 'READY' and pgqueue._find_wait(pgqueue._waits(t.waits_for, t.also_waits_for), 'group') is not null;
 	perform pgqueue._audit(v_namespace, 'retry', jsonb_build_object('ignore_members', retry.ignore_members, 'start_over', retry.start_over,

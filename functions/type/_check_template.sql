@@ -10,7 +10,8 @@ begin
 	-- A path without its braces would put all tenants under one key.
 	if p_template !~ '^[^{}]+$|^[^{}]*\{.+\}$' or p_template ~ '^[^{]*[$][.]' then
 		raise exception using errcode = '22023', message = format(
-			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what, to_jsonb(p_template));
+			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what,
+				to_jsonb(p_template));
 	end if;
 	perform pgqueue._selector(p_what, substring(p_template from '\{(.+)\}$'));
 	if v_error_receipt.error_code is not null then

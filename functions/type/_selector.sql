@@ -7,6 +7,7 @@ as $$
 begin
 	return p_selector::jsonpath;
 exception when syntax_error or data_exception then
-	raise exception using errcode = '22023', message = format('%s %s is not a valid SQL/JSON path: %s', p_what, to_jsonb(p_selector), sqlerrm);
+	raise exception using errcode = '22023',
+		message = format('%s %s is not a valid SQL/JSON path: %s', p_what, to_jsonb(p_selector), sqlerrm);
 end
 $$;

@@ -72,9 +72,10 @@ begin
 		raise exception using errcode = '22023', message = 'on_failure_discarded needs on_failure';
 	end if;
 	select y.* into v_old from pgqueue.task_type y where y.namespace = v_namespace and y.name = declare_task.task_name for no key update;
-	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease, max_payload_bytes,
-		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at, fairness_key, policy,
-		on_failure, on_failure_discarded, sequence_key, continue_sequence,
+	insert into pgqueue.task_type as y (namespace, name, queue, priority, max_attempts, backoff, max_backoff, timeout, lease,
+		max_payload_bytes,
+		active_required, active_selector, window_required, window_selector, window_length, resource_keys, on_duplicate, declared_at,
+		fairness_key, policy, on_failure, on_failure_discarded, sequence_key, continue_sequence,
 		expires_after, window_key_only)
 	values (v_namespace, declare_task.task_name, declare_task.queue, declare_task.priority, declare_task.max_attempts,
 		declare_task.backoff, declare_task.max_backoff, declare_task.timeout, declare_task.lease, declare_task.max_payload_bytes,

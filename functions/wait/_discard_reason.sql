@@ -6,6 +6,7 @@ language sql
 immutable
 parallel safe
 as $$
-select case when p_status = 'DISCARDED' then coalesce(case when p_expired then 'expired' end, 'superseded by task ' || p_superseded_by::text,
+select case when p_status = 'DISCARDED' then coalesce(case when p_expired then 'expired' end,
+	'superseded by task ' || p_superseded_by::text,
 	case when pgqueue._is_wait(p_waits_for, 'member') then p_waits_for || ' did not succeed' end) end
 $$;

@@ -19,6 +19,7 @@ begin
 	)
 	select array_agg(q.queue), array_agg(q.due) into v_queues, v_dues
 	from (select r.queue, min(r.run_after) as due from released r where r.claimable group by r.queue) q;
-	return array(select l from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
+	return array(select l
+		from unnest(v_queues, v_dues) q (queue, due) cross join lateral pgqueue._queues_to_notify(p_namespace, q.queue, p_now, q.due) l);
 end
 $$;

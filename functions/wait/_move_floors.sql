@@ -29,7 +29,8 @@ begin
 	with moved as materialized (
 		select s.row_id, array(
 			select case when r.writes % 4 = 3
-				then row(f.queue, f.priority, least(f.next_due, w.run_after), coalesce(least(f.claimed_due, w.run_after), v_idle))::pgqueue._wait_floor
+				then row(f.queue, f.priority, least(f.next_due, w.run_after),
+					coalesce(least(f.claimed_due, w.run_after), v_idle))::pgqueue._wait_floor
 				else row(f.queue, f.priority, f.due, f.next_due)::pgqueue._wait_floor end
 			from (
 				select o.queue, o.priority, min(o.due) as due, min(o.next_due) as next_due, min(o.claimed_due) as claimed_due

@@ -14,7 +14,7 @@ var fairness = []Mutation{
 	},
 	{
 		Name:  "skip scan that starts a task before it is due",
-		Edits: []Edit{{"_lock_round", " and (t.run_after <= p_now) is true", ""}},
+		Edits: []Edit{{"_lock_round", "and (t.run_after <= p_now) is true", ""}},
 		Tests: "TestJ5_ClockSetBack",
 	},
 	{
