@@ -147,7 +147,8 @@ begin
 		if v_busy is null then
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
-		if array_position(v_receipts, null) is not null and v_grouped is not true then -- _enqueue pins members
+		if array_position(v_receipts, null) is not null and v_grouped is not true then
+			-- Duplicates that join a group go through _enqueue, which pins them.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;

@@ -20,7 +20,7 @@ begin
 	v_had_shards := pgqueue._distributed();
 	v_tables := pgqueue._distribute_tables(v_count);
 	if v_had_shards then
-		perform pgqueue.renew_grants(); -- a new node gets no privileges on views
+		perform pgqueue.renew_grants(); -- Citus does not copy the privileges on views to a new node
 	end if;
 	return case
 		when v_tables is null then 'There is nothing to do: this database has no Citus, so all namespaces are on this server.'

@@ -30,7 +30,7 @@ begin
 	select q.paused_at into v_paused_at
 	from pgqueue.queue q
 	where q.namespace = p_namespace and q.name between p_queue and p_queue
-	order by q.name desc -- the newest version first
+	order by q.name desc -- finds the newest row version first, before the dead ones
 	limit 1;
 	if v_paused_at is not null then
 		return v_claimed;

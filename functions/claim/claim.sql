@@ -62,7 +62,7 @@ begin
 	into v_queues, v_task_names, v_batch_names, v_suspects, v_has_pauses
 	from pgqueue.lease l
 	where l.namespace = v_namespace and l.id between claim.lease_id and claim.lease_id and l.expires_at > v_now
-	order by l.id desc -- the newest version first
+	order by l.id desc -- finds the newest row version first, before the dead ones
 	limit 1
 	for key share;
 	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- one test for all rare cases

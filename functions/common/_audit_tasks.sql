@@ -38,7 +38,7 @@ begin
 	end if;
 	if v_part_id is null and (v_bulk_id is not null or v_previous is not null) then
 		v_key := pgqueue._open_audit_key(v_namespace, v_key, v_now);
-		-- A transaction with one snapshot might not see the last task of a part that others have used.
+		-- Reuse a part only at READ COMMITTED. An older snapshot might miss the tasks that other transactions have appended to it.
 		if current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
 			select p.id, p.arguments, p.ctid into v_part_id, v_arguments, v_part_ctid
 			from pgqueue.audit_part p

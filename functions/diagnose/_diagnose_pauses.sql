@@ -19,7 +19,7 @@ begin
 	where p.namespace = p_namespace and (
 		select true from pgqueue.task_live t
 		where t.namespace = p_namespace and t.waits_for = pgqueue._pause_wait(p.kind, p.key)
-		order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+		order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
 		limit 1)
 	order by p.paused_at, p.kind, p.key
 	limit 10;

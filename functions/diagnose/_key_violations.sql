@@ -15,7 +15,8 @@ begin
 	) l on true
 	where t.namespace = p_namespace and t.status in ('READY', 'RUNNING') and t.lock_key is not null
 		and (t.id = any (l.task_id || l.beside)) is not true
-		and not (t.status = 'READY' and pgqueue._past_expiry(t.expires_at, greatest(p_now, t.run_after))) -- see _take_expired_key
+		-- An expired task gives up its key (_take_expired_key).
+		and not (t.status = 'READY' and pgqueue._past_expiry(t.expires_at, greatest(p_now, t.run_after)))
 	union all
 	select p_namespace, 'a key points to a task that was enqueued under it', t.id,
 		format('the key %s points to it, its own is %s', l.key, coalesce(t.lock_key::text, 'none'))

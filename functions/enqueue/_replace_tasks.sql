@@ -22,7 +22,8 @@ begin
 	for v_row in
 		with locked as materialized (
 			select r.*, h.*, coalesce(r.run_after, pgqueue._add_delay(v_now, r.delay)) as start,
-				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start, -- the new payload inherits no wait
+				-- A sleep or signal wait of the old payload does not delay the new one.
+				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start,
 				case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end as at_most
 			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
 			cross join lateral (

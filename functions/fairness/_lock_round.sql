@@ -59,7 +59,7 @@ begin
 		from visit v
 		cross join lateral (
 			select case when p_weighted then {{ template "fairness weight" "substr(v.lane, 2)" }} else 1 end as weight
-			offset 0 -- evaluate it once
+			offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 		) w
 		cross join lateral (
 			select v.row_id, 0::bigint as single, v.run_after, v.id, v.singles where v.row_id is not null

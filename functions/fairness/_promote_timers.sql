@@ -46,7 +46,7 @@ begin
 		from oldest o
 		cross join lateral (
 			select {{ template "fairness weight" "o.fairness_key" }} as weight
-			offset 0 -- evaluate it once
+			offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 		) w
 	), in_turn as materialized (
 		-- A locked task is replaced by the next of its key, so that the key keeps its turn.

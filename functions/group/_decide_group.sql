@@ -50,7 +50,8 @@ begin
 		else
 			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);
 		end if;
-		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then -- see seal_group
+		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then
+			-- seal_group sets this if the snapshot may miss members.
 			verdict := 'BUSY';
 			return;
 		end if;

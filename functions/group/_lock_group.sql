@@ -16,7 +16,7 @@ begin
 	end if;
 	begin
 		perform pgqueue._set_lock_timeout(coalesce(p_lock_timeout, v_lock_timeout));
-		-- The caller also needs the lock if the other transaction has ended the task.
+		-- Not only READY tasks: if the other transaction has ended the task, the caller needs the lock to decide whether to revive it.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
 			-- The task was archived or claimed. The rollback releases any lock on a task that now belongs to a worker.

@@ -33,7 +33,7 @@ begin
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_id and t.status in ('READY', 'RUNNING');
 		continue when not found;
-		if not pgqueue._past_expiry(v_task.expires_at, v_now) then -- also a holder that LATEST has just renewed
+		if not pgqueue._past_expiry(v_task.expires_at, v_now) then -- this includes a holder whose expiry LATEST has just extended
 			v_live := v_live || v_id;
 			continue;
 		elsif v_task.status = 'RUNNING' then

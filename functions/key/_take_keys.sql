@@ -27,14 +27,16 @@ begin
 	with taken as (
 		insert into pgqueue.unique_lock as l (namespace, key, task_id)
 		select p_namespace, i.key, i.id from unnest(v_keys, v_ids) i (key, id) order by i.key
-		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id -- only locks an existing row
+		-- Always false, so an existing row is locked but not updated.
+		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id
 		returning l.task_id
 	)
 	select array_agg(t.task_id) into v_taken from taken t;
 	if cardinality(v_taken) is distinct from cardinality(v_ids) then
 		for v_stale in
 			select v_keys[k.ordinal] as key, v_ids[k.ordinal] as id, k.holder_id
-			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k -- _enqueue handles expired holders
+			-- At -infinity no holder has expired; _enqueue handles those that have.
+			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k
 			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop
 			if pgqueue._transfer_key(p_namespace, v_stale.key, v_stale.holder_id, v_stale.id) then

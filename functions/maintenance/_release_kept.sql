@@ -28,7 +28,7 @@ begin
 		cross join lateral (
 			select t.ctid as row_id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for between f.id and f.id
-				and t.id <> f.id -- it halts a sequence, see _delete_archived
+				and t.id <> f.id -- a task that is kept under its own ID halts a sequence (_delete_archived)
 			order by t.kept_for for no key update skip locked
 		) k
 		offset v_skipped

@@ -34,7 +34,7 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted) -- after _reopen
+				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted) -- a LOST task that complete has reopened
 				and pgqueue._size_error('result', u.result) is null
 				-- The setting of its type comes first, then that of its queue. See _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
@@ -48,13 +48,13 @@ begin
 						order by w.task_id limit 1) is not null))
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
-			for update skip locked -- see _pin_tasks
+			for update skip locked -- FOR UPDATE also skips the tasks that _pin_tasks holds
 		) c
 	), deleted as (
 		delete from pgqueue.task_live t
 		using item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- See _on_deleted.
+		-- attempted: the task may have dependent rows (see p_attempted in _on_deleted).
 		returning t.id, t.name, i.result, t.lease_number > 1 or t.counted is not null or t.generation is not null as attempted,
 			pgqueue._new_tally(t.queue, t.name, 'SUCCESSFUL', 0, case when t.counted is not null then false end, t.created_at, v_now,
 				t.run_after, t.started_at) as tally,

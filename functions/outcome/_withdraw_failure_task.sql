@@ -37,7 +37,7 @@ begin
 			from pgqueue.task t
 			where t.namespace = p_namespace and t.id = v_id;
 			if v_status = 'RUNNING' or v_started is not false and p_even_started is not true then
-				raise sqlstate 'PQP00'; -- releases the lock
+				raise sqlstate 'PQP00'; -- rolls back this block, which releases the lock
 			end if;
 			exit when v_locked or v_status is null;
 			v_locked := pgqueue._reopen(p_namespace, v_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}');
@@ -46,7 +46,7 @@ begin
 		v_detail := jsonb_build_object('task_id', p_task_id, 'cause', 'failure_task', 'failure_task_id', v_id)::text;
 	end;
 	if v_detail is null then
-		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started); -- its own failure task
+		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started); -- the failure task may have one too
 		update pgqueue.failure_record r set outdated = true where r.namespace = p_namespace and r.task_id = v_id;
 		if v_status = 'READY' then
 			perform pgqueue._notify(p_namespace, q)

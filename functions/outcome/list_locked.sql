@@ -38,7 +38,7 @@ begin
 			for no key update skip locked
 		) free on true
 		where free.id is null;
-		raise no_data_found; -- releases the locks
+		raise no_data_found; -- rolls back this block, which releases the locks
 	exception when no_data_found then
 		return query select unnest(v_locked);
 	end;

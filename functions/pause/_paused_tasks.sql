@@ -11,7 +11,7 @@ begin
 		cross join lateral (
 			select o.id from pgqueue.task_live o
 			where o.namespace = p_namespace and o.waits_for = r.reason
-			order by o.queue, o.priority desc, o.run_after, o.id -- only task_wait_idx has this order
+			order by o.queue, o.priority desc, o.run_after, o.id -- this order forces task_wait_idx
 			limit p_limit
 		) t
 		limit p_limit);

@@ -20,7 +20,7 @@ begin
 	if v_inherits then
 		update pgqueue.sequence_entry e set task_id = v_copy_id, halts = false where e.namespace = p_namespace and e.ctid = v_entry.row_id;
 		r.task_id := v_copy_id;
-		r.sequence_key := null; -- or the enqueue would append another entry
+		r.sequence_key := null; -- otherwise the enqueue would append a second entry
 	end if;
 	if v_entry.halts then
 		v_statuses := v_statuses || 'DISCARDED'::pgqueue.task_status;

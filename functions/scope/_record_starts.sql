@@ -16,7 +16,8 @@ begin
 		array_agg(cardinality(r.asking)), array_agg(case when r.floors is null then p_now - 2 * p.length end)
 	into v_keys, v_times, v_starts, v_old
 	from unnest(p_capacities) r
-	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length) -- in seconds, as in _resource_capacity
+	-- In seconds, so that a day does not depend on the time zone.
+	cross join lateral (select date_part('epoch', r.per) * interval '1 second') p (length)
 	where r.per is not null;
 	insert into pgqueue.resource_start as s (namespace, key, started_at, tasks, last_at)
 	select p_namespace, n.key, n.started_at, n.tasks, p_now

@@ -19,11 +19,12 @@ left join lateral (
 	where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
 ) c on true
 cross join lateral (
-	-- The row * replaces the default capacity of 1. Only the upgrade from schema 3, which did not enforce resource keys, writes it.
+	-- The capacity comes from the key, its class, 1000 if only a rate is set, the scope named *, or else is 1. Only the upgrade from schema
+	-- 3, which did not enforce resource keys, creates the scope *.
 	select coalesce(s.capacity, c.capacity, case when coalesce(s.rate, c.rate) is not null then 1000 end,
 			(select o.capacity from pgqueue.scope o where o.namespace = p_namespace and o.key = '*' limit 1), 1),
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
-	offset 0 -- evaluate it once
+	offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 ) l (capacity, rate, per, closed_until)
 -- In seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
@@ -62,7 +63,7 @@ left join lateral (
 	(select t.waits_for
 	from pgqueue.task_live t
 	where k.floors is null and t.namespace = p_namespace and t.waits_for = pgqueue._key_wait(a.key)
-	order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+	order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
 	limit 1)
 	union all
 	select t.waits_for

@@ -16,7 +16,8 @@ begin
 	with created as (
 		insert into pgqueue.sequence_lock as l (namespace, key)
 		select p_namespace, k.key from unnest(p_keys) k (key) where k.key is not null group by k.key order by k.key
-		on conflict (namespace, key) do update set key = l.key where l.key <> excluded.key -- only locks an existing row
+		-- Always false, so an existing row is locked but not updated.
+		on conflict (namespace, key) do update set key = l.key where l.key <> excluded.key
 		returning l.key
 	)
 	select array_agg(c.key) into v_new from created c;

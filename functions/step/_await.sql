@@ -41,7 +41,7 @@ begin
 	where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
 	if v_state <> 'WAITING' then
 		return row(v_state, case when v_state = 'DONE' then v_signals[1] end, v_value, null)::pgqueue.signal_wait;
-	elsif v_deadline is null then -- delete_step_errors has reopened it
+	elsif v_deadline is null then -- delete_step_errors has reopened this wait, so it needs a new deadline
 		v_deadline := pgqueue._add_delay(v_now, p_length);
 		update pgqueue.step s set deadline = v_deadline where s.namespace = p_namespace and s.task_id = p_task_id and s.name = p_name;
 	end if;

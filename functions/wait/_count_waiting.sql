@@ -12,7 +12,7 @@ from (
 	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
 		-- ';' is the character after ':', so it bounds the range of a class.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
-	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- no other index than task_wait_idx has this order
+	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
 	limit p_max
 ) w
 $$;

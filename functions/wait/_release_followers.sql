@@ -16,7 +16,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.waits_for = pgqueue._task_wait(i.id) and t.status = 'READY'
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-			order by t.queue, t.priority desc, t.run_after, t.id -- only task_wait_idx has this order
+			order by t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
 			for no key update skip locked
 		) f
 	loop
