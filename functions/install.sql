@@ -238,6 +238,7 @@
 -- outcome
 {{ template "outcome/_backoff.sql" . }}
 {{ template "outcome/_to_release.sql" . }}
+{{ template "outcome/_hand_over_keys.sql" . }}
 {{ template "outcome/_on_ended.sql" . }}
 {{ template "outcome/_complete_and_delete.sql" . }}
 {{ template "outcome/complete.sql" . }}
@@ -340,6 +341,7 @@
 {{ template "claim/_batch_due.sql" . }}
 {{ template "claim/_unsafe_to_prefetch.sql" . }}
 {{ template "claim/_claim_error.sql" . }}
+{{ template "claim/_lease_suspect_floor.sql" . }}
 {{ template "claim/claim.sql" . }}
 {{ template "claim/next_due.sql" . }}
 {{ template "scope/_any_key_opening.sql" . }}

@@ -70,13 +70,7 @@ begin
 			raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
 				hint = 'Open a new one with pgqueue.open_lease().';
 		elsif v_suspects is not null then
-			select pgqueue._suspect_floor(cardinality(s.ids), s.lowest) into v_suspect_floor
-			from pgqueue._running_suspects(v_namespace, claim.lease_id, null) s;
-			if v_suspect_floor = 0 then -- they have all ended; later claims need not check again
-				update pgqueue.lease l
-				set suspects = null
-				where l.namespace = v_namespace and l.id = claim.lease_id and l.suspects = v_suspects;
-			end if;
+			v_suspect_floor := pgqueue._lease_suspect_floor(v_namespace, claim.lease_id, v_suspects);
 		end if;
 		v_lease_names := v_task_names;
 		v_task_names := pgqueue._claim_types(v_task_names, v_batch_names, claim.batch_of, claim.batch_wait);

@@ -15,8 +15,6 @@ declare
 	v_limited_tasks bigint; -- with resource keys or a sequence key
 	v_freed bigint := bigint '0';
 	v_members uuid[];
-	v_keys uuid[];
-	v_holders uuid[];
 	v_resource_keys text[];
 	v_sequenced boolean;
 begin
@@ -46,35 +44,7 @@ begin
 		get diagnostics v_freed = row_count;
 	end if;
 	if v_freed < v_active_keys then
-		-- A key was not deleted: it may have passed to a LATEST follower, or other pending tasks (unique_lock.beside) may inherit it.
-		update pgqueue.unique_lock l
-		set beside = nullif(array_remove(l.beside, h.task_id), '{}')
-		from (
-			select o.row_id, e.task_id
-			from unnest(p_tasks) e
-			cross join lateral (
-				select u.ctid as row_id
-				from pgqueue.unique_lock u
-				where u.namespace = p_namespace and u.key = e.lock_key and e.task_id = any (u.beside)
-					and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
-				limit 1
-				for update skip locked
-			) o
-		) h
-		where l.namespace = p_namespace and l.ctid = h.row_id;
-		select array_agg(h.key), array_agg(h.task_id) into v_keys, v_holders
-		from unnest(p_tasks) e
-		cross join lateral (
-			select l.key, l.task_id
-			from pgqueue.unique_lock l
-			where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is not null
-				and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
-			limit 1
-			for update skip locked
-		) h;
-		perform pgqueue._transfer_key(p_namespace, h.key, h.task_id, null) from unnest(v_keys, v_holders) h (key, task_id);
-		return query select unnest(pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e
-			where e.lock_key is not null)));
+		return query select unnest(pgqueue._hand_over_keys(p_namespace, p_tasks));
 	end if;
 	if v_limited_tasks > 0 then
 		select array_agg(k) filter (where k is not null), count(e.sequence_status) > 0 into v_resource_keys, v_sequenced

@@ -1,0 +1,41 @@
+-- For _on_ended, if it could not delete every active key: the key may have passed to a LATEST follower, or other pending tasks may share it
+-- (unique_lock.beside). It removes the ended tasks from those lists, transfers the keys that they held, and releases their followers.
+-- Locked rows are skipped. Returns the queues to notify.
+create or replace function pgqueue._hand_over_keys(p_namespace text, p_tasks pgqueue._ended_task[])
+returns text[]
+language plpgsql
+volatile
+as $$
+declare
+	v_keys uuid[];
+	v_holders uuid[];
+begin
+	update pgqueue.unique_lock l
+	set beside = nullif(array_remove(l.beside, h.task_id), '{}')
+	from (
+		select o.row_id, e.task_id
+		from unnest(p_tasks) e
+		cross join lateral (
+			select u.ctid as row_id
+			from pgqueue.unique_lock u
+			where u.namespace = p_namespace and u.key = e.lock_key and e.task_id = any (u.beside)
+				and pgqueue._lockable(u.xmin, u.xmax, u.tableoid, u.ctid)
+			limit 1
+			for update skip locked
+		) o
+	) h
+	where l.namespace = p_namespace and l.ctid = h.row_id;
+	select array_agg(h.key), array_agg(h.task_id) into v_keys, v_holders
+	from unnest(p_tasks) e
+	cross join lateral (
+		select l.key, l.task_id
+		from pgqueue.unique_lock l
+		where l.namespace = p_namespace and l.key = e.lock_key and l.task_id = e.task_id and l.beside is not null
+			and pgqueue._lockable(l.xmin, l.xmax, l.tableoid, l.ctid)
+		limit 1
+		for update skip locked
+	) h;
+	perform pgqueue._transfer_key(p_namespace, h.key, h.task_id, null) from unnest(v_keys, v_holders) h (key, task_id);
+	return pgqueue._release_followers(p_namespace, array(select e.task_id from unnest(p_tasks) e where e.lock_key is not null));
+end
+$$;
