@@ -194,9 +194,11 @@ func cliSchedules(t *testing.T, bin string) {
 	if out := s.run(t, "", "schedules", "sync", "--pause"); !strings.Contains(out, "\nnext          paused\n") {
 		t.Errorf("--pause prints %s", out)
 	}
+	s.fails(t, 0, "", "no effect: the schedule was already paused", "schedules", "sync", "--pause")
 	if out := s.run(t, "", "schedules", "sync", "--resume"); !strings.Contains(out, "(in 1h29m)") {
 		t.Errorf("--resume prints %s", out)
 	}
+	s.fails(t, 0, "", "no effect: the schedule was not paused", "schedules", "sync", "--resume")
 	s.run(t, "", "schedules", "daily report", "--end")
 	if out := s.run(t, "", "schedules", "--json"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"every_seconds":5400,`) {
 		t.Errorf("--json prints %s", out)

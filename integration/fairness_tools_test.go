@@ -51,6 +51,8 @@ func TestFairness_Commands(t *testing.T) {
 			t.Errorf("%s prints %q, want %q", c.args, out, c.want)
 		}
 	}
+	s.fails(t, 0, "", "no effect: the key had this weight", "weights", "tenant:*", "--set", "5")
+	s.fails(t, 0, "", "no effect: the key had no weight", "weights", "tenant:1", "--forget")
 	s.fails(t, 2, "", "from 1 to 100", "weights", "k", "--set", "0")
 	s.fails(t, 2, "", "one fairness key", "weights", "--forget")
 	s.fails(t, 2, "", "backlog or wait", "fairness", "--sort", "age")

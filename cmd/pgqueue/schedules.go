@@ -41,12 +41,8 @@ SQL with pgqueue.declare_schedule.`,
 				}
 				ctx, name := cmd.Context(), args[0]
 				switch {
-				case pause:
-					if err := c.PauseSchedule(ctx, name); err != nil {
-						return err
-					}
-				case resume:
-					if _, err := c.ResumeSchedule(ctx, name); err != nil {
+				case pause || resume:
+					if err := a.setSchedulePaused(ctx, c, name, pause); err != nil {
 						return err
 					}
 				case run:
@@ -132,6 +128,24 @@ func (a *app) listSchedules(ctx context.Context, c *pgqueue.Client) error {
 		listing(a.out, []string{"NAME", "NEXT IN", "TIMES", "LAST"}, rows)
 	}
 	return nil
+}
+
+func (a *app) setSchedulePaused(ctx context.Context, c *pgqueue.Client, name string, paused bool) error {
+	before, err := c.ListSchedules(ctx)
+	if err != nil {
+		return err
+	}
+	note := "no effect: the schedule was already paused"
+	if paused {
+		err = c.PauseSchedule(ctx, name)
+	} else {
+		_, err = c.ResumeSchedule(ctx, name)
+		note = "no effect: the schedule was not paused"
+	}
+	if err == nil && slices.ContainsFunc(before, func(s pgqueue.ScheduleState) bool { return s.Name == name && s.Paused == paused }) {
+		a.note(note)
+	}
+	return err
 }
 
 func (a *app) printSchedule(ctx context.Context, c *pgqueue.Client, name string) error {

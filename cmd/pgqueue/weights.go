@@ -35,14 +35,11 @@ that prefix that has none of its own. A change applies to waiting tasks too.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(cmd.Context(), func(c *pgqueue.Client) (err error) {
-				if forget {
-					err = c.ResetFairnessWeight(cmd.Context(), args[0])
-				} else if len(args) == 1 {
-					err = c.SetFairnessWeight(cmd.Context(), args[0], weight)
-				}
-				if err != nil {
-					return err
+			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
+				if len(args) == 1 {
+					if err := a.changeWeight(cmd.Context(), c, args[0], weight); err != nil {
+						return err
+					}
 				}
 				return a.listWeights(cmd.Context(), c)
 			})
@@ -51,6 +48,31 @@ that prefix that has none of its own. A change applies to waiting tasks too.`,
 	cmd.Flags().Var((*integer)(&weight), "set", "the new `weight` of KEY, 1 to 100")
 	cmd.Flags().BoolVar(&forget, "forget", false, "remove the weight of KEY")
 	return cmd
+}
+
+// changeWeight sets the weight of a key, or removes it if weight is 0.
+func (a *app) changeWeight(ctx context.Context, c *pgqueue.Client, key string, weight int) error {
+	rules, err := c.ListFairnessWeights(ctx)
+	if err != nil {
+		return err
+	}
+	before := 0
+	for _, r := range rules {
+		if r.Key == key {
+			before = r.Weight
+		}
+	}
+	note := "no effect: the key had this weight already"
+	if weight == 0 {
+		err = c.ResetFairnessWeight(ctx, key)
+		note = "no effect: the key had no weight of its own"
+	} else {
+		err = c.SetFairnessWeight(ctx, key, weight)
+	}
+	if err == nil && weight == before {
+		a.note(note)
+	}
+	return err
 }
 
 type weightOut struct {

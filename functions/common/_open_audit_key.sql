@@ -3,7 +3,7 @@
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql
-volatile
+stable
 as $$
 declare
 	v_key uuid := p_key;
@@ -15,10 +15,9 @@ begin
 		where p.namespace = p_namespace and p.key between v_key and v_key
 		order by p.key, p.id
 		limit 1;
-		if not found or v_started_at > p_now - pgqueue._audit_max_duration() then
-			return v_key;
-		end if;
+		exit when not found or v_started_at > p_now - pgqueue._audit_max_duration();
 		v_key := encode(substring(sha256(uuid_send(v_key)) for 16), 'hex')::uuid;
 	end loop;
+	return v_key;
 end
 $$;
