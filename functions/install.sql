@@ -174,6 +174,7 @@
 {{ template "sequence/_halted_sequences.sql" . }}
 {{ template "sequence/explain_sequence.sql" . }}
 {{ template "sequence/list_halted_sequences.sql" . }}
+{{ template "sequence/list_sequence_positions.sql" . }}
 
 -- request
 {{ template "request/_new_request.sql" . }}

@@ -1276,6 +1276,26 @@ func sequenceExplanationTargets(r *SequenceExplanation) []any {
 	}
 }
 
+// SequencePosition is a row of pgqueue.sequence_position.
+//
+// The position of a task in its sequence; see list_sequence_positions.
+type SequencePosition struct {
+	// The task.
+	TaskID uuid.UUID
+	// Its sequence key.
+	SequenceKey string
+	// Tasks of one sequence run in ascending order of this number.
+	Number int64
+}
+
+const sequencePositionColumns = "r.task_id, r.sequence_key, r.number"
+
+func sequencePositionTargets(r *SequencePosition) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), &r.SequenceKey, &r.Number,
+	}
+}
+
 // SettledTask is a row of pgqueue.settled_task.
 //
 // The outcome of a finished task; see list_settled.
@@ -4384,6 +4404,25 @@ func ListScopes(ctx context.Context, db DB, p ListScopesParams) ([]ScopeState, e
 	optional(&a, "max_scopes", "integer", p.MaxScopes)
 	optional(&a, "namespace", "text", p.Namespace)
 	return many(ctx, db, scopeStateColumns, "pgqueue.list_scopes", &a, scopeStateTargets)
+}
+
+// ListSequencePositionsParams are the arguments of pgqueue.list_sequence_positions, which [ListSequencePositions] describes.
+// Nil fields are omitted, so the function's defaults apply.
+type ListSequencePositionsParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ListSequencePositions calls pgqueue.list_sequence_positions.
+//
+// Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the
+// order in which they run. That order can differ from the order of their IDs. namespace: default 'default'.
+func ListSequencePositions(ctx context.Context, db DB, p ListSequencePositionsParams) ([]SequencePosition, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, sequencePositionColumns, "pgqueue.list_sequence_positions", &a, sequencePositionTargets)
 }
 
 // ListSettledParams are the arguments of pgqueue.list_settled, which [ListSettled] describes. Nil fields are omitted, so the

@@ -688,6 +688,16 @@ create table pgqueue.sequence_explanation ( -- type
 	halts boolean not null
 );
 
+-- The position of a task in its sequence; see list_sequence_positions.
+create table pgqueue.sequence_position ( -- type
+	-- The task.
+	task_id uuid not null,
+	-- Its sequence key.
+	sequence_key text not null,
+	-- Tasks of one sequence run in ascending order of this number.
+	number bigint not null
+);
+
 -- The outcome of a finished task; see list_settled.
 create table pgqueue.settled_task ( -- type
 	-- The task ID.
@@ -1827,6 +1837,10 @@ create function pgqueue.list_schedules(namespace text default null) returns seto
 -- Lists declared resource keys and classes, and keys that block tasks, most blocked tasks first. Considers up to 1000 declared keys and
 -- 10,000 blocking keys.
 create function pgqueue.list_scopes(max_scopes integer default null, namespace text default null) returns setof pgqueue.scope_state;
+
+-- Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the order in
+-- which they run. That order can differ from the order of their IDs. namespace: default 'default'.
+create function pgqueue.list_sequence_positions(task_ids uuid[], namespace text default null) returns setof pgqueue.sequence_position;
 
 -- Returns the outcomes of the given tasks that have finished. Pending tasks are omitted, so poll again for those. An unknown or pruned task
 -- is returned with a null status. namespace: default 'default'.

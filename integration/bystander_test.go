@@ -70,6 +70,7 @@ var bystanderCalls = map[string][]string{
 	"expand_id": {`'{ready}'`}, "explain_task": {`'{ready}'`}, "get_task": {`'{ready}'`}, "get_result": {`'{ready}'`}, "list_settled": {`array['{ready}', '{failed}']::uuid[]`}, "list_tasks": {`array['{ready}']::uuid[]`}, "find_tasks": {``}, "list_attempts": {`'{ready}'`}, "list_windows": {``},
 	"count_startable": {`include_running => true`}, "list_queues": {``}, "list_counters": {``, `namespace => null`},
 	"get_expiry": {`'{ready}'`}, "count_expired": {``}, "list_past_expiry": {`array['{ready}']::uuid[]`},
+	"list_sequence_positions": {`array['{ready}']::uuid[]`},
 	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
 	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 

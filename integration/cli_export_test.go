@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func cliExport(t *testing.T, bin string) {
 	describe := func(namespace string) string {
 		return value[string](t, e.pool, `select string_agg(row(name, queue, priority, max_attempts, active_key, lock_key is null,
 				left(payload::text, 60), md5(payload::text), metadata, resource_keys, fairness_key, sequence_key, policy, scheduled_at,
-				case when run_after > now() + interval '1 day' then run_after end)::text, e'\n' order by id)
+				case when run_after > now() + interval '1 day' then run_after end)::text, e'\n' order by name, md5(payload::text))
 			from pgqueue.task where namespace = $1`, namespace)
 	}
 
@@ -42,6 +43,15 @@ func cliExport(t *testing.T, bin string) {
 	}
 	if keyed := s.run(t, "", "export", "--sequence-key", "s"); !strings.HasPrefix(exported, keyed) || strings.Count(keyed, "\n") != 1 {
 		t.Errorf("the export of one sequence is %q", keyed)
+	}
+
+	// The copy has the newest ID, but the first place in its sequence.
+	exec(t, e.pool, `select pgqueue.enqueue('event', to_jsonb(n), sequence_key => 'k', namespace => 'ordered') from generate_series(1, 9) n`)
+	exec(t, e.pool, `select pgqueue.copy_task(id, '0', discard_original => true, namespace => 'ordered')
+		from pgqueue.task_view where namespace = 'ordered' and payload = '1'`)
+	events := s.run(t, "", "export", "--namespace", "ordered", "--status", "READY")
+	if got := strings.Join(regexp.MustCompile(`"payload":\d`).FindAllString(events, -1), ""); strings.ReplaceAll(got, `"payload":`, "") != "023456789" {
+		t.Errorf("a sequence is exported in the order %s", got)
 	}
 
 	screen := s.onTerminal(t, "", "export", "--payload", "2J")

@@ -249,6 +249,21 @@ type TaskPage = gen.TaskPage
 //	}
 type Attempt = gen.Attempt
 
+// SequencePosition is the position of a task in its sequence, returned by
+// [Client.SequencePositions].
+//
+// It is an alias of [gen.SequencePosition]:
+//
+//	struct {
+//		// The task.
+//		TaskID uuid.UUID
+//		// Its sequence key.
+//		SequenceKey string
+//		// Tasks of one sequence run in ascending order of this number.
+//		Number int64
+//	}
+type SequencePosition = gen.SequencePosition
+
 // ExportedTask is a task as a request that can be enqueued again, returned by [Client.ExportTasks].
 //
 // It is an alias of [gen.ExportedTask]:

@@ -148,7 +148,7 @@
 //   - Search: [Client.FindTasks], [Client.ListTasks], [Client.ExpandID], [Client.ExportTasks].
 //   - One task: [Client.Task], [Client.Attempts], [Client.Expiry], [Client.PastExpiry], [Client.Copies].
 //   - Its workflow: [Client.Steps], [Client.StepsWithErrors], [Client.Children], [Client.Dependencies], [Client.FailureLinks].
-//   - Why it waits: [Client.ExplainTask], [Client.ExplainSequence], [Client.ExplainSignal].
+//   - Why it waits: [Client.ExplainTask], [Client.ExplainSequence], [Client.SequencePositions], [Client.ExplainSignal].
 //   - Why it was deduplicated: [Client.ExplainKey], [Client.Windows], [Client.TaskWindows].
 //
 // # Operators: controlling the queue

@@ -85,6 +85,17 @@ Never null: task_id, request.';
 comment on column pgqueue.exported_task.task_id is 'The task.';
 comment on column pgqueue.exported_task.request is 'Its payload and options, as an item of enqueue_many.';
 
+create type pgqueue.sequence_position as (
+	task_id uuid,
+	sequence_key text,
+	number bigint
+);
+comment on type pgqueue.sequence_position is 'The position of a task in its sequence; see list_sequence_positions.
+Never null: task_id, sequence_key, number.';
+comment on column pgqueue.sequence_position.task_id is 'The task.';
+comment on column pgqueue.sequence_position.sequence_key is 'Its sequence key.';
+comment on column pgqueue.sequence_position.number is 'Tasks of one sequence run in ascending order of this number.';
+
 create type pgqueue.signal_explanation as (
 	differs boolean,
 	awaited text[]

@@ -19,7 +19,8 @@ func newExportCommand(a *app) *cobra.Command {
 		Short: "Write tasks in the format that enqueue reads",
 		Long: `Writes one line of JSON for each task to stdout, oldest first, with its full
 payload, keys and options. Without IDs or a filter, it writes all tasks of the
-namespace, in every state. It changes nothing.
+namespace, in every state. It changes nothing. The pending tasks of a sequence
+are written in the order in which they would run.
 
 pgqueue enqueue --ndjson reads these lines and creates new tasks. Attempts,
 results, steps, signals, dependencies and window keys are not exported.`,

@@ -142,9 +142,14 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 }
 
 func (a *app) printPaused(p pausable, done string) error {
-	kind, field, name := p.parts()
+	kind, _, name := p.parts()
 	if a.json {
-		return a.printJSON(map[string]string{field: name, "done": done})
+		return a.printJSON(struct {
+			Done        string `json:"done"`
+			Queue       string `json:"queue,omitempty"`
+			TaskName    string `json:"task_name,omitempty"`
+			FairnessKey string `json:"fairness_key,omitempty"`
+		}{done, p.queue, p.TaskName, p.FairnessKey})
 	}
 	if p.queue == "" {
 		done += " " + kind

@@ -82,6 +82,10 @@ var aliases = []alias{
 		doc: "Attempt is an attempt that failed, was lost or was discarded, returned by [Client.Attempts].",
 	},
 	{
+		name: "SequencePosition", target: "SequencePosition",
+		doc: "SequencePosition is the position of a task in its sequence, returned by [Client.SequencePositions].",
+	},
+	{
 		name: "ExportedTask", target: "ExportedTask",
 		doc: "ExportedTask is a task as a request that can be enqueued again, returned by [Client.ExportTasks].",
 		fields: map[string]string{

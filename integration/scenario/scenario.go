@@ -154,6 +154,8 @@ var arguments = map[string][]string{
 	"get_result":       {`'{failed}'`},
 	"explain_task":     {`'{parent}'`},
 	"list_past_expiry": {`array['{ready}']::uuid[]`},
+
+	"list_sequence_positions": {`array['{ready}']::uuid[]`},
 	"get_expiry":       {`'{ready}'`},
 	"count_expired":    {``},
 	"expand_id":        {`right('{ready}', 12)`},

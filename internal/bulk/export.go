@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -13,11 +14,14 @@ import (
 // exportPageSize is small because a payload can be 1 MiB.
 const exportPageSize = 100
 
-// Export writes one line of JSON per task, in the format of pgqueue enqueue --ndjson, and returns how many. It writes the oldest first, so
-// that an import keeps their order, and omits tasks that no longer exist. Each write to w consists of whole lines. progress may be nil.
+// Export writes one line of JSON per task, in the format of pgqueue enqueue --ndjson, and returns how many. It writes them in exportOrder,
+// and omits tasks that no longer exist. Each write to w consists of whole lines. progress may be nil.
 func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.Writer, progress func(done int)) (written int, err error) {
+	if ids, err = exportOrder(ctx, c, ids); err != nil {
+		return 0, err
+	}
 	var lines bytes.Buffer
-	for page := range slices.Chunk(oldestFirst(ids), exportPageSize) {
+	for page := range slices.Chunk(ids, exportPageSize) {
 		tasks, err := c.ExportTasks(ctx, page)
 		if err != nil {
 			return written, err
@@ -37,4 +41,27 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, w io.W
 		}
 	}
 	return written, nil
+}
+
+// exportOrder sorts tasks oldest first, except that those of one sequence follow its order, which an import must keep. IDs do not have that
+// order if they are from one millisecond, or if a copy has taken the place of its original.
+func exportOrder(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.TaskID, error) {
+	ids = oldestFirst(ids)
+	positions, err := c.SequencePositions(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(positions, func(a, b pgqueue.SequencePosition) int { return cmp.Compare(a.Number, b.Number) })
+	keyOf := map[pgqueue.TaskID]string{}
+	sequences := map[string][]pgqueue.TaskID{}
+	for _, p := range positions {
+		keyOf[p.TaskID] = p.SequenceKey
+		sequences[p.SequenceKey] = append(sequences[p.SequenceKey], p.TaskID)
+	}
+	for i, id := range ids {
+		if key, found := keyOf[id]; found {
+			ids[i], sequences[key] = sequences[key][0], sequences[key][1:]
+		}
+	}
+	return ids, nil
 }
