@@ -109,7 +109,7 @@
 //
 // # Applications: workflows
 //
-// If the tasks are known when you enqueue them, use a group or a graph:
+// If producers, not a handler, decide which tasks there are, use a group or a graph:
 //
 //   - Groups. [Client.EnqueueGroup] and [Client.EnqueueGroupTx] enqueue members and a final task that starts when they have
 //     all finished. To add members over time, call [Client.OpenGroup] or [Client.OpenGroupTx], enqueue them with

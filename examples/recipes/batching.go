@@ -14,18 +14,29 @@ type Reading struct {
 	Value  float64 `json:"value"`
 }
 
-var storeReading = pgqueue.Define("store_reading", pgqueue.TaskOptions[Reading]{})
+var storeReading = pgqueue.Define("store_reading", pgqueue.TaskOptions[Reading]{MaxAttempts: 3})
 
 func storeReadings(ctx context.Context, batch *pgqueue.Batch[Reading]) error {
-	var rows [][]any
-	for _, reading := range batch.Args() {
-		rows = append(rows, []any{reading.Sensor, reading.Value})
-	}
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		if _, err := tx.CopyFrom(ctx, pgx.Identifier{"readings"}, []string{"sensor", "value"}, pgx.CopyFromRows(rows)); err != nil {
-			return err
+		if copyReadings(ctx, tx, batch.Args()...) != nil {
+			// Returning the error would fail every task. Store the readings one by one, so that only the bad ones fail.
+			for _, task := range batch.Tasks {
+				batch.Fail(task, copyReadings(ctx, tx, task.Args))
+			}
 		}
 		return batch.CompleteTx(ctx, tx)
+	})
+}
+
+// copyReadings uses a savepoint, so tx can continue after an error.
+func copyReadings(ctx context.Context, tx pgx.Tx, readings ...Reading) error {
+	var rows [][]any
+	for _, reading := range readings {
+		rows = append(rows, []any{reading.Sensor, reading.Value})
+	}
+	return pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
+		_, err := tx.CopyFrom(ctx, pgx.Identifier{"readings"}, []string{"sensor", "value"}, pgx.CopyFromRows(rows))
+		return err
 	})
 }
 
@@ -35,7 +46,7 @@ func setUpReadings(_ context.Context, worker *pgqueue.Worker) error {
 }
 
 func submitReadings(ctx context.Context) error {
-	var readings []Reading
+	readings := []Reading{{-1, 21.5}} // the table rejects this one
 	for sensor := range 250 {
 		readings = append(readings, Reading{sensor, 21.5})
 	}
