@@ -75,13 +75,14 @@ func TestBrowser_OutagePages(t *testing.T) {
 	s.given("ready", "tenant:14")
 	s.exec(`select pgqueue.set_audit_context('<i>ada' || chr(8238), 'Flood after an <i>import</i>'), pgqueue.pause_tasks(fairness_key => 'tenant:14'),
 		pgqueue.change_tasks(array[$1::uuid], priority => 5)`, failed)
+	s.exec("select pgqueue.discard(id) from pgqueue.task where name = 'print_the_shipping_label'")
 	id := func(name string) string {
 		return s.text("select min(id::text) from pgqueue.task where name = '" + name + "'")
 	}
 	pages := map[string]string{
 		"overview": "/", "errors": "/errors", "tasks": "/tasks", "task": "/tasks/" + id("<i>mail</i>"), "group": "/tasks/" + id("pay"),
-		"ineligible": "/operate?do=retry&id=" + id("pay"),
-		"keys":       "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
+		"broken-group": "/tasks/" + id("ship"), "ineligible": "/operate?do=retry&id=" + id("pay"),
+		"keys": "/keys?resource=api:<i>acme</i>", "schedules": "/schedules", "workers": "/workers", "sweep": "/sweeps?do=run", "confirm": "/operate?do=run&id=" + id("charge"),
 		"queue": "/?queue=default", "fairness": "/fairness", "pause": "/pause?do=pause&type=charge", "audit": "/audit",
 		"entry": "/audit/" + s.text("select id::text from pgqueue.list_audit('change_tasks')"), "stuck": "/tasks/" + stuck, "steps": "/tasks/" + failed,
 		"signal": "/operate?do=signal&id=" + waiting, "copy": "/operate?do=copy&id=" + failed, "move": "/sweeps?do=change&name=charge",

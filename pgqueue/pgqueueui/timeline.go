@@ -52,6 +52,9 @@ func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.S
 		if a.StartedAt != nil {
 			e.At, e.Took = *a.StartedAt, took(*a.StartedAt, a.FinishedAt)
 		}
+		if len(steps) > 0 {
+			e.At = a.FinishedAt // after the steps that it saved
+		}
 		events = append(events, e)
 	}
 	if t.CancelRequestedAt != nil && t.Status == pgqueue.Running {

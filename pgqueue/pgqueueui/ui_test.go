@@ -164,3 +164,13 @@ func TestCacheExpiresDuringRefresh(t *testing.T) {
 		}
 	})
 }
+
+func TestTimelineShowsStepsBeforeTheirAttemptFails(t *testing.T) {
+	at := func(second int) *time.Time { return new(time.Date(2030, 1, 31, 12, 0, second, 0, time.UTC)) }
+	task := &pgqueue.TaskInfo{Status: pgqueue.Failed, CreatedAt: *at(0), FinishedAt: at(3)}
+	attempts := []pgqueue.Attempt{{Attempt: 1, StartedAt: at(1), FinishedAt: *at(3)}}
+	steps := []pgqueue.StepInfo{{Name: "charge", SavedAt: at(2)}}
+	if events := timeline(task, attempts, steps, pgqueue.Expiry{}); len(events) != 4 || events[1].Step != "charge" || events[2].Title != "Attempt 1 failed" {
+		t.Errorf("the events are %+v", events)
+	}
+}
