@@ -30,7 +30,7 @@ begin
 			limit 1
 			for no key update
 		) l;
-		raise lock_not_available; -- releases the locks, which include tasks that have ended meanwhile
+		raise lock_not_available; -- rolls back to release the locks, some of which are on tasks that have ended meanwhile
 	exception when lock_not_available then
 		return;
 	end;

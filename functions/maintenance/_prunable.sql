@@ -23,7 +23,7 @@ begin
 		-- Most tasks that are kept fail this first test, which avoids the lookup of their retention.
 		and p_now - t.finished_at >= case when t.status = 'SUCCESSFUL' then v_shortest else v_failed_shortest end
 		and p_now - t.finished_at >= coalesce(pgqueue._retention_override(p_overrides, t.status), (
-				-- The setting of its type comes before that of its queue, see _retention.
+				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
 				select k.length
 				from pgqueue.retention r
 				cross join lateral (select case when t.status = 'SUCCESSFUL' then r.retention else r.failed_retention end as length) k

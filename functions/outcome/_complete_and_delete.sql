@@ -36,7 +36,7 @@ begin
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
 				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted) -- a LOST task that complete has reopened
 				and pgqueue._size_error('result', u.result) is null
-				-- The setting of its type comes first, then that of its queue. See _retention.
+				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
 					when t.queue = any (v_queues) then true when t.queue = any (v_kept_queues) then false
 					else '' = any (v_queues) end

@@ -8,7 +8,7 @@ language plpgsql
 volatile
 as $$
 declare
-	-- Claims find new tasks by the time in their IDs, which is out of date if the batch has waited for a key.
+	-- Claims find new tasks by the time in their IDs. That is out of date if the batch has waited for a key, so requeued_at is set then.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,

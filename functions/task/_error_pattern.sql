@@ -33,7 +33,7 @@ begin
 		if not v_keep then
 			v_part := regexp_replace(v_part,
 				'[A-Za-z]*[0-9][A-Za-z0-9]*|\m[a-f]{8,}\M'
-				'|\m(?=[\w-]{20})(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]*[0-9][\w-]*' -- base64url
+				'|\m(?=[\w-]{20})(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]*[0-9][\w-]*' -- long base64url tokens
 				-- Random letters change case more often than CamelCase.
 				'|\m(?=[A-Za-z]{12})(?:[A-Za-z]*[A-Z][a-z]{1,2}){3}[A-Z][A-Za-z]*\M',
 				'#', 'g');
