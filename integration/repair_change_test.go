@@ -65,11 +65,11 @@ func TestQ12_Q13_ChangeTasks(t *testing.T) {
 			q.wantChange(t, pgqueue.TaskChange{Queue: "mail", MaxAttempts: 3}, "CHANGED, CHANGED", archived, live)
 			q.checkNamespace(t)
 			q.archiveAll(t)
-			got := value[string](t, q.pool, `select format('%s kept, %s failed',
-				(select string_agg(queue || ' ' || failed, ',') from pgqueue.queue_stats($1::text) where failed > 0),
-				(select string_agg(queue || ' ' || failed_total, ',') from pgqueue.counters where namespace = $1::text and failed_total > 0))`, q.ns)
-			if got != "mail 2 kept, default 2 failed" {
-				t.Error(got)
+			kept := value[string](t, q.pool, "select string_agg(queue || ' ' || failed, ',') from pgqueue.queue_stats($1::text) where failed > 0", q.ns)
+			failed := value[string](t, q.pool, `select string_agg(queue || ' ' || failed_total, ',') from pgqueue.counters
+				where namespace = $1::text and failed_total > 0`, q.ns)
+			if kept != "mail 2" || failed != "default 2" {
+				t.Errorf("kept: %s, failed: %s", kept, failed)
 			}
 			q.retry(t, q.pool, archived)
 			q.fail(t, q.pool, q.claim(t, q.pool, q.worker, archived, "mail"), gen.TaskStatusReady)

@@ -42,9 +42,12 @@ begin
 		update pgqueue.step e
 		set deadline = v_now
 		where e.namespace = v_namespace and e.ctid = any (array(
-			select w.row_id
+			select l.row_id
 			from unnest(v_locked) i (id)
 			cross join lateral {{ template "signal waits of" "i.id" }} w
+			cross join lateral (
+				select o.ctid as row_id from pgqueue.step o where o.namespace = v_namespace and o.task_id = i.id and o.name = w.name limit 1
+			) l
 			where w.deadline > v_now and {{ $named }}))
 		returning e.task_id
 	)

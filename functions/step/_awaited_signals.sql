@@ -1,7 +1,7 @@
 {{- /* The undecided waits for signals at which the task with this ID is suspended. It needs v_namespace. */ -}}
 {{- define "signal waits of" -}}
 (
-			select s.ctid as row_id, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
+			select s.name, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
 			from (
 				select u.id, u.lease_number, coalesce(u.generation, u.id) as generation
 				from pgqueue.task_live u
@@ -9,7 +9,7 @@
 				limit 1
 			) h
 			cross join lateral (
-				select x.ctid, x.number, x.deadline, x.signals, x.name
+				select x.number, x.deadline, x.signals, x.name
 				from pgqueue.step x
 				where x.namespace = v_namespace and x.task_id = h.id and x.lease_number = h.lease_number and x.kind = 'SIGNAL'
 					and x.state = 'WAITING'

@@ -53,12 +53,13 @@ func TestSabotage(t *testing.T) {
 	}{
 		{name: "nothing", plan: plan{name: "all but failover", tasks: 2500, length: 8 * time.Second, kills: 3, stops: 2, terminations: 10, restarts: 1, network: 2, cutCommits: true}},
 		{name: "outcomes are not fenced", plan: kills, want: []string{"SUCCESSFUL under lease number"},
-			sabotage: edit("pgqueue.complete_many", "t.lease_number = u.lease_number", "t.lease_number >= u.lease_number")},
+			sabotage: edit("pgqueue.complete_many", "t.lease_number = i.lease_number", "t.lease_number >= i.lease_number")},
 		{name: "a settled task can be settled again", plan: kills, want: []string{"settled twice"},
-			sabotage: edit("pgqueue.complete_many", "and t.status in ('RUNNING', 'LOST')", "") +
-				edit("pgqueue.complete_many", "t.lease_number = u.lease_number", "t.lease_number >= u.lease_number")},
+			sabotage: edit("pgqueue.complete_many", "and t.status = 'RUNNING'", "") +
+				edit("pgqueue.complete_many", "t.lease_number = i.lease_number", "t.lease_number >= i.lease_number")},
 		{name: "leases are reaped that live", plan: kills, want: []string{"without a fault"},
-			sabotage: edit("pgqueue.reap_lost", "l.expires_at <= v_now", "l.expires_at <= v_now + interval '1.8 s'")},
+			sabotage: edit("pgqueue.reap_lost", "l.expires_at > v_now", "l.expires_at > v_now + interval '1.8 s'") +
+				edit("pgqueue._lock_expired_lease", "l.expires_at > p_now", "l.expires_at > p_now + interval '1.8 s'")},
 		{name: "what was committed is not on disk", plan: restarts, want: []string{"lost: ", "twice under one lease number"},
 			settings: map[string]string{"synchronous_commit": "off", "wal_writer_delay": "10s", "wal_writer_flush_after": "1GB"}},
 		{name: "a window key does not last", plan: network, want: []string{"and the retry got CREATED"},
