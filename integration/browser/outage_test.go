@@ -88,10 +88,9 @@ func TestBrowser_OutagePages(t *testing.T) {
 		"signal": "/operate?do=signal&id=" + waiting, "copy": "/operate?do=copy&id=" + failed, "move": "/sweeps?do=change&name=charge",
 	}
 	for name, path := range pages {
+		s.openNarrow(path)
 		for _, width := range []int64{390, 1280} {
 			s.look(width, "light")
-			s.open(path)
-			s.loaded()
 			if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 				t.Errorf("%s is %d pixels wider than %d", name, over, width)
 			}
@@ -104,6 +103,14 @@ func TestBrowser_OutagePages(t *testing.T) {
 		}
 	}
 	s.noComplaints()
+}
+
+// openNarrow loads a page at a phone's width. The window can then be widened without a reload, but charts would shrink only after a delay.
+func (s *site) openNarrow(path string) {
+	s.t.Helper()
+	s.look(390, "light")
+	s.open(path)
+	s.loaded()
 }
 
 func (s *site) capture(name string, width int64) {

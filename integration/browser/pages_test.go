@@ -191,10 +191,8 @@ func TestBrowser_Fits(t *testing.T) {
 	id := s.enqueue(long, 2)[0]
 	s.fail(id, strings.Repeat("x", 3000))
 	for _, path := range []string{"/", "/?queue=default", "/?type=" + long, "/errors", "/tasks", "/tasks/" + id.String(), "/keys?name=" + long + "&active=" + long + ":1", "/workers", "/operate?do=retry&id=" + id.String()} {
+		s.openNarrow(path)
 		for _, width := range []int64{390, 1280} {
-			s.look(width, "light")
-			s.open(path)
-			s.loaded()
 			for _, colours := range []string{"light", "dark"} {
 				s.look(width, colours)
 				if over := eval[int](s, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
