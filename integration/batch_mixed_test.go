@@ -62,7 +62,7 @@ func (e *env) enqueueContended(ctx context.Context, conn *pgx.Conn, rng *rand.Ra
 
 // B4: no mix of single and batch enqueues deadlocks, while windows expire and workers and maintenance delete the rows of keys.
 func TestB4_EveryPathBesideMaintenance(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := newEnv(t)
 	e.declare(t, gen.DeclareTaskParams{TaskName: "declared", ActiveKeySelector: ptr("$.key"), WindowKeySelector: ptr("$.window"),

@@ -63,7 +63,7 @@ func TestG14_NoMaintenance(t *testing.T) {
 
 // G2, G13: the pages that calls on groups read do not grow with the tables, even with plans that were made for nearly empty ones.
 func TestG13_PagesDoNotGrow(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "it counts the pages that the coordinator reads")
 	t.Parallel()
 	e := newEnv(t)

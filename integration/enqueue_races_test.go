@@ -40,6 +40,9 @@ func TestA1_A10_A18_ProducersAndWorkers(t *testing.T) {
 	for _, level := range levels {
 		for _, kind := range []string{"active", "window and active"} {
 			t.Run(level+"/"+kind, func(t *testing.T) {
+				if kind != "active" && level != readCommitted {
+					slow.Long(t)
+				}
 				t.Parallel()
 				e := newEnv(t)
 				tr := &traffic{e: e, keys: 10, calls: 40, created: map[uuid.UUID]int{}, reused: map[uuid.UUID]int{}}

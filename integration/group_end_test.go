@@ -185,7 +185,7 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 // G2, O18: the worker's connection is killed before and after each statement of the last member's outcome. The task that waits is released
 // by the outcome that is committed, once, and never without one.
 func TestG2_KilledAtEachStatement(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "it sets a trigger on a table of the queue")
 	t.Parallel()
 	e := newEnv(t)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
@@ -118,6 +119,7 @@ func onDatabaseAndDevServer(t *testing.T, bin string, test func(t *testing.T, s 
 		test(t, cliWithDatabase(t, bin))
 	})
 	t.Run("embedded", func(t *testing.T) {
+		slow.Long(t) // it starts a server; cliDev covers that by default
 		t.Parallel()
 		test(t, cliWithDevServer(t, bin))
 	})

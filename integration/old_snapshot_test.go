@@ -57,7 +57,7 @@ func (e *env) backlogUnderSnapshot(t testing.TB, n int) (conn *pgx.Conn, lease u
 // M7: starting and ending a task reads neither the old versions of its resource key nor the entries of the tasks that waited before it.
 func TestM7_ResourceKey(t *testing.T) {
 	notOnCitus(t, "the statistics of the rows are on the other nodes")
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e, clock := newClockEnv(t)
 	clock.stop(t, noon)

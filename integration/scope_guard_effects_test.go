@@ -25,7 +25,7 @@ type counterWorkload struct {
 // S13: two handlers of one resource key never lose each other's writes under guard, also when the reaper gives the task of one to the
 // other. The full size, 10,000 runs, is -long 40.
 func TestS13_NoLostUpdate(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	c := counterWorkload{env: newEnv(t)}
 	runs := 250 * *long

@@ -14,7 +14,7 @@ import (
 // A process serves many namespaces with one worker each, and far fewer sessions than workers. Each worker is still notified of its own
 // tasks.
 func TestManyNamespaces(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	notOnCitus(t, "calls take longer, so more sessions are busy at once")
 	t.Parallel()
 	h := newClientEnv(t)

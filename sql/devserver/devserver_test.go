@@ -304,7 +304,7 @@ func TestOpenRecovers(t *testing.T) {
 }
 
 func TestOpenConcurrently(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	// Unusual names must survive quoting in URLs, the shell and settings. A path that is too long for a socket moves only the socket.
 	for _, name := range []string{"it's `\"a\"` $HOME b+c", "a, b", strings.Repeat("d", 90)} {
 		dir := filepath.Join(sharedDir(t), name)

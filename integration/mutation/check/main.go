@@ -55,10 +55,13 @@ func run(ctx context.Context, names []string) (err error) {
 	}
 	servers := make(chan *server, concurrency)
 	for range concurrency {
-		s := &server{}
-		defer func() { err = errors.Join(err, s.stop(ctx)) }()
-		servers <- s
+		servers <- &server{}
 	}
+	defer func() {
+		for range concurrency {
+			err = errors.Join(err, (<-servers).stop(ctx))
+		}
+	}()
 	test := func(name, pattern string) result {
 		s := <-servers
 		defer func() { servers <- s }()
