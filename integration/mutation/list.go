@@ -340,7 +340,7 @@ var All = append([]Mutation{
 	{
 		Name:  "guard that holds nothing",
 		Edits: []Edit{{"guard", "\n\tfor share", ""}},
-		Tests: "TestS13_Guard",
+		Tests: "TestS13_GuardKeepsThePlace",
 	},
 	{
 		Name:  "later time that an earlier one replaces",
