@@ -114,7 +114,8 @@ func (e *env) onBacklog(name, figure string, h history, measure func(ctx context
 	}}
 }
 
-// shares measures the largest relative error of a key's share.
+// shares claims from three fairness keys with the weights 1, 2 and 7. It measures the largest relative difference between the number of
+// tasks that a key started and the number that its weight entitles it to.
 func (e *env) shares(claimSize int) variant {
 	name := fmt.Sprintf("%s, claims of %d", pgqueueName, claimSize)
 	h := history{pgqueueSystem(), " W18 " + name, 3 * weightedStarts, func(ctx context.Context, i *instance, tasks int) error {

@@ -1,4 +1,6 @@
--- Fills in the receipts of the LATEST requests that replace a READY task and depend on no earlier request. The batch has locked their keys.
+-- Applies a batch's LATEST requests to the READY tasks that hold their active keys, and returns p_receipts with the REPLACED receipts
+-- filled in. Of the requests for one key that still need a write, it takes only the first, and only if that has no window key. The
+-- later ones depend on its result. The batch has locked the keys.
 create or replace function pgqueue._batch_replacements(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_receipts pgqueue.receipt[])
 returns pgqueue.receipt[]

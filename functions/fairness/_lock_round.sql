@@ -38,8 +38,8 @@ begin
 			case when n.lane is null then v_start else s.last_lane end
 		from scanned s
 		left join lateral (
-			-- "is true" keeps the due time out of the index conditions, because each of those is tested on all remaining entries of the
-			-- page.
+			-- "is true" keeps the due time out of the index conditions. A scan tests those on all remaining entries of an index page
+			-- before it returns a row, whereas a filter stops at the first match.
 			select t.lane, t.run_after, t.id, t.ctid
 			from pgqueue.task_live t
 			where t.lane > case when s.lane = {{ template "unkeyed lane" }} then '' else s.lane end and t.lane <= s.last_lane

@@ -18,7 +18,8 @@ set plan_cache_mode = force_generic_plan
 set jit = off
 as $$
 declare
-	-- The lock timeout for _lock_group. An outcome's wait violates the lock order, so it is short and not repeated after a timeout.
+	-- How long _lock_group waits for a group's task. An outcome takes that lock against the lock order, so it waits only briefly. A retry
+	-- uses the session's lock_timeout (null), and other callers do not wait ('0'). After one group was BUSY, no caller waits again.
 	v_group_timeout text := case when p_caller = 'OUTCOME' then '200ms' when p_caller <> 'RETRY' then '0' end;
 	v_changed pgqueue._membership[];
 	v_member pgqueue._membership;

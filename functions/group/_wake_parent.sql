@@ -1,7 +1,9 @@
 -- The counterpart of _decide_group for a group whose ID is not a task's: the children of a step, or the remaining rows of a deleted task.
 --
--- An outcome resumes a suspended parent if it can. Otherwise the verdict makes the caller leave a check, and maintenance passes the parent
--- to _sweep_steps, which waits until it is not running. So a child that ends between the parent's wait and its snooze is not missed.
+-- When a child's outcome ends the wait of its suspended parent, this resumes the parent and returns the verdict DONE. Otherwise it returns
+-- UNDECIDED, or BUSY if the parent is locked, and _advance_groups leaves a row in group_check. Maintenance then calls this function again,
+-- which leaves the parent in step_check for _sweep_steps to examine once it is not running. So a child is not missed if it ends after the
+-- parent's handler has begun to wait, but before its worker has suspended it with a snooze.
 create or replace function pgqueue._wake_parent(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, out verdict text, out woken text[])
 returns record

@@ -1,9 +1,11 @@
 -- Runs an operation of _run_operation on all items together. If their data causes an error, it bisects the batch and skips the items that
 -- fail, with a warning, so that one bad row does not stop maintenance. failed: those items. Other errors reach the caller.
 --
--- That takes a subtransaction, and a row that is locked outside it and deleted inside gets a multixact. Index scans cannot tell that such a
--- row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try p_isolate =>
--- false first, in an exception block that includes their locks.
+-- p_isolate: if false, the operation runs once, without a subtransaction, and every error reaches the caller.
+--
+-- Catching errors takes a subtransaction, and a row that is locked outside it and deleted inside gets a multixact. Index scans cannot tell
+-- that such a row is dead, so they visit it again until its page is pruned or vacuumed. Callers that delete many wide rows therefore try
+-- p_isolate => false first, in an exception block of their own in which they also lock the rows.
 create or replace function pgqueue._run_batch(
 	p_namespace text, p_operation text, p_items text[], p_now timestamptz, p_substitute boolean default false,
 	p_numbers integer[] default null, p_isolate boolean default true,

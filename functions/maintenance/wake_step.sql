@@ -18,7 +18,8 @@ declare
 	v_archive_due_by timestamptz := v_now - interval '10 minutes';
 	v_step record;
 	v_next interval;
-	-- Under an old snapshot, assuming that tasks are waiting costs less than checking.
+	-- Whether a READY task may be blocked. Deferred cleanup indicates an old snapshot, under which the query below would read many dead
+	-- index entries. It is then cheaper to assume true.
 	v_waiting boolean := pgqueue._cleanup_deferred(v_namespace);
 begin
 	if not v_waiting then

@@ -24,7 +24,8 @@ begin
 	end if;
 	select r.outdated into v_outdated from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = get_failure.task_id;
 	if not v_outdated then
-		-- If the task was ended above READ COMMITTED, the copy lacks the steps that were saved after that transaction's snapshot.
+		-- Add the failed task's current steps: if it was ended above READ COMMITTED, the copy in failure_record lacks those saved after
+		-- that transaction's snapshot. An outdated record gets none, because the task was retried and its steps may be from a later run.
 		v_failure.steps := v_failure.steps || pgqueue._step_results(v_namespace, v_failure.failed_task_id);
 	end if;
 	return next v_failure;

@@ -1,4 +1,4 @@
-{{- /* The fields of a request are listed in this file only: as the parameters of the four enqueue functions, ... */ -}}
+{{- /* Apart from enqueue_arrays, only this file lists a request's fields: as the parameters of the four enqueue functions, ... */ -}}
 {{- define "enqueue parameters" }}
 	task_name text,
 	payload jsonb default null,
