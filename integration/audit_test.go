@@ -19,6 +19,7 @@ func TestQ6_Recording(t *testing.T) {
 	t.Parallel()
 	newEnv(t).runInNamespaces(t, map[string]func(*testing.T, *env){
 		"every action":        auditEveryAction,
+		"repeated cancel":     auditRepeatedCancel,
 		"rollback":            auditRollback,
 		"application traffic": auditApplicationTraffic,
 		"context":             auditContextRules,
@@ -37,7 +38,7 @@ func auditEveryAction(t *testing.T, e *env) {
 		once            bool // a repeated call fails, or acts again
 	}{
 		{call: "run_now('{ID}')", arguments: `{}`, count: 1},
-		{call: "reschedule('ID', priority => 3)", arguments: `{"priority": 3}`, count: 1, once: true},
+		{call: "reschedule('ID', priority => 3)", arguments: `{"priority": 3}`, count: 1},
 		{call: `send_signal('go', '"secret"', 'ID')`, arguments: `{"name": "go"}`, count: 1},
 		{call: "declare_task('t', active_key_selector => '$')", arguments: `{"active_selector": "$", "task_name": "t"}`},
 		{call: "adopt_pending('t')", arguments: `{"task_name": "t"}`, count: 1},
@@ -53,6 +54,9 @@ func auditEveryAction(t *testing.T, e *env) {
 		{call: "declare_scope('k', 2, 1, '1 day')", arguments: `{"rate": 1, "per": "1 day"}`},
 		{call: "declare_scope('k', 2, 1, '2 days')", arguments: `{"per": "2 days"}`},
 		{call: "close_scope('k', delay => '1 hour')", arguments: `{"key": "k"}`, once: true},
+		{call: "close_scope('k', delay => '1 minute')"},
+		{call: "close_scope('k', delay => '0')", arguments: `{"key": "k", "reopen": true}`},
+		{call: "close_scope('unknown', delay => '0')"},
 		{call: "declare_scope('k')", arguments: `{"key": "k"}`},
 		{call: "set_fairness_weight('k', 2)", arguments: `{"key": "k", "weight": 2}`},
 		{call: "set_fairness_weight('k')", arguments: `{"key": "k"}`},
@@ -92,6 +96,20 @@ func auditEveryAction(t *testing.T, e *env) {
 		from pgqueue.list_task_actions($1::uuid, namespace => $2::text) with ordinality a`, id, e.ns); got != want {
 		t.Errorf("the deleted task's actions are %q, want %q", got, want)
 	}
+}
+
+func auditRepeatedCancel(t *testing.T, e *env) {
+	id := e.create(t, e.active("k"))
+	e.claim(t, e.pool, e.lease(t, time.Hour), id)
+	for _, step := range []struct {
+		force  bool
+		status string
+	}{{false, "RUNNING"}, {false, "RUNNING"}, {true, "DISCARDED"}} {
+		if got := value[string](t, e.pool, "select pgqueue.cancel($1::uuid, $2::text, $3::boolean)::text", id, e.ns, step.force); got != step.status {
+			t.Errorf("cancel returns %s, want %s", got, step.status)
+		}
+	}
+	e.wantAudit(t, "cancel 1", "cancel 1")
 }
 
 func auditRollback(t *testing.T, e *env) {

@@ -22,6 +22,8 @@ declare
 				'it must open within 1000 years' end);
 	v_until timestamptz := coalesce(close_scope.until, pgqueue._add_delay(v_now, close_scope.delay));
 	v_lock_timeout text;
+	v_before timestamptz;
+	v_changed boolean;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -29,17 +31,28 @@ begin
 	if not close_scope.wait then
 		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;
-	insert into pgqueue.scope as s (namespace, key, closed_until)
-	values (v_namespace, close_scope.key, case when v_until > v_now then v_until end)
-	on conflict on constraint scope_pkey do update
-	set closed_until = greatest(excluded.closed_until, case when excluded.closed_until is not null then s.closed_until end);
-	delete from pgqueue.scope s
-	where s.namespace = v_namespace and s.key = close_scope.key and num_nonnulls(s.capacity, s.rate, s.closed_until) = 0;
+	if v_until > v_now then
+		insert into pgqueue.scope as s (namespace, key, closed_until)
+		values (v_namespace, close_scope.key, v_until)
+		on conflict on constraint scope_pkey do update set closed_until = excluded.closed_until
+		where s.closed_until is null or s.closed_until < excluded.closed_until;
+		v_changed := found;
+	else
+		-- The insert waits for a transaction that is closing the key for the first time, which an update would not see.
+		insert into pgqueue.scope as s (namespace, key)
+		values (v_namespace, close_scope.key)
+		on conflict on constraint scope_pkey do update set closed_until = s.closed_until
+		returning s.closed_until into v_before;
+		v_changed := v_before > v_now;
+		update pgqueue.scope s set closed_until = null where s.namespace = v_namespace and s.key = close_scope.key;
+		delete from pgqueue.scope s where s.namespace = v_namespace and s.key = close_scope.key and num_nonnulls(s.capacity, s.rate) = 0;
+	end if;
 	if v_lock_timeout is not null then
 		v_lock_timeout := pgqueue._swap_lock_timeout(v_lock_timeout);
 	end if;
-	if pgqueue._called_by_operator() then
-		perform pgqueue._audit(v_namespace, 'close_scope', jsonb_build_object('key', close_scope.key, 'until', v_until));
+	if v_changed and pgqueue._called_by_operator() then
+		perform pgqueue._audit(v_namespace, 'close_scope', jsonb_build_object('key', close_scope.key,
+			'until', case when v_until > v_now then v_until end, 'reopen', nullif(v_until <= v_now, false)));
 	end if;
 end
 $$;

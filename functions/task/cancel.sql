@@ -17,10 +17,15 @@ declare
 	v_namespace text := pgqueue._authorized('cancel', cancel.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_status pgqueue.task_status;
+	v_requested_at timestamptz;
 begin
 	if cancel.force then
 		perform pgqueue._force_cancel(v_namespace, cancel.task_id, v_now);
 	end if;
+	select t.cancel_requested_at into v_requested_at
+	from pgqueue.task_live t
+	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
+	for no key update;
 	update pgqueue.task_live t
 	set cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
@@ -28,7 +33,9 @@ begin
 	if not found then
 		perform pgqueue._raise_invalid_state(v_namespace, 'cancel', cancel.task_id, 'READY or RUNNING');
 	end if;
-	perform pgqueue._audit(v_namespace, 'cancel', jsonb_build_object('force', cancel.force), array[cancel.task_id]);
+	if v_requested_at is null or v_status = 'READY' or cancel.force then
+		perform pgqueue._audit(v_namespace, 'cancel', jsonb_build_object('force', cancel.force), array[cancel.task_id]);
+	end if;
 	if v_status = 'RUNNING' and cancel.force is not true then
 		return v_status;
 	end if;

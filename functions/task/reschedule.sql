@@ -19,6 +19,7 @@ declare
 	v_error_receipt pgqueue.receipt := pgqueue._argument_error(v_namespace, pgqueue._new_request('reschedule',
 		p_priority => reschedule.priority, p_run_after => reschedule.run_after, p_delay => reschedule.delay,
 		p_expires_at => reschedule.expires_at));
+	v_old record;
 	v_due timestamptz;
 	v_waits_for text;
 	v_queue text;
@@ -29,6 +30,10 @@ begin
 	if v_error_receipt.error_code is not null then
 		perform pgqueue._raise(v_error_receipt);
 	end if;
+	select t.run_after, t.priority, t.expires_at into v_old
+	from pgqueue.task_live t
+	where t.namespace = v_namespace and t.id = reschedule.task_id and t.status = 'READY'
+	for no key update;
 	update pgqueue.task_live t
 	set run_after = coalesce(reschedule.run_after, pgqueue._add_delay(v_now, reschedule.delay), t.run_after),
 		priority = coalesce(reschedule.priority, t.priority), lane = pgqueue._lane(t.fairness_key, false), requeued_at = v_now,
@@ -53,8 +58,11 @@ begin
 	end if;
 	-- Idle workers reset their timers.
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_due) q;
-	perform pgqueue._audit(v_namespace, 'reschedule', jsonb_build_object('run_after', reschedule.run_after, 'delay', reschedule.delay,
-		'priority', reschedule.priority, 'expires_at', reschedule.expires_at), array[reschedule.task_id]);
+	if v_due is distinct from v_old.run_after or reschedule.priority <> v_old.priority or v_expires_at is distinct from v_old.expires_at
+			or v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then
+		perform pgqueue._audit(v_namespace, 'reschedule', jsonb_build_object('run_after', reschedule.run_after, 'delay', reschedule.delay,
+			'priority', reschedule.priority, 'expires_at', reschedule.expires_at), array[reschedule.task_id]);
+	end if;
 	return v_due;
 end
 $$;

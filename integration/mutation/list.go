@@ -344,7 +344,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "later time that an earlier one replaces",
-		Edits: []Edit{{"close_scope", "greatest(excluded.closed_until, case when excluded.closed_until is not null then s.closed_until end)", "excluded.closed_until"}},
+		Edits: []Edit{{"close_scope", "s.closed_until < excluded.closed_until", "true"}},
 		Tests: "TestS15_",
 	},
 	{
