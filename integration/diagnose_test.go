@@ -55,6 +55,29 @@ func TestDiagnose_Illnesses(t *testing.T) {
 	}
 }
 
+// A worker that declares no queues may or may not serve one. That is no problem, but no all-clear either.
+func TestDiagnose_UndeclaredQueues(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t)
+	want := func(prefix string) {
+		t.Helper()
+		got := value[[]string](t, e.pool,
+			"select array_agg(severity || ' ' || description) from pgqueue.diagnose(namespace => $1::text) where check_name = 'waiting_tasks'", e.ns)
+		if len(got) != 1 || !strings.HasPrefix(got[0], prefix) {
+			t.Errorf("the findings are %q, want one that starts with %q", got, prefix)
+		}
+	}
+	exec(t, e.pool, "select pgqueue.open_lease('w', '10 min', task_names => '{t}', namespace => $1::text)", e.ns)
+	want("OK Every due task")
+	e.enqueueItems(t, `[{"task_name": "t", "queue": "a"}, {"task_name": "t", "queue": "b"}]`)
+	want("OK Worker w declares no queues, so it is unknown whether queue a")
+	unhandled := e.enqueueItems(t, `[{"task_name": "other", "queue": "c"}]`)[0]
+	want("WARNING No worker of queue c can run other")
+	e.discard(t, e.pool, unhandled)
+	e.openWorkerLease(t, []string{"a", "b"}, nil)
+	want("OK Every due task")
+}
+
 // problems returns the findings of diagnose that are not OK. Each check that finds nothing must report that exactly once.
 func problems(t testing.TB, db gen.DB, p gen.DiagnoseParams) []gen.Finding {
 	t.Helper()

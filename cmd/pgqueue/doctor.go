@@ -122,7 +122,7 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 		name := strings.ReplaceAll(f.CheckName, "_", " ")
 		counts[f.Severity]++
 		if f.Severity == pgqueue.SeverityOK {
-			a.printf("%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(f.Description, width, 21))
+			a.printf("%s  %-15s  %s\n", a.colorize(f.Severity, "ok"), name, wrap(printable(f.Description), width, 21))
 			continue
 		}
 		if ofCheck[f.CheckName]++; ofCheck[f.CheckName] > maxPerCheck {

@@ -1,5 +1,6 @@
 -- Reports due tasks that no worker will claim: their queue is paused, no live worker serves it, or none of its workers handles their type.
--- It samples the first 100 tasks of each queue. A worker that has not declared its queues is assumed to serve all of them.
+-- It samples the first 100 tasks of each queue. A worker that has not declared its queues may serve any, so the tasks that only such a
+-- worker can run get a finding with severity OK, which replaces the check's all-clear.
 create or replace function pgqueue._diagnose_queues(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -10,16 +11,19 @@ declare
 begin
 	return query
 	with worker as materialized (
-		select l.queues, l.task_names
+		select l.worker as name, l.queues, l.task_names
 		from pgqueue.lease l
 		where l.namespace = p_namespace and l.closed_at is null and l.expires_at > p_now
 	), stuck as (
-		select q.name as queue, p.paused_at, w.since, w.types, w.type,
+		select q.name as queue, p.paused_at, w.since, w.types, w.type, w.undeclared_since, w.undeclared_worker,
 			exists (select from worker s where s.queues is null or s.queues && array[q.name, '*']) as served
 		from unnest(v_queues) q (name)
 		left join pgqueue.queue p on p.namespace = p_namespace and p.name = q.name
 		cross join lateral (
-			select min(d.run_after) as since, string_agg(distinct d.name, ', ') as types, min(d.name) as type
+			select min(d.run_after) filter (where u.worker is null) as since,
+				string_agg(distinct d.name, ', ') filter (where u.worker is null) as types,
+				min(d.name) filter (where u.worker is null) as type,
+				min(d.run_after) filter (where u.worker is not null) as undeclared_since, min(u.worker) as undeclared_worker
 			from (
 				(select t.name, t.run_after
 				from pgqueue.task_live t
@@ -39,11 +43,15 @@ begin
 				order by t.run_after, t.id
 				limit 100)
 			) d
+			cross join lateral (
+				select min(s.name) as worker from worker s
+				where p.paused_at is null and s.queues is null and (s.task_names is null or d.name = any (s.task_names))
+			) u
 			where d.run_after <= p_now and (p.paused_at is not null or not exists (
 				select from worker s
-				where (s.queues is null or s.queues && array[q.name, '*']) and (s.task_names is null or d.name = any (s.task_names))))
+				where s.queues && array[q.name, '*'] and (s.task_names is null or d.name = any (s.task_names))))
 		) w
-		where w.since is not null
+		where w.since is not null or w.undeclared_since is not null
 	)
 	select 'paused_queues', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Queue %s has been paused for %s and has waiting tasks.', s.queue, pgqueue._format_duration(p_now - s.paused_at)),
@@ -65,6 +73,16 @@ begin
 				'pgqueue.change_tasks(f.task_ids, queue => ''RIGHT_QUEUE'', namespace => %3$L)`.',
 				s.queue, case when s.served then format('task_name => %L, ', s.type) end, p_namespace)
 	from stuck s
-	where s.paused_at is null;
+	where s.paused_at is null and s.since is not null
+	union all
+	(select 'waiting_tasks', 'OK'::pgqueue.severity, p_namespace,
+		format('Worker %s declares no queues, so it is unknown whether queue %s of namespace %s is served: a task has been due for %s. '
+			'Pass queues to open_lease to have this checked.',
+			s.undeclared_worker, s.queue, p_namespace, pgqueue._format_duration(p_now - s.undeclared_since)),
+		null::text
+	from stuck s
+	where s.undeclared_since is not null
+	order by s.undeclared_since, s.queue
+	limit 1);
 end
 $$;

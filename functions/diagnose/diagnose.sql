@@ -64,6 +64,15 @@ begin
 			|| array(select f from pgqueue._diagnose_replication() f)
 			|| array(select f from pgqueue._diagnose_server() f);
 	end if;
+	-- An OK finding qualifies the check's usual message. Keep one per check, and none if the check has found a problem.
+	v_found := array(
+		select row(f.check_name, f.severity, f.namespace, f.description, f.remedy)::pgqueue.finding
+		from (
+			select o.*, row_number() over (partition by o.check_name order by o.severity desc, o.ordinality) as rank
+			from unnest(v_found) with ordinality o
+		) f
+		where f.severity <> 'OK' or f.rank = 1
+		order by f.ordinality);
 	return query
 	select c.name, coalesce(f.severity, 'OK'), f.namespace, coalesce(f.description, c.ok_message), f.remedy
 	from pgqueue._checks(coalesce(v_only, 'default')) with ordinality c (name, scope, ok_message, ordinal)
