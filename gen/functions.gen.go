@@ -1328,13 +1328,15 @@ type SignalExplanation struct {
 	Differs bool
 	// The signals that the task is still suspended for.
 	Awaited []string
+	// Whether await_signal reached its deadline without this signal.
+	TimedOut bool
 }
 
-const signalExplanationColumns = "r.differs, r.awaited"
+const signalExplanationColumns = "r.differs, r.awaited, r.timed_out"
 
 func signalExplanationTargets(r *SignalExplanation) []any {
 	return []any{
-		&r.Differs, &r.Awaited,
+		&r.Differs, &r.Awaited, &r.TimedOut,
 	}
 }
 
@@ -2689,8 +2691,8 @@ type DeleteSignalParams struct {
 // DeleteSignal calls pgqueue.delete_signal.
 //
 // Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has
-// received it begins again, with a new deadline, when the handler next runs. The task's other steps, its status and its due
-// time stay.
+// received it or is past its deadline begins again, with a new deadline, when the handler next runs. The task's other steps,
+// its status and its due time stay.
 //
 // namespace: default 'default'. Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, 22023 bad name.
 func DeleteSignal(ctx context.Context, db DB, p DeleteSignalParams) (bool, error) {
@@ -3299,8 +3301,8 @@ type ExplainSignalParams struct {
 
 // ExplainSignal calls pgqueue.explain_signal.
 //
-// Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task
-// still waits for, which reveals a misspelled name. Returns no row for an unknown task.
+// Explains the result of send_signal: whether the stored signal of this name has another value, whether the wait for it has
+// timed out, and which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
 //
 // name, value: as passed to send_signal. namespace: default 'default'.
 func ExplainSignal(ctx context.Context, db DB, p ExplainSignalParams) ([]SignalExplanation, error) {

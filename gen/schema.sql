@@ -717,7 +717,9 @@ create table pgqueue.signal_explanation ( -- type
 	-- Whether the task has a signal of this name with another value.
 	differs boolean not null,
 	-- The signals that the task is still suspended for.
-	awaited text[] not null
+	awaited text[] not null,
+	-- Whether await_signal reached its deadline without this signal.
+	timed_out boolean not null
 );
 
 -- The result of send_signal, with the task and its status if it was found.
@@ -1361,7 +1363,8 @@ create function pgqueue.declare_task(
 create function pgqueue.delete_namespace(force boolean default null, namespace text default null) returns bigint;
 
 -- Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has received it
--- begins again, with a new deadline, when the handler next runs. The task's other steps, its status and its due time stay.
+-- or is past its deadline begins again, with a new deadline, when the handler next runs. The task's other steps, its status and its due
+-- time stay.
 create function pgqueue.delete_signal(task_id uuid, name text, namespace text default null) returns boolean;
 
 -- Deletes one row of list_steps, so that the handler runs that step, sleep or wait again. Returns false if there is none. A signal is
@@ -1536,8 +1539,8 @@ create function pgqueue.explain_scope(key text, namespace text default null) ret
 -- unknown task or one without a sequence key. namespace: default 'default'.
 create function pgqueue.explain_sequence(task_id uuid, namespace text default null) returns setof pgqueue.sequence_explanation;
 
--- Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task still waits for,
--- which reveals a misspelled name. Returns no row for an unknown task.
+-- Explains the result of send_signal: whether the stored signal of this name has another value, whether the wait for it has timed out, and
+-- which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
 create function pgqueue.explain_signal(
 	task_id uuid,
 	name text,

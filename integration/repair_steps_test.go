@@ -82,6 +82,21 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 			q.wantWait(t, q.wantDue(t, id)[0], "paid", "WAITING")
 			q.signal(t, id, "paid", 2, pgqueue.SignalSent)
 		},
+		"a passed deadline counts as a timeout before a run records it": func(t *testing.T, q repairEnv) {
+			deleted, replaced, unread := q.awaiting(t, "paid"), q.awaiting(t, "paid"), q.awaiting(t, "paid")
+			q.signal(t, unread, "paid", 1, pgqueue.SignalSent)
+			wantChanged(t, false)(q.c.DeleteSignal(t.Context(), deleted, "paid"))
+			q.clock.forward(t, time.Hour)
+			for _, id := range []uuid.UUID{deleted, unread} {
+				wantChanged(t, true)(q.c.DeleteSignal(t.Context(), id, "paid"))
+				wantChanged(t, false)(q.c.DeleteSignal(t.Context(), id, "paid"))
+				q.signal(t, id, "paid", 2, pgqueue.SignalSent)
+			}
+			wantChanged(t, true)(q.c.ReplaceSignal(t.Context(), replaced, "paid", 2))
+			for _, task := range q.wantDue(t, unread, deleted, replaced) {
+				q.wantWait(t, task, "paid", "DONE 2")
+			}
+		},
 		"steps": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
 			q.signal(t, id, "payed", 1, pgqueue.SignalSent)

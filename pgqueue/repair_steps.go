@@ -17,7 +17,7 @@ func (c *Client) TimeOutSignals(ctx context.Context, ids []TaskID, name string) 
 	}))
 }
 
-// DeleteSignal deletes a task's signal, or the record that the wait for it timed out, so that the signal can be sent again; see
+// DeleteSignal deletes a task's signal, or the wait for it if that is past its deadline, so that the signal can be sent again; see
 // pgqueue.delete_signal. deleted is false if there is neither. It returns [ErrUnknownTask], or [ErrInvalidState] if the task is
 // RUNNING or SUCCESSFUL.
 func (c *Client) DeleteSignal(ctx context.Context, id TaskID, name string) (deleted bool, err error) {
@@ -63,6 +63,8 @@ type SignalExplanation struct {
 	Differs bool
 	// Awaited are the signals for which the task is still suspended.
 	Awaited []string
+	// TimedOut reports that [AwaitSignal] reached its deadline without this signal, even if the task has not run since.
+	TimedOut bool
 }
 
 // ExplainSignal helps to find out why a signal had no effect. It reports whether the task has stored a different value under that

@@ -98,11 +98,13 @@ comment on column pgqueue.sequence_position.number is 'Tasks of one sequence run
 
 create type pgqueue.signal_explanation as (
 	differs boolean,
-	awaited text[]
+	awaited text[],
+	timed_out boolean
 );
 comment on type pgqueue.signal_explanation is 'Why a signal may not have had the intended effect; see explain_signal.
-Never null: differs, awaited.';
+Never null: differs, awaited, timed_out.';
 comment on column pgqueue.signal_explanation.differs is 'Whether the task has a signal of this name with another value.';
 comment on column pgqueue.signal_explanation.awaited is 'The signals that the task is still suspended for.';
+comment on column pgqueue.signal_explanation.timed_out is 'Whether await_signal reached its deadline without this signal.';
 
 {{ .functions }}

@@ -182,13 +182,31 @@ func (a *app) listAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.A
 	}
 	if len(entries) == 0 {
 		a.note("no entry matches")
-	} else if !a.json {
+		return a.noteActionNames(ctx, c, filter)
+	}
+	if !a.json {
 		listing(a.out, []string{"ID", "TIME", "ACTOR", "ROLE", "ACTION", "TASKS", "DETAILS"}, rows)
 	}
 	if len(entries) == limit {
 		a.note(fmt.Sprintf("showing the newest %d; raise --limit for more", limit))
 	}
 	return nil
+}
+
+// noteActionNames lists the actions of the newest entries, if the filter names another. They differ from the names of the commands.
+func (a *app) noteActionNames(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter) error {
+	if filter.Action == "" {
+		return nil
+	}
+	entries, err := c.AuditLog(ctx, pgqueue.AuditFilter{Database: filter.Database, Limit: auditPageSize})
+	names := map[string]bool{}
+	for _, e := range entries {
+		names[e.Action] = true
+	}
+	if len(names) > 0 && !names[filter.Action] {
+		a.note("--action is the name of an SQL function; the newest entries have " + strings.Join(slices.Sorted(maps.Keys(names)), ", "))
+	}
+	return err
 }
 
 // findEntry returns the entry with this ID, or the newest whose ID ends with it.

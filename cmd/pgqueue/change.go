@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +27,8 @@ func newChangeCommand(a *app) *cobra.Command {
 		})
 		flags.Var((*integer)(&change.MaxAttempts), "set-max-attempts", "the new `limit` of attempts, including those already used")
 	}
+	effect := func() string { return describeChange(change) }
+	queue := func() string { return change.Queue }
 	cmd := a.operation("Change the queue, priority, start time or attempts of tasks",
 		`Applies the --set flags to each task. It keeps its ID, payload, keys and steps.
 Without --status, a filter selects READY tasks. FAILED, LOST and DISCARDED tasks
@@ -32,7 +36,7 @@ can be changed for a later retry, except for their start time.
 
 A RUNNING task is skipped, so if it fails, its next attempt has the old values.
 To change a payload, use pgqueue copy.`,
-		operation{name: "change", done: "CHANGED", flags: define, action: func(cmd *cobra.Command, _ string) (none bulk.Action, _ error) {
+		operation{name: "change", done: "CHANGED", flags: define, effect: effect, queue: queue, action: func(cmd *cobra.Command, _ string) (none bulk.Action, _ error) {
 			given := cmd.Flags().Changed
 			if given("set-priority") {
 				change.Priority = &priority
@@ -58,4 +62,24 @@ To change a payload, use pgqueue copy.`,
   pgqueue change --fairness-key tenant:13 --set-delay 2h --yes`
 	complete(cmd, "set-queue", a.queueNames)
 	return cmd
+}
+
+func describeChange(change pgqueue.TaskChange) string {
+	var parts []string
+	if change.Queue != "" {
+		parts = append(parts, fmt.Sprintf("queue %q", change.Queue))
+	}
+	if change.Priority != nil {
+		parts = append(parts, fmt.Sprintf("priority %d", *change.Priority))
+	}
+	if change.Delay != nil {
+		parts = append(parts, "a delay of "+formatAge(*change.Delay))
+	}
+	if !change.RunAfter.IsZero() {
+		parts = append(parts, "the start time "+formatTime(change.RunAfter))
+	}
+	if change.MaxAttempts != 0 {
+		parts = append(parts, "a limit of "+plural(int64(change.MaxAttempts), "attempt"))
+	}
+	return "Each task gets " + strings.Join(parts, ", ") + "."
 }

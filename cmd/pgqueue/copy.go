@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,6 +30,14 @@ so it repeats work that the original has done. It passes through deduplication
 like any new task. pgqueue task links the two.`,
 		operation{
 			name: "copy", done: "COPIED", flags: define,
+			effect: func() string { return describeCopy(options) },
+			queue: func() string {
+				var item struct{ Queue string }
+				if json.Unmarshal(options.Options, &item) != nil {
+					return "" // no options were given; invalid ones have been rejected
+				}
+				return item.Queue
+			},
 			action: func(cmd *cobra.Command, _ string) (none bulk.Action, err error) {
 				if cmd.Flags().Changed("set-payload") && cmd.Flags().Changed("patch") {
 					return none, usagef("--set-payload and --patch are mutually exclusive")
@@ -67,4 +76,21 @@ like any new task. pgqueue task links the two.`,
   pgqueue copy --name send_invoice --patch '{"currency":"EUR"}'
   pgqueue copy --status READY --name sned --set-options '{"task_name":"send"}'`
 	return cmd
+}
+
+func describeCopy(options pgqueue.CopyOptions) string {
+	parts := []string{"the same payload"}
+	if options.Payload != nil {
+		parts[0] = "the payload " + excerpt(options.Payload)
+	} else if options.Patch != nil {
+		parts[0] = "the payload fields " + excerpt(options.Patch)
+	}
+	if options.Options != nil {
+		parts = append(parts, "the options "+excerpt(options.Options))
+	}
+	originals := "The originals are kept."
+	if options.DiscardOriginal {
+		originals = "The originals are discarded, unless they have succeeded."
+	}
+	return "Each copy gets " + strings.Join(parts, " and ") + ". " + originals
 }

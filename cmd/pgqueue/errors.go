@@ -91,6 +91,9 @@ var hints = []struct {
 	{pgqueue.ErrRace, "An open transaction holds the key: try again."},
 }
 
+// commandHints maps the SQL functions in the server's hints to their commands.
+var commandHints = strings.NewReplacer(" with pgqueue.list_schedules().", " with: pgqueue schedules")
+
 // explain turns an error into a message and a hint for the user.
 func explain(err error) problem {
 	var queue *pgqueue.Error
@@ -104,7 +107,7 @@ func explain(err error) problem {
 		p.Message = fmt.Sprintf("stopped at line %d: %s; before it %s", batch.line, p.Message, batch.summary)
 		return p
 	case errors.As(err, &queue):
-		p := problem{Code: queue.Code, Message: queue.Message, Hint: queue.Hint}
+		p := problem{Code: queue.Code, Message: queue.Message, Hint: commandHints.Replace(queue.Hint)}
 		for _, h := range hints {
 			if p.Hint == "" && errors.Is(err, h.kind) {
 				p.Hint = h.text

@@ -174,7 +174,7 @@ func (a *app) printRetention(ctx context.Context, c *pgqueue.Client) error {
 		case r.Queue != nil:
 			where = "  in queue " + printable(*r.Queue)
 		}
-		a.printf("%s: %s\n", where, strings.Join(kept, ", "))
+		a.printWrapped(where + ": " + strings.Join(kept, ", "))
 	}
 	return nil
 }

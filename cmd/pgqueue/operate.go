@@ -87,6 +87,12 @@ Use pgqueue retry to run the task again.`,
 		operation{
 			name: "cancel", done: "DISCARDED", warn: a.warnOfFailureTasks,
 			action: func(*cobra.Command, string) (bulk.Action, error) { return bulk.Cancel(force), nil },
+			effect: func() string {
+				if force {
+					return "The tasks are discarded without waiting for their handlers."
+				}
+				return "READY tasks are discarded, and RUNNING ones are asked to stop."
+			},
 			describe: func(o *operationResult) {
 				if o.Status == pgqueue.Running {
 					o.Done, o.extra = "STOPPING", "still running; its worker will be notified"

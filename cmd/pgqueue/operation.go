@@ -27,6 +27,10 @@ type operation struct {
 	flags func(*pflag.FlagSet)
 	// action validates the command's own flags and its operand.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
+	// effect, if set, describes the command's arguments in a sentence for the preview.
+	effect func() string
+	// queue, if set, returns the queue that the command sends tasks to, or "".
+	queue func() string
 
 	// Optional hooks: warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched is called
 	// with the user's filter before the action narrows it.
@@ -155,7 +159,7 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 		if err != nil {
 			return err
 		}
-		if err := s.previewAndConfirm(ctx, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
+		if err := s.previewAndConfirm(ctx, c, plan, len(ids), !s.yes && !byID); err != nil || s.dryRun {
 			return err
 		}
 		if byID {
@@ -191,7 +195,7 @@ func describeDefault(action bulk.Action) string {
 }
 
 // previewAndConfirm prints the warnings, preceded by a preview if ask or --dry-run is set. With ask, it then prompts for confirmation.
-func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, tasks int, ask bool) (err error) {
+func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
 			return err
@@ -199,6 +203,9 @@ func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, task
 	}
 	if s.warn != nil {
 		s.warn(plan.Warnings, tasks)
+	}
+	if err := s.warnOfUnservedQueue(ctx, c); err != nil {
+		return err
 	}
 	switch {
 	case !ask || s.dryRun:

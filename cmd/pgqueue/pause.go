@@ -115,6 +115,7 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
+				var unconfirmed []pausable // names that may be mistyped; one that ends a pause is not
 				for _, target := range targets {
 					if dryRun {
 						err = a.previewPause(ctx, c, target)
@@ -130,8 +131,11 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 					} else if !was && !paused {
 						a.note("no effect: " + target.String() + " was not paused; see pgqueue pauses")
 					}
+					if paused || !was {
+						unconfirmed = append(unconfirmed, target)
+					}
 				}
-				return a.noteUnused(ctx, c, targets)
+				return a.noteUnused(ctx, c, unconfirmed)
 			})
 		},
 	}
@@ -174,8 +178,8 @@ func (a *app) previewPause(ctx context.Context, c *pgqueue.Client, p pausable) e
 	return nil
 }
 
-// noteUnused points out names without tasks. Any name can be paused, so a typo would otherwise go unnoticed. It gives up if the check is
-// slow.
+// noteUnused points out names without tasks. Any name can be paused or given a weight, so a typo would otherwise go unnoticed. It gives
+// up if the check is slow.
 func (a *app) noteUnused(ctx context.Context, c *pgqueue.Client, targets []pausable) error {
 	const limit = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)

@@ -40,7 +40,35 @@ func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (in
 		a.printf("Cannot %s %s:\n\n", s.verb, plural(int64(v.Unfit), "task"))
 		a.printTasks(v.UnfitExamples)
 	}
+	if v.Fit > 0 && s.effect != nil {
+		a.printf("\n")
+		a.printWrapped(s.effect())
+	}
 	return v.Fit, nil
+}
+
+// warnOfUnservedQueue points out a target queue that may be mistyped. Any name is a valid queue, so the database accepts it.
+func (s *selection) warnOfUnservedQueue(ctx context.Context, c *pgqueue.Client) error {
+	if s.queue == nil || s.queue() == "" {
+		return nil
+	}
+	workers, err := c.Workers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, w := range workers {
+		if !w.Expired && w.LostAt == nil && (slices.Contains(w.Queues, s.queue()) || slices.Contains(w.Queues, "*")) {
+			return nil
+		}
+	}
+	s.app.note(fmt.Sprintf("warning: no live worker declares queue %q; check the name", s.queue()))
+	return nil
+}
+
+// excerpt formats JSON for a sentence in a preview.
+func excerpt(value []byte) string {
+	const width = 200
+	return shorten(oneLine(string(value)), width)
 }
 
 // printCounts prints a row for each of the most frequent types, with a column for each state that occurs.

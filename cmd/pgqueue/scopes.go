@@ -115,7 +115,7 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	case declare || f.forget:
 		return func(ctx context.Context, c *pgqueue.Client, key string) error {
 			options.Key = key
-			removed, err := limits.Replace(ctx, c, options)
+			removed, changed, err := limits.Replace(ctx, c, options)
 			for _, limit := range removed {
 				note("removed " + limit)
 			}
@@ -123,28 +123,30 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 			case err != nil:
 				return err
 			case declare:
+				if !changed {
+					note("no effect: the key had these limits already")
+				}
 				return noteUnusedScope(ctx, c, key, note)
-			case len(removed) == 0:
+			case !changed:
 				note("no effect: the key had no limits of its own")
 			}
 			return nil
 		}, nil
 	}
 	return func(ctx context.Context, c *pgqueue.Client, key string) error {
-		if !f.open {
-			if err := c.CloseScope(ctx, key, time.Duration(f.close)); err != nil {
-				return err
+		changed, err := limits.Close(ctx, c, key, time.Duration(f.close))
+		switch {
+		case err != nil:
+			return err
+		case !f.open:
+			if !changed {
+				note("no effect: the key is already closed for longer")
 			}
 			return noteUnusedScope(ctx, c, key, note)
-		}
-		before, err := c.ExplainScope(ctx, key)
-		if err != nil {
-			return err
-		}
-		if before.OpensAt == nil {
+		case !changed:
 			note("no effect: the key was not closed")
 		}
-		return c.CloseScope(ctx, key, 0)
+		return nil
 	}, nil
 }
 

@@ -37,7 +37,8 @@ confirmation and prints a summary. Without --status, a filter selects the tasks
 that wait for SIGNAL.
 
 --replace corrects a signal that was sent with a wrong value, and leaves tasks
-without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
+without one alone. A filter then selects FAILED, LOST and RETRYING tasks. For a
+task given by --id, or by --name and --active-key, it also replaces a timeout.`,
 		Example: `  pgqueue signal approved --id 1b2c3d4e
   pgqueue signal paid '{"amount": 100}' --name order --active-key 42
   pgqueue signal restocked --name order --since 2h
@@ -72,7 +73,11 @@ without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
 			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
 			if oneTask && byKey && !options.Replace {
 				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Running} // select the key's holder even if it is not waiting yet
+			} else if oneTask && byKey {
+				s.filter.statuses = statuses{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
 			}
+			options.Named = oneTask
+			s.effect = func() string { return describeSignal(signal.Name, value, options.Replace) }
 			return s.run(cmd, bulk.Signal(signal.Name, value, options), ids)
 		},
 	}
@@ -83,6 +88,13 @@ without one alone. A filter then selects FAILED, LOST and RETRYING tasks.`,
 	cmd.Flags().BoolVar(&options.Retry, "retry", false, retryUsage)
 	s.addFlags(cmd)
 	return cmd
+}
+
+func describeSignal(name string, value json.RawMessage, replace bool) string {
+	if replace {
+		return fmt.Sprintf("The value of signal %q is replaced with %s.", name, excerpt(value))
+	}
+	return fmt.Sprintf("Each task gets signal %q with the value %s.", name, excerpt(value))
 }
 
 // checkSignalTarget validates --id, --name and --active-key. Scripts may pass the unused ones as empty strings, but only if the others name
@@ -139,6 +151,9 @@ func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, 
 		return err
 	}
 	if r.Disposition == pgqueue.SignalTooLate {
+		if r.Status != pgqueue.Successful && r.Status != pgqueue.Running {
+			a.note("add --replace to send the signal in place of the timeout")
+		}
 		return fmt.Errorf("task %s no longer waits for signal %q", r.TaskID, signal.Name)
 	}
 	explained, err := c.ExplainSignal(ctx, r.TaskID, signal.Name, signal.Value)

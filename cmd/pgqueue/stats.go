@@ -164,7 +164,7 @@ func (a *app) printStats(stats []queueCounts, namespace string) error {
 	table(a.out, []string{"QUEUE", "READY", "SCHEDULED", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED", "OLDEST", "RETRYING", "BLOCKED"}, rows)
 	for _, s := range stats {
 		if s.expired > 0 {
-			a.printf("%s in queue %s expired in the last hour; see pgqueue tasks --discard-reason expired\n", plural(s.expired, "task"), printable(s.Queue))
+			a.printWrapped(plural(s.expired, "task") + " in queue " + s.Queue + " expired in the last hour; see pgqueue tasks --discard-reason expired")
 		}
 	}
 	return nil

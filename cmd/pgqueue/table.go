@@ -44,7 +44,9 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 		}
 	}
 	if terminal > 0 {
-		fitColumns(rows, widths, long, terminal)
+		if fits := fitColumns(rows, widths, long, terminal); !fits && long == 0 && writeHalves(w, rows, widths, left) {
+			return
+		}
 	}
 	for _, row := range rows {
 		var line []string
@@ -73,13 +75,43 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	}
 }
 
+// writeHalves prints a table that is too wide as two, which both start with the first column. rows includes the header. It returns false,
+// and prints nothing, if there are too few visible columns to divide.
+func writeHalves(w io.Writer, rows [][]string, widths []int, left int) bool {
+	var visible []int
+	for i := 1; i < len(widths); i++ {
+		if widths[i] > 0 {
+			visible = append(visible, i)
+		}
+	}
+	if len(visible) < 2 {
+		return false
+	}
+	for n, columns := range slices.Collect(slices.Chunk(visible, (len(visible)+1)/2)) {
+		if n > 0 {
+			fmt.Fprintln(w)
+		}
+		half := make([][]string, len(rows))
+		for r, row := range rows {
+			half[r] = []string{row[0]}
+			for _, i := range columns {
+				half[r] = append(half[r], row[i])
+			}
+		}
+		leftAligned, _ := slices.BinarySearch(columns, left)
+		writeColumns(w, half[0], half[1:], 0, 1+leftAligned)
+	}
+	return true
+}
+
 // informative reports whether a cell justifies its column. A count of 0 does not, but 0 as a limit or a name does.
 func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
 
 // fitColumns hides columns without an informative cell, narrows the widest until a line fits, and gives column long the remaining width.
-func fitColumns(rows [][]string, widths []int, long, terminal int) {
+// It reports whether the other columns fit.
+func fitColumns(rows [][]string, widths []int, long, terminal int) bool {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {
 			widths[i] = 0
@@ -99,6 +131,17 @@ func fitColumns(rows [][]string, widths []int, long, terminal int) {
 			widths[long] = max(widths[long], width)
 		}
 	}
+	return rest >= -len(gap)
+}
+
+// printWrapped prints a line of text, which it wraps to fit a terminal. Leading spaces indent all of its lines.
+func (a *app) printWrapped(text string) {
+	text = printable(text)
+	if width := terminalWidth(a.out); width > 0 && runewidth.StringWidth(text) > width {
+		column := len(text) - len(strings.TrimLeft(text, " "))
+		text = text[:column] + wrapHard(text, width, column)
+	}
+	a.printf("%s\n", text)
 }
 
 // wrapHard wraps text and indents it to a column. Unlike wrap, it also breaks words that are too long for a line.

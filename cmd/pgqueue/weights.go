@@ -72,7 +72,10 @@ func (a *app) changeWeight(ctx context.Context, c *pgqueue.Client, key string, w
 	if err == nil && weight == before {
 		a.note(note)
 	}
-	return err
+	if err != nil || weight == 0 {
+		return err
+	}
+	return a.noteUnused(ctx, c, []pausable{{PauseTarget: pgqueue.PauseTarget{FairnessKey: key}}})
 }
 
 type weightOut struct {

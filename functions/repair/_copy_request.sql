@@ -9,7 +9,6 @@ declare
 	v_item jsonb := (select e.request from pgqueue._task_requests(p_namespace, array[p_task_id], p_now) e);
 	v_old constant jsonb := v_item -> 'payload';
 	v_name text := v_item ->> 'task_name';
-	v_error text;
 	y pgqueue.task_type;
 	r pgqueue._request;
 begin
@@ -33,10 +32,6 @@ begin
 			- array(select k from unnest(y.resource_keys) t cross join lateral unnest(pgqueue._template_keys(t, v_old)) k), '[]'));
 	end if;
 	v_item := v_item || coalesce(p_options, '{}') || jsonb_build_object('payload', coalesce(p_payload, v_old || p_patch, v_old));
-	v_error := pgqueue._items_error(jsonb_build_array(v_item));
-	if v_error is not null then
-		raise exception using errcode = '22023', message = regexp_replace(v_error, '^item 1', 'options');
-	end if;
 	r := pgqueue._parse_item(v_item, 1);
 	if r.task_name is distinct from v_name then
 		v_name := r.task_name;

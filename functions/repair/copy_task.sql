@@ -26,6 +26,8 @@ declare
 		when jsonb_typeof(copy_task.options) <> 'object' then
 			format('options is a JSON %s, it must be an object', jsonb_typeof(copy_task.options))
 		when copy_task.options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
+		when copy_task.options is not null then
+			regexp_replace(pgqueue._items_error(jsonb_build_array(copy_task.options)), '^item 1', 'options')
 	end;
 	v_hash bytea := pgqueue._sha256(jsonb_build_array(copy_task.payload is null, copy_task.payload, copy_task.patch, copy_task.options));
 	v_request pgqueue._request;
@@ -37,6 +39,13 @@ declare
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
+	elsif copy_task.options is not null then
+		-- Validate what does not depend on the original first, so that a caller can check the options without a task.
+		v_request := pgqueue._parse_item(jsonb '{"task_name": "t"}' || (jsonb_strip_nulls(copy_task.options) - 'delay_at_most'), 1);
+		v_receipt := coalesce(v_request.refusal, pgqueue._argument_error(v_namespace, v_request));
+		if v_receipt.error_code is not null then
+			perform pgqueue._raise(v_receipt);
+		end if;
 	end if;
 	perform pgqueue._lock_for_repair(v_namespace, copy_task.task_id, '{READY,SUCCESSFUL,FAILED,LOST,DISCARDED}', 'copy',
 		'READY or finished');

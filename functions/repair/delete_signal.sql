@@ -16,8 +16,15 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('delete_signal', delete_signal.namespace);
 	v_generation uuid := pgqueue._lock_steps(v_namespace, delete_signal.task_id, delete_signal.name, 'delete a signal of');
+	v_now timestamptz := pgqueue._now();
+	v_deleted boolean;
 begin
-	if not pgqueue._delete_signal(v_namespace, delete_signal.task_id, v_generation, delete_signal.name) then
+	v_deleted := pgqueue._delete_signal(v_namespace, delete_signal.task_id, v_generation, delete_signal.name);
+	-- A wait past its deadline is a timeout that no run has recorded yet. Its task is due already.
+	delete from pgqueue.step s
+	where s.namespace = v_namespace and s.task_id = delete_signal.task_id and s.name = delete_signal.name
+		and s.kind = 'SIGNAL' and s.signals is null and s.deadline <= v_now;
+	if not found and not v_deleted then
 		return false;
 	end if;
 	perform pgqueue._audit(v_namespace, 'delete_signal', jsonb_build_object('name', delete_signal.name), array[delete_signal.task_id]);
@@ -25,5 +32,5 @@ begin
 end
 $$;
 comment on function pgqueue.delete_signal is
-'Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has received it begins again, with a new deadline, when the handler next runs. The task''s other steps, its status and its due time stay.
+'Deletes one signal of a task, or its timeout, so that it can be sent again. Returns false if there is none. A wait that has received it or is past its deadline begins again, with a new deadline, when the handler next runs. The task''s other steps, its status and its due time stay.
 namespace: default ''default''. Errors: PQ008 unknown task, PQ009 the task is RUNNING or SUCCESSFUL, 22023 bad name.';

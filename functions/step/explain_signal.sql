@@ -20,18 +20,25 @@ declare
 	v_value jsonb := coalesce(explain_signal.value, 'null');
 	v_awaited text[] := pgqueue._awaited_signals(v_namespace, explain_signal.task_id, v_now);
 	v_generation uuid;
+	v_stored jsonb;
 begin
 	select coalesce(t.generation, t.id) into v_generation
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = explain_signal.task_id;
 	if found then
-		perform from pgqueue.signal g
+		select g.value into v_stored
+		from pgqueue.signal g
 		where g.namespace = v_namespace and g.task_id = explain_signal.task_id and g.generation = v_generation
-			and g.name = explain_signal.name and g.value <> v_value;
-		return next row(found, v_awaited)::pgqueue.signal_explanation;
+			and g.name = explain_signal.name;
+		if not found then -- no run may have recorded the timeout yet
+			perform from pgqueue.step s
+			where s.namespace = v_namespace and s.task_id = explain_signal.task_id and s.name = explain_signal.name
+				and s.kind = 'SIGNAL' and s.signals is null and s.deadline <= v_now;
+		end if;
+		return next row(coalesce(v_stored <> v_value, false), v_awaited, found and v_stored is null)::pgqueue.signal_explanation;
 	end if;
 end
 $$;
 comment on function pgqueue.explain_signal is
-'Explains the result of send_signal: whether the stored signal of this name has another value, and which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
+'Explains the result of send_signal: whether the stored signal of this name has another value, whether the wait for it has timed out, and which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
 name, value: as passed to send_signal. namespace: default ''default''.';

@@ -108,6 +108,9 @@ func (m *model) repair(c *call, a answer) {
 		changed, m.pauses[pause] = m.pauses[pause] != paused, paused
 	case "delete_signal":
 		changed = t.deleteSignal(name)
+		if s := t.savedStep(name); s != nil && !s.deadline.After(m.now) { // a timeout that no run has recorded yet
+			t.steps, changed = slices.DeleteFunc(t.steps, func(other *savedStep) bool { return other == s }), true
+		}
 	case "replace_signal":
 		changed = m.replaceSignal(t, name, arg[int](c.args, "value"))
 	case "delete_step":

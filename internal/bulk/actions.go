@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -140,14 +141,17 @@ func Change(change pgqueue.TaskChange) Action {
 	if change.Delay != nil || !change.RunAfter.IsZero() {
 		from = statuses(pgqueue.Ready)
 	}
-	return repair(from, func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
+	const unchanged = "it already has these values"
+	return repair(from, unchanged, func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
 		return c.ChangeTasks(ctx, ids, change)
 	})
 }
 
 // repair builds the action for a set-based repair function. do must validate its arguments even for an empty list of tasks, which is how
-// Check calls it.
-func repair(from []pgqueue.TaskStatus, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error)) Action {
+// Check calls it. unchanged is the reason for a task that needs no change.
+func repair(
+	from []pgqueue.TaskStatus, unchanged string, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error),
+) Action {
 	return Action{
 		From: from, Default: statuses(pgqueue.Ready),
 		check: func(ctx context.Context, c *pgqueue.Client) error {
@@ -159,7 +163,7 @@ func repair(from []pgqueue.TaskStatus, do func(context.Context, *pgqueue.Client,
 				rows, err := do(ctx, p.client, ids)
 				results := make([]Result, len(rows))
 				for i, row := range rows {
-					results[i] = repairResult(row)
+					results[i] = repairResult(row, unchanged)
 				}
 				return results, err
 			})
@@ -168,13 +172,13 @@ func repair(from []pgqueue.TaskStatus, do func(context.Context, *pgqueue.Client,
 	}
 }
 
-func repairResult(row pgqueue.RepairResult) Result {
+func repairResult(row pgqueue.RepairResult, unchanged string) Result {
 	r := Result{ID: row.TaskID, Outcome: Skipped, Status: row.Status}
 	switch {
 	case row.Outcome == pgqueue.RepairChanged:
 		r.Outcome = Changed
 	case row.Outcome == pgqueue.RepairUnchanged:
-		r.Outcome, r.Reason = Unchanged, "it already has these values"
+		r.Outcome, r.Reason = Unchanged, unchanged
 	case row.Reason == pgqueue.SkipLocked:
 		r.Reason, r.locked = lockedReason, true
 	case row.Reason == pgqueue.SkipRunning || row.Reason == pgqueue.SkipFinished || row.Reason == pgqueue.SkipUnknown:
@@ -187,7 +191,17 @@ func repairResult(row pgqueue.RepairResult) Result {
 
 // Copy enqueues an edited copy of each task. It starts with the oldest, so that the copies keep their order in a queue or sequence.
 func Copy(options pgqueue.CopyOptions) Action {
-	return Action{From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(), plan: func(_ context.Context, p *Plan) error {
+	check := func(ctx context.Context, c *pgqueue.Client) error {
+		if options.Options == nil {
+			return nil
+		}
+		// copy_task validates its arguments before it looks for the task, and no task has the zero ID.
+		if _, err := c.CopyTask(ctx, pgqueue.TaskID{}, options); !errors.Is(err, pgqueue.ErrUnknownTask) {
+			return err
+		}
+		return nil
+	}
+	return Action{From: append(idleStatuses(), pgqueue.Successful), Default: failingStates(), check: check, plan: func(_ context.Context, p *Plan) error {
 		p.rounds, p.ordered = [][]pgqueue.TaskID{oldestFirst(p.ids)}, true
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			receipt, err := p.client.CopyTask(ctx, id, options)

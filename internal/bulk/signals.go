@@ -15,6 +15,8 @@ type SignalOptions struct {
 	// Replace corrects a stored signal that has another value. It sends nothing to a task without one, so that a broad filter cannot
 	// invent an event.
 	Replace bool
+	// Named says that the operator named the tasks. Only then does Replace also replace a timeout.
+	Named bool
 	// Retry then retries a task that is FAILED or LOST, or ends its backoff.
 	Retry bool
 }
@@ -24,7 +26,7 @@ func Signal(name string, value json.RawMessage, options SignalOptions) Action {
 	a := Action{From: append(idleStatuses(), pgqueue.Running), Default: statuses(pgqueue.Ready), awaited: name}
 	send := sendSignal
 	if options.Replace {
-		a, send = Action{From: idleStatuses(), Default: failingStates()}, replaceSignal
+		a, send = Action{From: idleStatuses(), Default: failingStates()}, options.replaceSignal
 	}
 	a.plan = func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
@@ -64,10 +66,15 @@ func sendSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Resul
 	return r, err
 }
 
-func replaceSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Result, error) {
+func (o SignalOptions) replaceSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Result, error) {
 	explained, err := c.ExplainSignal(ctx, s.TaskID, s.Name, s.Value)
-	if err != nil || !explained.Differs {
-		return Result{Outcome: Unchanged, Reason: "it has no such signal with another value"}, err
+	switch {
+	case err != nil:
+		return Result{}, err
+	case explained.TimedOut && !o.Named:
+		return Result{Outcome: Unchanged, Reason: "its wait has timed out, which a filter does not replace"}, nil
+	case !explained.TimedOut && !explained.Differs:
+		return Result{Outcome: Unchanged, Reason: "it has no such signal with another value"}, nil
 	}
 	replaced, err := c.ReplaceSignal(ctx, s.TaskID, s.Name, s.Value)
 	if !replaced {
@@ -78,7 +85,8 @@ func replaceSignal(ctx context.Context, c *pgqueue.Client, s pgqueue.Signal) (Re
 
 // TimeOut ends waits for a signal as if their deadline had passed. An empty name means any signal.
 func TimeOut(name string) Action {
-	a := repair(statuses(pgqueue.Ready), func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
+	const unchanged = "its wait has already timed out"
+	a := repair(statuses(pgqueue.Ready), unchanged, func(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) ([]pgqueue.RepairResult, error) {
 		return c.TimeOutSignals(ctx, ids, name)
 	})
 	a.awaited = cmp.Or(name, "*")

@@ -11,14 +11,15 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui/resource"
 )
 
-// Replace calls DeclareScope and describes the limits that this removed, such as "the rate of 5 in 1m".
-func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOptions) (removed []string, err error) {
+// Replace calls DeclareScope and describes the limits that this removed, such as "the rate of 5 in 1m". changed is false if the key had
+// these limits already.
+func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOptions) (removed []string, changed bool, err error) {
 	old, err := c.DeclaredScope(ctx, options.Key)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if err := c.DeclareScope(ctx, options); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if old.Capacity != nil && options.Capacity == nil {
 		removed = append(removed, fmt.Sprintf("the capacity of %d", *old.Capacity))
@@ -26,7 +27,26 @@ func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOption
 	if old.Rate != nil && options.Rate == nil {
 		removed = append(removed, "the rate of "+resource.Key{ScopeState: pgqueue.ScopeState{Rate: old.Rate, Per: old.Per}}.Starts())
 	}
-	return removed, nil
+	return removed, !equal(old.Capacity, options.Capacity) || !equal(old.Rate, options.Rate) || !equal(old.Per, options.Per), nil
+}
+
+func equal[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
+
+// Close calls CloseScope, which reopens the key if length is 0. changed is false if the key itself was not closed then, or otherwise if it
+// was already closed for longer.
+func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Duration) (changed bool, err error) {
+	before, err := c.DeclaredScope(ctx, key)
+	if err != nil {
+		return false, err
+	}
+	if err := c.CloseScope(ctx, key, length); err != nil {
+		return false, err
+	}
+	if before.ClosedUntil == nil {
+		return length > 0, nil
+	}
+	after, err := c.DeclaredScope(ctx, key)
+	return after.ClosedUntil == nil || !after.ClosedUntil.Equal(*before.ClosedUntil), err
 }
 
 // Blocking returns the resource key that keeps a task from starting, or nil. A task records its key only when a claim reaches it,

@@ -174,7 +174,7 @@ func buildCopy(form url.Values) (bulk.Action, error) {
 
 func buildSignal(form url.Values) (bulk.Action, error) {
 	value, err := field(form, "value", jsonValue)
-	options := bulk.SignalOptions{Replace: checked(form, "replace"), Retry: checked(form, "resume")}
+	options := bulk.SignalOptions{Replace: checked(form, "replace"), Named: form.Has("id"), Retry: checked(form, "resume")}
 	return bulk.Signal(form.Get("step"), *cmp.Or(value, new(json.RawMessage("null"))), options), err
 }
 

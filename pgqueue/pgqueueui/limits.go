@@ -51,8 +51,11 @@ func (s *Handler) saveLimits(r *http.Request, key string) (done string, err erro
 	} else if per == nil {
 		return "", userError{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
 	}
-	removed, err := limits.Replace(r.Context(), s.client, pgqueue.ScopeOptions{Key: key, Capacity: capacity, Rate: rate, Per: per})
+	removed, changed, err := limits.Replace(r.Context(), s.client, pgqueue.ScopeOptions{Key: key, Capacity: capacity, Rate: rate, Per: per})
 	done = "The limits were saved."
+	if !changed {
+		done = "The action had no effect: the key had these limits already."
+	}
 	if len(removed) > 0 {
 		done += " This removed " + strings.Join(removed, " and ") + "."
 	}
@@ -67,28 +70,16 @@ func (s *Handler) closeKey(r *http.Request, key string) (done, noEffect string, 
 	if length == nil || *length <= 0 {
 		return "", "", userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
 	}
-	before, err := s.client.DeclaredScope(r.Context(), key)
-	if err != nil {
-		return "", "", err
-	}
-	if err := s.client.CloseScope(r.Context(), key, *length); err != nil {
-		return "", "", err
-	}
-	// close_scope keeps the later of the old and the new time.
-	after, err := s.client.DeclaredScope(r.Context(), key)
-	if before.ClosedUntil != nil && orZero(after.ClosedUntil).Equal(*before.ClosedUntil) {
+	changed, err := limits.Close(r.Context(), s.client, key, *length)
+	if !changed {
 		return "", "The action had no effect: the key is already closed for longer. Reopen it first.", err
 	}
 	return "The key was closed.", "", err
 }
 
 func (s *Handler) reopenKey(ctx context.Context, key string) (done, noEffect string, err error) {
-	before, err := s.client.DeclaredScope(ctx, key)
-	if err != nil {
-		return "", "", err
-	}
-	err = s.client.CloseScope(ctx, key, 0)
-	if before.ClosedUntil == nil {
+	changed, err := limits.Close(ctx, s.client, key, 0)
+	if !changed {
 		return "", "The action had no effect: this key itself was not closed.", err
 	}
 	return "The key was reopened.", "", err

@@ -78,7 +78,10 @@ func timeline(t *pgqueue.TaskInfo, attempts []pgqueue.Attempt, steps []pgqueue.S
 func stepEvent(s pgqueue.StepInfo) (e event) {
 	const shown = 500
 	e.Title, e.At = waits.DescribeStep(s)
+	overdue := s.State == gen.StepStateWaiting && s.Deadline != nil && time.Until(*s.Deadline) <= 0
 	switch e.Step = s.Name; {
+	case s.Kind == gen.StepKindSignal && (overdue || s.State == gen.StepStateTimedOut):
+		e.Delete = "delete-step" // unlike delete-signal, it also restarts a wait for any of several signals
 	case s.State == gen.StepStateWaiting || s.Kind == gen.StepKindChildren:
 	case s.Kind == gen.StepKindSignal:
 		e.Delete = "delete-signal"
