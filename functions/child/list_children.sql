@@ -39,7 +39,7 @@ begin
 			and (s.group_id = v_group_id) is not false
 		order by s.number, s.name
 	loop
-		-- A child that had not succeeded when the wait ended appears as it was then.
+		-- With as_of, a child that had not succeeded when the wait ended is returned with the status and error that the wait stored.
 		return query
 		select v_step.name, c.ordinal, coalesce((o.was ->> 'task_id')::uuid, c.task_id), c.name,
 			case when o.was is null then c.status else (o.was ->> 'status')::pgqueue.task_status end,

@@ -1,4 +1,6 @@
--- Makes the tasks of enqueue_many wait for the earlier items that they name in "after", by adding those to their groups.
+-- Makes each task of an enqueue_many call wait for the earlier items that its "after" names, by adding their tasks to its group. A REUSED
+-- task gets no new members. It flags large groups, and asks maintenance to check the groups whose members may all have finished already.
+-- Raises an error if an item waits for a rejected item. p_receipts: the receipts of p_items, in the same order.
 create or replace function pgqueue._add_dependencies(p_namespace text, p_items jsonb, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql
@@ -6,7 +8,8 @@ volatile
 as $$
 declare
 	v_now timestamptz := pgqueue._now();
-	-- Subscripts take constant time only in arrays of fixed-width values without nulls.
+	-- The receipts' fields are copied to these arrays, because a subscript takes constant time only in an array of fixed-width values
+	-- without nulls.
 	v_ids uuid[];
 	v_reused boolean[];
 	v_rejected boolean[];

@@ -1,4 +1,5 @@
--- Adds the tasks of these receipts to an open group. A task that is already a member counts once.
+-- Adds the tasks of these receipts to an open group. It skips error receipts and tasks that are already members. Raises an error if the
+-- group is not open, or if it would wait for a task that comes after the group's own task in a sequence.
 create or replace function pgqueue._add_members(p_namespace text, p_group_id uuid, p_receipts pgqueue.receipt[])
 returns void
 language plpgsql
@@ -10,7 +11,7 @@ begin
 	perform pgqueue._raise(e) from pgqueue._group_closed_error(p_namespace, p_group_id) e where e.error_code is not null;
 	perform pgqueue._raise(e) from pgqueue._sequence_cycle_error(p_namespace, p_group_id, p_receipts) e where e.error_code is not null;
 	perform pgqueue._insert_members(p_namespace,
-		-- One microsecond per receipt makes group_results return the members in this order.
+		-- Each receipt's joined_at is one microsecond after the previous one, so that group_results returns the members in this order.
 		array_agg(row(p_group_id, v_now + r.ordinality * interval '1 microsecond', r.task_id)::pgqueue._membership),
 		array_agg(r.disposition = 'REUSED'))
 	from unnest(p_receipts) with ordinality r

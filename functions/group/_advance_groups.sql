@@ -1,11 +1,15 @@
--- Records the state changes of p_member_ids, decides their groups and those in p_group_ids, and propagates the results through the
--- dependency graph, level by level.
+-- Records the current states of the tasks p_member_ids in group_member. It then calls _decide_group for the groups that this changes and
+-- for those in p_group_ids. A group's task that is discarded or revived may be a member of other groups, so this repeats, one level of the
+-- dependency graph at a time.
 --
--- A call that leaves a group undecided may have missed a concurrent change, so it asks maintenance to check again after the commit. The
--- check that commits last sees every change. Maintenance needs no such check itself, because only one session runs it at a time.
+-- A call that leaves a group undecided may have missed a concurrent change, so it inserts a row in group_check, and maintenance decides the
+-- group again after the commit. The row of the transaction that commits last is processed when all changes are visible. Maintenance itself
+-- needs no such row, because only one session runs it at a time.
 --
--- p_caller: OUTCOME, SEAL, RETRY (of the tasks in p_group_ids), MAINTENANCE, or its SUBSTITUTE (see _lock_job), which does need checks.
--- p_budget: how many memberships to process before leaving the rest to maintenance. Each level counts as 4 more.
+-- p_caller: OUTCOME (members have ended), SEAL (seal_group), RETRY (retry; p_group_ids has the retried task if it waits), MAINTENANCE, or
+-- SUBSTITUTE (a session that stands in for stalled maintenance, see _lock_job). A substitute may run concurrently with the stalled session,
+-- so it does insert those rows.
+-- p_budget: how many memberships to process before leaving the rest to maintenance. Each level also uses up 4.
 -- woken: the queues to notify. unfinished: the budget ran out.
 create or replace function pgqueue._advance_groups(
 	p_namespace text, p_member_ids uuid[], p_group_ids uuid[], p_caller text, p_budget integer, out woken text[], out unfinished boolean)
@@ -29,9 +33,9 @@ declare
 begin
 	if p_caller not in ('MAINTENANCE', 'SUBSTITUTE')
 		and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-		-- The snapshot may lack memberships, and a row that changed since would fail the caller's transaction.
-		-- Superseded members pass on the memberships that are visible, because a follower may finish and be deleted before maintenance
-		-- runs.
+		-- Above READ COMMITTED, leave the work to maintenance: the snapshot may lack memberships, and writing a row that changed after it
+		-- would fail the caller's transaction. Only a retry also does the work itself. A superseded member's visible memberships still move
+		-- to its follower now, because the follower may finish and be deleted before maintenance runs.
 		v_deferred := p_group_ids;
 		for v_superseded in
 			select i.id, t.superseded_by

@@ -1,5 +1,5 @@
--- Copies the outcomes of deleted tasks into their groups. A group whose task has succeeded can never run again, so it keeps no result or
--- error.
+-- Copies the outcomes of deleted tasks to their rows in group_member, and asks maintenance to check the groups in which a member's state
+-- changed. If the task that waits for a group has succeeded, it can never run again, so only the state is stored and no result or error.
 create or replace function pgqueue._copy_member_outcomes(p_namespace text, p_tasks pgqueue.member_result[])
 returns void
 language plpgsql

@@ -1,9 +1,11 @@
--- Decides from the states of its members whether a group's task is released, discarded, revived or keeps waiting.
+-- Decides from the states of a group's members whether the task that waits for them is unblocked, discarded, revived or keeps waiting, and
+-- updates that task. If no task has the group's ID, it calls _wake_parent instead.
 --
 -- p_changed_member: the group, and a member that just changed. p_caller, p_lock_timeout: see _advance_groups and _lock_group.
--- p_retried: an operator has just retried this task, so it waits for an unsuccessful member and is not discarded again.
--- verdict: DONE, UNDECIDED, or BUSY if the call must be repeated.
--- changed: the task's status changed, which affects the groups that it is a member of.
+-- p_retried: an operator has just retried the group's task, so it waits for an unsuccessful member and is not discarded again.
+-- verdict: DONE if the group was decided. BUSY if a lock or an old snapshot prevented a decision, so that the call must be repeated.
+-- UNDECIDED otherwise, for example if members are pending.
+-- changed: the task's status changed, which affects the groups that it is a member of. woken: the queues to notify.
 create or replace function pgqueue._decide_group(
 	p_namespace text, p_changed_member pgqueue._membership, p_caller text, p_lock_timeout text, p_retried boolean,
 	out verdict text, out changed boolean, out woken text[])
@@ -51,7 +53,7 @@ begin
 			v_locked := pgqueue._lock_group(p_namespace, v_id, p_lock_timeout);
 		end if;
 		if not v_locked or current_setting('pgqueue.sealed_in_snapshot', true) = 'on' then
-			-- seal_group sets this if the snapshot may miss members.
+			-- The task could not be locked, or seal_group has set sealed_in_snapshot because this transaction's snapshot may lack members.
 			verdict := 'BUSY';
 			return;
 		end if;
@@ -69,7 +71,8 @@ begin
 		woken := pgqueue._set_waits(p_namespace, v_id, array_remove(v_task.waits, v_member) || pgqueue._member_wait(v_progress.failed_id));
 	else
 		v_end := pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', pgqueue._now(), p_failed_member => v_progress.failed_id);
-		-- Omit the grouped flag, so that the caller's loop continues the cascade instead of a deep recursion through _on_ended.
+		-- The discarded task may be a member of other groups. Hide its grouped flag from _on_ended, so that the loop in _advance_groups
+		-- updates those groups, and a long chain of dependencies causes no deep recursion.
 		woken := array(
 			select q
 			from unnest(v_end.ended) e

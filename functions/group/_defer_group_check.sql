@@ -1,5 +1,6 @@
--- Asks maintenance (_sweep_groups) to check these tasks after this transaction has committed. p_as_member: update their memberships in
--- other groups. Otherwise decide their own groups.
+-- Inserts rows in group_check, which ask maintenance (_sweep_groups) to check these tasks after this transaction has committed.
+-- p_as_member: if true, maintenance records each task's state in the groups that it is a member of. If false, it decides the group that
+-- each task waits for.
 create or replace function pgqueue._defer_group_check(p_namespace text, p_task_ids uuid[], p_as_member boolean)
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Deletes the groups of deleted tasks. Rows that a member's outcome has locked are left to maintenance.
+-- Deletes the rows in group_member and group_check of groups that no task waits for any more. It skips member rows that another transaction
+-- has locked, such as a member's outcome, and leaves a new row in group_check so that maintenance deletes them.
 create or replace function pgqueue._delete_groups(p_namespace text, p_group_ids uuid[])
 returns void
 language plpgsql

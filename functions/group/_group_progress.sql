@@ -1,5 +1,8 @@
--- Returns whether a group has pending members, and its first unsuccessful member, from a single snapshot. It reads the tasks of up to 100
--- UNTRACKED members. If there are more, or one was deleted or superseded, the group counts as pending until maintenance has recorded them.
+-- Reads a group's progress from a single snapshot. pending: whether any member has not finished. failed_id: the first member, in joining
+-- order, that ended without success, or null.
+--
+-- The state of an UNTRACKED member (see _insert_members) is read from its task. If there are over 100 such members, or one of them was
+-- deleted or superseded, the group counts as pending until maintenance has recorded their states.
 create or replace function pgqueue._group_progress(p_namespace text, p_group_id uuid, out pending boolean, out failed_id uuid)
 returns record
 language plpgsql

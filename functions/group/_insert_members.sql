@@ -1,7 +1,8 @@
--- Adds members to groups. p_reused: which of them the enqueue neither created nor replaced. Writing those tasks' rows would block their
--- outcomes, so they start as UNTRACKED, and maintenance records their state. For a task that is already deleted, the status comes from its
--- window.
--- p_parent_ids, p_ordinals: for members that are children, their parent and their item number.
+-- Inserts members into group_member, normally in the state PENDING.
+-- p_reused: for each member, whether its task already existed and the enqueue left it unchanged. Setting such a task's grouped flag would
+-- lock its row and block its outcome. So it joins as UNTRACKED, and maintenance later sets the flag and records its state. If the task is
+-- already deleted, its status comes from its row in unique_window.
+-- p_parent_ids, p_ordinals: for members that are children, their parent and their item number in spawn_children.
 create or replace function pgqueue._insert_members(
 	p_namespace text, p_members pgqueue._membership[], p_reused boolean[],
 	p_parent_ids uuid[] default null, p_ordinals integer[] default null)
@@ -20,7 +21,8 @@ declare
 	v_statuses pgqueue.task_status[];
 begin
 	if true = any (p_reused) then
-		-- A window key can return a superseded task. Its follower joins instead, before it can finish and be deleted.
+		-- An enqueue with a window key can return a task that LATEST has superseded. Add that task's follower instead, and pin the follower
+		-- so that it cannot finish and be deleted before this transaction commits.
 		loop
 			select array_agg(row(i.group_id, i.joined_at, coalesce(t.superseded_by, i.task_id))::pgqueue._membership order by i.ordinal),
 				array_agg(t.superseded_by) filter (where t.superseded_by is not null)

@@ -1,5 +1,6 @@
--- Locks a group's task if it is READY. Returns false if another transaction keeps it locked.
--- p_lock_timeout: the lock timeout, '0' to not wait at all, or null for the session's lock_timeout.
+-- Locks the task that waits for a group, and returns whether it got the lock. It fails if the task is running or archived, or if another
+-- transaction keeps it locked beyond the timeout.
+-- p_lock_timeout: how long to wait, or null for the session's lock_timeout. With '0' it does not wait, and locks only a READY task.
 create or replace function pgqueue._lock_group(p_namespace text, p_group_id uuid, p_lock_timeout text)
 returns boolean
 language plpgsql
@@ -16,7 +17,8 @@ begin
 	end if;
 	begin
 		perform pgqueue._set_lock_timeout(coalesce(p_lock_timeout, v_lock_timeout));
-		-- Not only READY tasks: if the other transaction has ended the task, the caller needs the lock to decide whether to revive it.
+		-- This also locks a settled task: if the transaction that held the lock has ended the task, the caller needs the lock to decide
+		-- whether to revive it.
 		perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_group_id and t.status <> 'RUNNING' for no key update;
 		if not found then
 			-- The task was archived or claimed. The rollback releases any lock on a task that now belongs to a worker.

@@ -1,5 +1,6 @@
--- Validates the "after" references in the items of enqueue_many, and adds the request fields awaits to the items that wait and grouped to
--- those that they wait for. An item can refer only to earlier items, which rules out cycles.
+-- Validates the "after" references in the items of enqueue_many, and returns the items with two request fields added. An item that waits
+-- gets "awaits": 'success', or 'end' if its needs_success is false. An item that another waits for gets "grouped": true. Referring to
+-- anything but an earlier item raises an error, which rules out cycles.
 create or replace function pgqueue._mark_dependencies(p_items jsonb)
 returns jsonb
 language plpgsql

@@ -1,6 +1,6 @@
--- Flags a group with more than 10,000 members. The caller has locked the group's task.
--- To find that no member is pending, a scan must skip the dead index entries of all members that have ended. For a large group only
--- maintenance does that scan, which keeps the work of an outcome bounded.
+-- Sets large_group on a group's task, which the caller has locked, if the group has more than 10,000 members. To find that no member is
+-- pending, a scan must skip the dead index entries of all members that have ended. For a large group only maintenance does that scan, which
+-- keeps the work of an outcome bounded.
 create or replace function pgqueue._mark_if_large(p_namespace text, p_group_id uuid)
 returns void
 language plpgsql

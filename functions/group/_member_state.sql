@@ -1,4 +1,4 @@
--- group_member.state for a task's status. An unknown status counts as a failure.
+-- Returns the group_member.state for a task's status. A null status, as for a deleted task, counts as FAILED.
 create or replace function pgqueue._member_state(p_status pgqueue.task_status)
 returns text
 language sql

@@ -1,6 +1,8 @@
--- Whether a group is known to have no member, not even one that committed after this transaction's snapshot. The caller's lock prevents
--- further joins. It relies on the index statistics, which also count the entries of invisible rows. Where those are unavailable
--- (track_counts off, or Citus), it returns false.
+-- Whether a group is known to have no member, not even one that committed after this transaction's snapshot. The caller has locked the
+-- group's task, which prevents further joins.
+--
+-- To detect invisible members, it scans the index and checks in this transaction's statistics that the scan read no entry, because these
+-- also count the entries of invisible rows. Where the statistics are unavailable (track_counts off, or Citus), it returns false.
 create or replace function pgqueue._never_joined(p_namespace text, p_group_id uuid)
 returns boolean
 language plpgsql

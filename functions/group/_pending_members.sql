@@ -1,5 +1,5 @@
 -- Counts the PENDING members of a group, up to p_limit. It scans in both directions from p_changed_member, the member that just ended,
--- because there are few dead index entries near it.
+-- because members tend to end in order, so pending ones are usually close by, with few dead index entries in between.
 create or replace function pgqueue._pending_members(p_namespace text, p_changed_member pgqueue._membership, p_limit integer)
 returns bigint
 language plpgsql

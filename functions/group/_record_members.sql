@@ -1,5 +1,8 @@
--- Updates the group_member rows of these tasks, about p_limit of them, and returns those that changed. It is idempotent, skips locked rows,
--- and leaves the rest to maintenance. A task's rows are written only under that task's lock, so they follow its changes in order.
+-- Copies the current state of these tasks to their rows in group_member, and returns the memberships that changed. It also sets the grouped
+-- flag of UNTRACKED members that have not succeeded, and replaces a superseded task by its follower.
+--
+-- It changes about p_limit rows at most and skips locked ones, leaving the rest to maintenance. It is idempotent. A task's rows are written
+-- only under that task's lock, so an older state never overwrites a newer one.
 create or replace function pgqueue._record_members(p_namespace text, p_task_ids uuid[], p_limit integer)
 returns pgqueue._membership[]
 language plpgsql
@@ -22,7 +25,7 @@ declare
 begin
 	select array_agg(i.id) as ids, array_agg(e.id is null) as deleted, array_agg(t.superseded_by) as followers,
 		count(t.superseded_by) as superseded,
-		-- Null for a task that is locked, running or superseded.
+		-- The state to record. It is null, which records nothing, for a task that is superseded or that the query below did not lock.
 		array_agg(case when e.id is null or t.status is not null
 			and t.superseded_by is null then pgqueue._member_state(t.status) end) as states,
 		array_agg(i.id) filter (where t.status <> 'SUCCESSFUL' and t.grouped is not true) as unflagged

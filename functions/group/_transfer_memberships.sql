@@ -1,4 +1,5 @@
--- Replaces a superseded task by its follower in up to p_limit groups, and returns those memberships.
+-- Replaces a superseded task by its LATEST follower in up to p_limit groups, and returns the follower's new memberships. Returns null, and
+-- changes nothing, if it found no unlocked membership or conflicted with another transaction.
 create or replace function pgqueue._transfer_memberships(p_namespace text, p_task_id uuid, p_follower_id uuid, p_limit integer)
 returns pgqueue._membership[]
 language plpgsql

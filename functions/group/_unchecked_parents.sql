@@ -1,4 +1,5 @@
--- Returns the parents whose children may have ended without waking them, because maintenance has not processed that end yet.
+-- Returns the IDs of the parents that may be due for a wake-up which maintenance has not processed yet: their children, or the group of
+-- their children, have a row in group_check, or a child is UNTRACKED.
 create or replace function pgqueue._unchecked_parents(p_namespace text)
 returns uuid[]
 language plpgsql

@@ -15,10 +15,11 @@
 				t.expires_at, t.expired,
 				nullif(t.lease_id, pgqueue._no_lease()), coalesce(v_workers ->> t.lease_id::text, t.worker)` }}
 {{- $tally := `pgqueue._new_tally(t.queue, t.name, t.status, 1, t.counted, t.created_at, t.finished_at, t.run_after, t.started_at)` -}}
--- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies, which the caller must count.
+-- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies (see _new_tally), which the caller must add to
+-- the statistics. p_ctids: their rows in task_live.
 --
--- It deletes and inserts, because an update that moves a row to another partition fails the transactions that wait for that row. The delete
--- comes first, or a consumer of logical decoding that applies changes by ID would lose the task.
+-- It deletes and inserts, because an update that moves a row to another partition fails the transactions that wait for that row. Except on
+-- Citus, the delete comes first, because a consumer of logical decoding that applies changes by ID would otherwise lose the task.
 create or replace function pgqueue._archive(p_namespace text, p_ctids tid[])
 returns pgqueue._tally[]
 language plpgsql
@@ -36,8 +37,8 @@ begin
 	from (select distinct o.lease_id from pgqueue.task_live o where o.namespace = p_namespace and o.ctid = any (p_ctids)) t
 	cross join lateral (select o.worker from pgqueue.lease o where o.namespace = p_namespace and o.id = t.lease_id limit 1) l;
 	if not pgqueue._distributed() then
-		-- The insert reads the deleted rows, which the statement's snapshot still sees. Returning them would spill payloads to a temporary
-		-- file.
+		-- The insert reads the deleted rows, which the statement's snapshot still sees. Passing them through RETURNING would spill payloads
+		-- to a temporary file.
 		with moved as (
 			delete from pgqueue.task_live t
 			where t.namespace = p_namespace and t.ctid = any (p_ctids)
@@ -50,7 +51,7 @@ begin
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;
 	end if;
-	-- Citus would send the rows of that statement to every node.
+	-- Citus would send the rows of the combined statement above to every node, so it gets two separate statements.
 	{{ $insert }}
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.ctid = any (p_ctids);

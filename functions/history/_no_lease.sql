@@ -1,4 +1,5 @@
--- The lease_id of a task in task_live that finished without a lease. It puts the task in task_lease_idx, which _archive_step scans.
+-- Returns the placeholder lease_id for a task in task_live that finished without a lease. A non-null lease_id puts the task in
+-- task_lease_idx, where _archive_step looks for finished tasks.
 create or replace function pgqueue._no_lease()
 returns uuid
 language sql

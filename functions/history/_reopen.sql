@@ -1,5 +1,6 @@
--- Prepares a task that may have finished for a change: afterwards it is in task_live and locked, and any outcome it had is counted.
--- Returns false if the task has none of these statuses, or another lease number than the given one.
+-- Locks a task that may have finished, so that the caller can change its status. It moves an archived task back to task_live. If the task
+-- has an outcome that the statistics lack, it logs that outcome before the caller overwrites it. Returns false if the task does not have
+-- one of p_statuses, or if p_lease_number is given and differs from the task's.
 create or replace function pgqueue._reopen(p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[],
 	p_lease_number integer default null)
 returns boolean
@@ -17,7 +18,7 @@ begin
 			and t.lease_number = coalesce(p_lease_number, t.lease_number)
 		for no key update;
 		exit when found;
-		-- A task that moved to the other partition meanwhile looks deleted to that statement.
+		-- The locking query finds no row if the task moved to the other partition while it waited. So try again if the task still matches.
 		perform from pgqueue.task t
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
 			and t.lease_number = coalesce(p_lease_number, t.lease_number);
@@ -26,7 +27,7 @@ begin
 		end if;
 	end loop;
 	if v_task.archived then
-		-- The delete comes first, as in _archive.
+		-- Delete before inserting, because a consumer of logical decoding that applies changes by ID would otherwise lose the task.
 		delete from pgqueue.task_history t where t.namespace = p_namespace and t.id = p_task_id returning t.* into strict v_old;
 		insert into pgqueue.task_live (
 			namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,

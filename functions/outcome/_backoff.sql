@@ -1,5 +1,6 @@
--- The delay before the next attempt: backoff * 2^(attempt - 1), capped at max_backoff. A jitter of 10% in either direction keeps tasks that
--- failed together from retrying together. The defaults are 5 seconds and 1 hour. The exponent is capped to prevent an overflow.
+-- Returns the delay before the next attempt: backoff * 2^(attempt - 1), capped at max_backoff. A jitter of 10% in either direction keeps
+-- tasks that failed together from retrying together. p_policy has backoff and max_backoff in milliseconds, which default to 5 seconds and 1
+-- hour. The exponent is capped to prevent an overflow.
 create or replace function pgqueue._backoff(p_policy jsonb, p_attempt integer)
 returns interval
 language sql

@@ -1,5 +1,6 @@
--- Completes those of the tasks whose retention is 0: deletes them with their attempts, and releases what they held. The caller completes
--- the other tasks normally.
+-- Completes the given tasks whose retention is 0: it deletes them with their dependent rows, counts them as SUCCESSFUL and releases what
+-- they held. It skips a task that is locked, may be a member of a group or has an oversized result. The caller completes the remaining
+-- tasks normally.
 -- done: the IDs of the deleted tasks, or null. woken: the queues to notify.
 create or replace function pgqueue._complete_and_delete(
 	p_namespace text, p_task_ids uuid[], p_lease_numbers integer[], p_results jsonb[], out done uuid[], out woken text[])
@@ -34,13 +35,15 @@ begin
 			select t.ctid as row_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = u.id and t.lease_number = u.lease_number and t.grouped is not true
-				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted) -- a LOST task that complete has reopened
+				-- A LOST task qualifies once _reopen has counted its loss, which complete does for a worker that finishes late.
+				and (t.status = 'RUNNING' or t.status = 'LOST' and t.counted)
 				and pgqueue._size_error('result', u.result) is null
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.
 				and case when t.name = any (v_types) then true when t.name = any (v_kept_types) then false
 					when t.queue = any (v_queues) then true when t.queue = any (v_kept_queues) then false
 					else '' = any (v_queues) end
-				-- A task with a key may have joined a group after the snapshot.
+				-- Above READ COMMITTED, skip a task with an active or window key. A duplicate enqueue may have added it to a group after
+				-- this transaction's snapshot, and the group would then never get the deleted task's outcome.
 				and not (v_fixed_snapshot and (t.lock_key is not null
 					or (select w.key from pgqueue.unique_window w
 						where w.namespace = p_namespace and w.task_id between u.id and u.id
@@ -48,7 +51,8 @@ begin
 						order by w.task_id limit 1) is not null))
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
-			for update skip locked -- FOR UPDATE also skips the tasks that _pin_tasks holds
+			-- Unlike FOR NO KEY UPDATE, this lock also skips a task that another transaction is adding to a group (_pin_tasks).
+			for update skip locked
 		) c
 	), deleted as (
 		delete from pgqueue.task_live t

@@ -25,7 +25,8 @@ begin
 	select array_agg(g.group_id), array_agg(distinct g.task_id) into v_groups, v_parents from deleted g where g.kind = 'CHILDREN';
 	if v_groups is not null then
 		perform pgqueue._delete_groups(p_namespace, v_groups);
-		-- A parent that starts over stays pending, so _release_kept would not return its former children to pruning.
+		-- Clear kept_for on the archived children, so that they can be pruned. _release_kept does so only when the parent has finished, and
+		-- a parent that starts over is still pending.
 		update pgqueue.task_history t
 		set kept_for = null
 		where t.namespace = p_namespace and t.ctid = any (array(

@@ -1,14 +1,16 @@
--- Ends tasks or attempts in every way except success. The caller has locked the rows and recorded the attempts, whose errors the failure
--- tasks copy. It proposes a status for each task, and must pass the output ended to _on_ended.
+-- Ends tasks or attempts in every way except success. It writes each task's new status, logs expired tasks and unretried failures for the
+-- statistics, and enqueues failure tasks. The caller has locked the tasks and inserted their rows in attempt, whose errors the failure
+-- tasks copy.
 --
--- A task becomes DISCARDED instead if it was cancelled. A proposed READY also becomes DISCARDED if a LATEST follower holds the task's key,
--- or if the task could not start before its expiry. A suspended task may be resumed early, so its expiry is compared with p_now instead.
+-- p_statuses proposes a status for each task, or null to leave it unchanged. A task becomes DISCARDED instead if it was cancelled. A
+-- proposed READY also becomes DISCARDED if a LATEST follower holds the task's key, or if the task would not be due before its expiry. A
+-- suspended task may be resumed early, so its expiry is compared with p_now instead of its due time.
 --
--- p_run_afters: when each READY task is due, or for a FAILED one its follower. Null keeps the due time.
--- p_refund: the attempt does not count.
--- p_fence: invalidate the worker's lease number. A LOST task keeps its number, so that its worker can still report an outcome.
--- p_failed_member: the group member that causes the discard. p_crash_limits: see _reap_tasks.
--- statuses: the new statuses, in input order.
+-- p_run_afters: when each READY task is due, or null to keep its due time. For a FAILED task, when its LATEST follower may start.
+-- p_refund: the attempt does not count toward max_attempts.
+-- p_fence: increase the lease number, so that the worker can no longer report an outcome. A task that becomes LOST keeps its number.
+-- p_failed_member: the group member that causes the discard. p_crash_limits: each task's new crash_limit (see _reap_tasks).
+-- statuses: the new statuses, in input order. ended: what the tasks must release, which the caller must pass to _on_ended.
 create or replace function pgqueue._end_tasks(
 	p_namespace text, p_task_ids uuid[], p_statuses pgqueue.task_status[], p_now timestamptz, p_run_afters timestamptz[] default null,
 	p_refund boolean default false, p_fence boolean default false, p_failed_member uuid default null, p_crash_limits integer[] default null,
@@ -33,7 +35,8 @@ begin
 			w.waits[1] as waits_for, nullif(w.waits[2:], '{}') as also_waits_for,
 			case when i.status = 'READY' then i.run_after end as run_after, s.backoff_until, i.id, y.on_failure,
 			case when t.status = 'RUNNING' or i.status = 'FAILED' then t.lease_number end as ending_attempt,
-			-- Count it as FAILED now, because archiving would count it as DISCARDED.
+			-- A task that is superseded or expires after a failed attempt is DISCARDED, but must count as FAILED in the statistics. So it
+			-- is counted here, because archiving would count it by its status.
 			case when pgqueue._unretried_failure(f.id, x.expired, s.backoff_until, t.attempt) then
 				pgqueue._new_tally(t.queue, t.name, 'FAILED', 0, t.counted, t.created_at, p_now, t.run_after, t.started_at) end as tally
 		from unnest(p_task_ids, p_statuses, p_run_afters, p_crash_limits) with ordinality i (id, status, run_after, crash_limit, ordinal)
@@ -83,9 +86,11 @@ begin
 			claimable = pgqueue._claimable(i.status, i.waits_for), waits_for = i.waits_for, also_waits_for = i.also_waits_for,
 			attempt = t.attempt - p_refund::integer, backoff_until = i.backoff_until,
 			counted = case when (i.tally).status is null then t.counted else true end,
-			suspended_in = case when p_refund then t.suspended_in end, -- a signal does not shorten a backoff
+			-- Only a refunded attempt, such as a snooze, leaves the task suspended. Otherwise a signal could cut its backoff short.
+			suspended_in = case when p_refund then t.suspended_in end,
 			lease_number = t.lease_number + (p_fence and i.status <> 'LOST')::integer,
-			-- A task that reports an outcome has not crashed its worker.
+			-- Without p_fence, clear crash_limit: the task did not end through the loss of its worker, so it is no longer suspected of
+			-- crashing workers.
 			crash_limit = case when p_fence then coalesce(i.crash_limit, t.crash_limit) end,
 			lease_id = case when i.status <> 'READY' then coalesce(t.lease_id, pgqueue._no_lease()) end,
 			run_after = coalesce(i.run_after, t.run_after),
@@ -94,7 +99,8 @@ begin
 			finished_at = case when i.status = 'DISCARDED' then coalesce(t.finished_at, p_now) when i.status <> 'READY' then p_now end
 		from item i
 		where t.namespace = p_namespace and t.ctid = i.row_id
-		-- A superseded task may be an UNTRACKED member of a group. Its memberships must move to its follower before that can finish.
+		-- Treat a superseded task as grouped even without the flag, because it may be an UNTRACKED member of a group (see _insert_members).
+		-- Its follower must replace it in those groups before the follower can finish.
 		returning pgqueue._to_release(t.id, t.status, t.lock_key, t.resource_keys, t.grouped or t.superseded_by is not null,
 			t.sequence_key) as ended,
 			t.id, t.expired

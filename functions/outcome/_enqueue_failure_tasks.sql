@@ -1,5 +1,8 @@
--- For _end_tasks: enqueues a failure task for each of the locked tasks that it has just ended. It writes only new rows and those tasks, so
--- it waits for no lock. It handles one task at a time, because all their payloads and steps may not fit in one array.
+-- Enqueues a failure task for each of the locked tasks that _end_tasks has just ended, copies the failed task's error and steps to
+-- failure_record, and notifies the queues. A failure task whose type rejects the payload is created and immediately marked FAILED.
+--
+-- It writes only new rows and the locked tasks, so it waits for no lock. It handles one task at a time, because all their payloads and
+-- steps may not fit in one array.
 -- p_task_names: the types of the failure tasks. p_lease_numbers: the attempt that ended each task, or null if none did.
 create or replace function pgqueue._enqueue_failure_tasks(
 	p_namespace text, p_task_ids uuid[], p_task_names text[], p_lease_numbers integer[])
@@ -42,7 +45,8 @@ begin
 			limit 1
 		) a on true
 		where t.namespace = p_namespace and t.id = v_failed.id;
-		-- LOST becomes final: its worker can no longer report a success that the failure task would undo.
+		-- Link the failed task to its failure task. A LOST task also gets a new lease number, so that its worker can no longer report a
+		-- success that the failure task would undo.
 		update pgqueue.task_live t
 		set failure_task_id = v_id, lease_number = t.lease_number + (t.status = 'LOST')::integer
 		where t.namespace = p_namespace and t.id = v_failed.id;
@@ -55,7 +59,8 @@ begin
 		end if;
 	end loop;
 	if v_rejected is not null then
-		-- The recursion ends, because declare_task allows no loop.
+		-- _end_tasks calls this function again if the rejected tasks have failure tasks of their own. That recursion ends, because
+		-- declare_task allows no cycle of on_failure types.
 		v_end := pgqueue._end_tasks(p_namespace, v_rejected, array_fill('FAILED'::pgqueue.task_status, array[cardinality(v_rejected)]),
 			v_now);
 		perform pgqueue._notify(p_namespace, q) from pgqueue._on_ended(p_namespace, v_end.ended) q;

@@ -1,8 +1,10 @@
--- Resolves the request for a failure task, and reads the steps of the failed task. If the failure task's type rejects the payload, error
--- says why, and the request is resolved without the rules that depend on the payload.
+-- Builds the enqueue request for a failure task of type p_task_name, with the payload and metadata of the failed task p_failed_id.
+-- steps: the failed task's steps (see _step_results).
+-- error: null, or why the type rejects the payload. The request is then built without the type's resource keys and fairness key, which
+-- depend on the payload.
 --
--- Only the type's settings that are copied here apply. An active, window or sequence key would make an outcome wait for producers, or merge
--- the failure tasks of two failures.
+-- Only the type's settings that the first query reads apply. Its active, window and sequence keys are ignored, because they would make an
+-- outcome wait for producers, or merge the failure tasks of two failures.
 create or replace function pgqueue._failure_request(
 	p_namespace text, p_failed_id uuid, p_task_name text, out request pgqueue._request, out steps jsonb, out error text)
 returns record
@@ -28,7 +30,8 @@ begin
 		request := pgqueue._resolve(p_namespace, pgqueue._new_request(p_task_name, v_failed.payload, p_metadata => v_failed.metadata,
 			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end), v_type);
 		error := (request.refusal).error_message;
-	exception when data_exception or undefined_object or program_limit_exceeded then -- undefined_object: a path with a variable
+	exception when data_exception or undefined_object or program_limit_exceeded then
+		-- PostgreSQL raises undefined_object if one of the type's JSON paths uses a variable.
 		error := sqlerrm;
 	end;
 	if error is not null then

@@ -1,6 +1,8 @@
--- For _on_ended, if it could not delete every active key: the key may have passed to a LATEST follower, or other pending tasks may share it
--- (unique_lock.beside). It removes the ended tasks from those lists, transfers the keys that they held, and releases their followers.
--- Locked rows are skipped. Returns the queues to notify.
+-- Passes the active keys of ended tasks on to other tasks, and returns the queues to notify. _on_ended calls it if it could not delete
+-- every key's row: a LATEST follower may hold the key, or other pending tasks may share it (unique_lock.beside).
+--
+-- It removes the ended tasks from unique_lock.beside, transfers each key that an ended task holds to the first pending task in that list,
+-- and unblocks the ended tasks' followers. It skips locked rows.
 create or replace function pgqueue._hand_over_keys(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql

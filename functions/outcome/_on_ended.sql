@@ -1,6 +1,6 @@
--- Releases what tasks held once they have ended or stopped running, and unblocks the tasks that waited for them. Every function that ends
--- tasks passes it the results of _to_release, and notifies the queues that it returns. It is STRICT, so that a call with nothing to release
--- is skipped.
+-- Releases the active keys, resource keys and sequence positions of tasks that have ended or stopped running, updates their groups, and
+-- unblocks the tasks that waited for them. Returns the queues that the caller must notify. Every function that ends tasks calls it with the
+-- results of _to_release. It is STRICT, so that a call with nothing to release is skipped.
 --
 -- The caller has locked the tasks, and keys precede tasks in the lock order (see README.md). So nothing here may wait for a lock, except
 -- for a short, bounded wait in _advance_groups.
@@ -12,7 +12,8 @@ strict
 as $$
 declare
 	v_active_keys bigint;
-	v_limited_tasks bigint; -- with resource keys or a sequence key
+	-- How many of the tasks have resource keys or a sequence key.
+	v_limited_tasks bigint;
 	v_freed bigint := bigint '0';
 	v_members uuid[];
 	v_resource_keys text[];

@@ -1,9 +1,11 @@
--- Makes a settled task READY again, and is the only function that does. It reacquires the active key and keeps the task's dependencies. The
--- caller then advances the task's groups. Returns null if the task cannot be revived.
+-- Makes a FAILED, LOST or DISCARDED task READY again, and is the only function that does. It reacquires the active key, withdraws the
+-- failure task, rejoins the sequence and keeps the task's dependencies. The caller must then call _advance_groups. Returns the task's ID
+-- and who holds its key, or null if the task cannot be revived.
 --
--- p_cause: RETRIED by an operator or, for a task that was discarded because of a member, MEMBER RETRIED or MEMBER SUCCEEDED. No operator is
--- involved in the last case, so the task is not revived if a newer task holds its key. Only an operator can revive a task whose failure
--- task has started.
+-- p_cause: RETRIED if an operator retries this task. For a task that was discarded because a member of its group did not succeed, MEMBER
+-- RETRIED if an operator retried that member, or else MEMBER SUCCEEDED. MEMBER SUCCEEDED involves no operator, so it does not revive the
+-- task if a newer task holds its key. p_ignore_members, p_ignore_failure_task, p_ignore_expiry: the options of retry. Without the last two,
+-- a task is not revived if its failure task has started or it has expired.
 create or replace function pgqueue._revive(
 	p_namespace text, p_task_id uuid, p_cause text, p_ignore_members boolean default false,
 	p_ignore_failure_task boolean default false, p_ignore_expiry boolean default false)
@@ -26,7 +28,9 @@ begin
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id and t.status in ('FAILED', 'LOST', 'DISCARDED');
 	if not found then
-		return null; -- even if the task fails a moment later: it would run again without its key
+		-- Return now, even though the task might fail before _reopen below checks it. Continuing would then revive it without its active
+		-- key.
+		return null;
 	elsif v_expires_at <= v_now and p_cause <> 'RETRIED' then
 		return null;
 	elsif v_expires_at <= v_now and p_ignore_expiry is not true then
@@ -51,7 +55,8 @@ begin
 		return null;
 	elsif (case when p_cause = 'MEMBER SUCCEEDED' and not v_retried.holds_key then true
 			else not pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_cause = 'RETRIED', p_ignore_failure_task) end) then
-		-- Dropping the group's reason makes this final: a later check must not revive the task once the key is free.
+		-- The task stays DISCARDED, because a newer task holds its key or its failure task may have run. Remove its wait for the group's
+		-- members, so that _revive_dependent does not revive it later, for example once the key is free.
 		v_waits := nullif(pgqueue._without_members(p_task_id, v_waits), '{}');
 		update pgqueue.task_live t set also_waits_for = v_waits where t.namespace = p_namespace and t.id = p_task_id;
 		return null;

@@ -1,6 +1,6 @@
--- Describes what a task must release because it has ended or stopped running, for _on_ended. Returns null if there is nothing. Every
--- statement that may end a task calls it in RETURNING, where it is inlined. The result is an array so that array_agg can combine those of
--- many tasks.
+-- Describes what a task must release, for _on_ended. A settled task releases its active key, resource keys, groups and sequence, and a task
+-- that is READY again only its resource keys. Returns null if there is nothing to release. Every statement that may end a task calls it in
+-- RETURNING, where it is inlined. The result is a one-element array, so that array_agg can combine the results of many tasks.
 create or replace function pgqueue._to_release(
 	p_id uuid, p_status pgqueue.task_status, p_lock_key uuid, p_resource_keys text[], p_grouped boolean, p_sequence_key text)
 returns pgqueue._ended_task[]

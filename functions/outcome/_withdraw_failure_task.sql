@@ -1,6 +1,9 @@
--- For _revive: ensures that a locked task and its failure task never both run. It marks the failure task as outdated, and discards it if it
--- is READY. If the failure task is running, or may have run and p_even_started is not set, it changes nothing. It then raises an error if
--- p_by_operator, and otherwise returns false.
+-- Withdraws the failure task of a locked task that _revive is about to revive, so that the two never both run. It marks the failure task's
+-- row in failure_record as outdated, and discards the failure task if it is READY. Returns true if it did so, or if there is no failure
+-- task.
+--
+-- If the failure task is running, or may have run and p_even_started is not set, it changes nothing. It then raises an error if
+-- p_by_operator, and otherwise returns false. It also raises an error if p_task_id is itself a withdrawn failure task.
 create or replace function pgqueue._withdraw_failure_task(p_namespace text, p_task_id uuid, p_by_operator boolean, p_even_started boolean)
 returns boolean
 language plpgsql
@@ -15,7 +18,8 @@ declare
 	v_locked boolean := false;
 	v_detail text;
 begin
-	-- Above READ COMMITTED, the lock fails if the flag was set after the snapshot.
+	-- A withdrawn failure task must not be revived. Above READ COMMITTED, FOR SHARE raises a serialization failure if outdated was set
+	-- after the snapshot, so an old value is never used.
 	select r.outdated, r.failed_task_id into v_outdated, v_id
 	from pgqueue.failure_record r
 	where r.namespace = p_namespace and r.task_id = p_task_id
@@ -31,7 +35,8 @@ begin
 		return true;
 	end if;
 	begin
-		-- Check once without a lock, because a running handler may keep its task locked for a long time. Then lock it and check again.
+		-- Check the failure task without a lock first, because a running handler may keep it locked for a long time. Then lock it (_reopen)
+		-- and check again.
 		loop
 			select t.status, pgqueue._may_have_run(t.status, t.lease_number) into v_status, v_started
 			from pgqueue.task t
@@ -46,7 +51,8 @@ begin
 		v_detail := jsonb_build_object('task_id', p_task_id, 'cause', 'failure_task', 'failure_task_id', v_id)::text;
 	end;
 	if v_detail is null then
-		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started); -- the failure task may have one too
+		-- The failure task may have a failure task of its own, which must be withdrawn too.
+		perform pgqueue._withdraw_failure_task(p_namespace, v_id, p_by_operator, p_even_started);
 		update pgqueue.failure_record r set outdated = true where r.namespace = p_namespace and r.task_id = v_id;
 		if v_status = 'READY' then
 			perform pgqueue._notify(p_namespace, q)

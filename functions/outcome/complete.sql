@@ -43,7 +43,8 @@ begin
 		if complete.lease_number is null or not pgqueue._reopen(v_namespace, complete.task_id, '{LOST}', complete.lease_number) then
 			return 'LEASE_LOST'::pgqueue.write_result;
 		end if;
-		-- The task was LOST, but its worker has finished it after all. With a retention of 0, the update finds no row.
+		-- The task was LOST, but its worker has finished it after all. If its retention is 0, _complete_and_delete deletes it, and the
+		-- update below finds no row.
 		v_deleted := pgqueue._complete_and_delete(v_namespace, array[complete.task_id], array[complete.lease_number],
 			array[complete.result]);
 		perform pgqueue._notify(v_namespace, q) from unnest(v_deleted.woken) q;

@@ -1,5 +1,6 @@
--- Inserts the rows of resource keys that have none, and returns those keys. It already records the tasks as holders: most of them will
--- start, and one that does not uses no slot.
+-- Inserts rows in resource_key for keys that have none, with the fencing token p_fence, and returns the requests whose keys it inserted. It
+-- records the requesting tasks as holders before they are admitted. Most of them will start, and the others use no slot, because only
+-- RUNNING holders count.
 --
 -- An uncommitted insert of the same key by another claim blocks the statement for at most p_lock_timeout. The list is then bisected, so
 -- that only the contended keys are omitted.

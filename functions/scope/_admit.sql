@@ -1,6 +1,7 @@
--- Applies the limits of resource keys to the tasks that a claim has just taken, and returns those that may start. A task starts if all its
--- keys have a free slot. Otherwise it waits for one full key and holds no slot of the others. A key that another claim has locked counts as
--- full, so that claims do not wait for each other.
+-- Applies the limits of resource keys to the tasks that a claim has just marked RUNNING. A task starts if all its keys have a free slot,
+-- and is recorded as their holder. Otherwise it returns to READY, waits for one of its full keys and takes no slot of any key. A key that
+-- another claim has locked counts as full, so that claims do not wait for each other.
+-- tasks: the tasks that may start, with their fencing tokens.
 -- woken: the queues in which waiting tasks became claimable, because slots were left over.
 create or replace function pgqueue._admit(
 	p_namespace text, p_tasks pgqueue.claimed_task[], p_now timestamptz, out tasks pgqueue.claimed_task[], out woken text[])
@@ -30,9 +31,12 @@ declare
 	v_raise_floors boolean;
 	v_check_floors boolean;
 begin
-	-- A separate statement, so that its snapshot includes the commits of the claims that held these locks before. A key's write counter
-	-- decides what is due: its state is in resource_state from 8 writes on (_save_holders), its floors are raised on every 4th write
-	-- (_move_floors), and they are turned on or off on every 128th (_check_floors).
+	-- Read the keys in a later statement than the one that locked them, so that the snapshot includes the commits of the claims that held
+	-- the locks before.
+	--
+	-- A key's write counter schedules its upkeep. From 8 writes on, its state is in resource_state (_save_holders). Its floors, the
+	-- positions at which scans for its waiting tasks start, are raised on every 4th write (_move_floors), and turned on or off on every
+	-- 128th (_check_floors).
 	select coalesce(array_agg(r order by r.key), '{}'), bool_or(r.free < cardinality(r.asking) or r.first_id is not null or r.waiting),
 		bool_or(r.per is not null),
 		greatest(v_keys.fence, max(r.fence) filter (where r.writes >= 8) + cardinality(p_tasks)), min(r.writes), max(r.writes),

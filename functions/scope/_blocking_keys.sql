@@ -1,6 +1,7 @@
 -- For each task, in order, returns the resource key that blocks it, or null if it may start. All tasks are from one queue.
--- A task that starts takes one slot of each of its keys. A key that is missing from p_capacities counts as full. One slot is reserved for
--- the key's first task (see _reserve_slots) and one for each waiting task, if these precede the task in claim order.
+--
+-- A task that starts takes one slot of each of its keys. A key that is missing from p_capacities counts as full. A task must also leave one
+-- slot for each task that precedes it in claim order and either waits for the key or has reserved a slot of it (see _reserve_slots).
 create or replace function pgqueue._blocking_keys(p_namespace text, p_tasks pgqueue.claimed_task[], p_capacities pgqueue._room[])
 returns text[]
 language plpgsql
@@ -42,7 +43,9 @@ begin
 					v_waiters := pgqueue._first_waiters(p_namespace, v_task.queue, p_capacities);
 					v_read := true;
 				end if;
-				v_waiter := width_bucket(v_index - 1, v_waiters.key_indexes) + v_slots; -- the waiting task that would get the last slot
+				-- The index in v_waiters of the task that would get this key's last free slot. width_bucket counts the entries of earlier
+				-- keys.
+				v_waiter := width_bucket(v_index - 1, v_waiters.key_indexes) + v_slots;
 				if v_waiters.key_indexes[v_waiter] = v_index
 					and (-v_waiters.priorities[v_waiter], v_waiters.dues[v_waiter], v_waiters.ids[v_waiter])
 						< (-v_task.priority, v_task.run_after, v_task.id) then

@@ -1,6 +1,6 @@
--- Records how many tasks start at each rate-limited resource key, in buckets of 1% of the rate's period, and deletes buckets that are older
--- than two periods. Keys with floors keep their buckets: they are under an old snapshot, where deleting would only leave dead entries for
--- every later claim to read.
+-- Records in resource_start how many tasks start at each rate-limited resource key, in buckets of 1% of the rate's period, and deletes
+-- buckets that are older than two periods. A key with floors (see _move_floors) keeps its buckets. Floors indicate an old snapshot, under
+-- which deleting would only leave dead index entries for every later claim to read.
 create or replace function pgqueue._record_starts(p_namespace text, p_capacities pgqueue._room[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,6 +1,7 @@
--- Prevents the starvation of a task with several busy keys, which would find them all free at the same time only by chance. Once it has
--- been due for a minute, it becomes the first task of those keys: tasks that come after it in claim order leave it one slot. That order is
--- the same for all keys, so two tasks cannot block each other.
+-- Reserves slots for a task that needs several busy resource keys, and could starve because they are all free at the same time only by
+-- chance. Of such tasks that a claim has blocked and that have been due for a minute, each key stores the first in claim order as its
+-- first_id. Tasks that come later in claim order then leave one slot of the key free. That order is the same for all keys, so two
+-- reservations cannot block each other.
 --
 -- The reservation expires after a minute unless another claim renews it, because no worker may be left to run the task, or another of its
 -- keys may be closed for a long time.

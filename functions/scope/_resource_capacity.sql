@@ -19,8 +19,8 @@ left join lateral (
 	where o.namespace = p_namespace and o.key = pgqueue._key_class(a.key) limit 1
 ) c on true
 cross join lateral (
-	-- The capacity comes from the key, its class, 1000 if only a rate is set, the scope named *, or else is 1. Only the upgrade from schema
-	-- 3, which did not enforce resource keys, creates the scope *.
+	-- The capacity is the first of these that applies: the key's own, its class's, 1000 if a rate is set, that of the scope named *, or 1.
+	-- Only the upgrade from schema 3, which did not enforce resource keys, creates the scope *.
 	select coalesce(s.capacity, c.capacity, case when coalesce(s.rate, c.rate) is not null then 1000 end,
 			(select o.capacity from pgqueue.scope o where o.namespace = p_namespace and o.key = '*' limit 1), 1),
 		coalesce(s.rate, c.rate), case when s.rate is null then c.per else s.per end, greatest(s.closed_until, c.closed_until)
@@ -29,7 +29,7 @@ cross join lateral (
 -- In seconds, because the length of a day would depend on the session's time zone.
 cross join lateral (select date_part('epoch', l.per) * interval '1 second') p (length)
 left join lateral (
-	-- writes tells the caller which table the ctid belongs to: resource_state from 8 on, and resource_key below.
+	-- writes tells the caller which table the ctid belongs to: resource_state if it is at least 8, and otherwise resource_key.
 	(select o.ctid as row_id, o.writes, o.holders, o.first_id, o.first_until, o.fence, o.floors
 	from pgqueue.resource_state o
 	where o.namespace = p_namespace and o.key = a.key
@@ -73,16 +73,19 @@ left join lateral (
 		from pgqueue.task_live o
 		where o.namespace = p_namespace and o.waits_for = pgqueue._key_wait(a.key) and o.queue = b.queue and o.priority = b.priority
 			and o.run_after >= b.due
-		order by o.run_after desc, o.id desc -- the dead entries are at the front
+		-- Scan backward, because tasks that were already woken leave dead index entries at the front.
+		order by o.run_after desc, o.id desc
 		limit 1
 	) t
 	limit 1
 ) w on true
 cross join lateral (
-	-- The starts within the rate's period. If p_now is so old that _record_starts may have deleted some, nothing may start.
+	-- The number of starts within the rate's period, and the earliest of them. If a start is recorded more than a period after p_now,
+	-- _record_starts may have deleted some that count. The number is then the maximum integer, so that nothing starts.
 	select case when max(e.at) > p_now + p.length then 2147483647 else coalesce(sum(o.tasks), 0)::integer end, min(e.at)
 	from pgqueue.resource_start o
-	-- started_at was rounded up for the period in force at the time, which may have been much longer.
+	-- started_at is the end of a bucket, whose width depends on the rate's period at that time. That period may have been much longer than
+	-- the current one, so use the bucket's last actual start if it is earlier.
 	cross join lateral (select least(o.started_at, o.last_at) as at) e
 	where l.per is not null and o.namespace = p_namespace and o.key = a.key and o.started_at > p_now - p.length and e.at > p_now - p.length
 ) r (tasks, since)

@@ -1,6 +1,9 @@
--- Adds the tasks that start (asking) to the holders of resource keys whose rows the caller has locked. A key's eighth write moves its state
--- to resource_state. That write also updates its row in resource_key, so a transaction whose snapshot lacks the move fails to lock the key.
--- p_min_writes, p_max_writes: over p_capacities, to skip statements that would change nothing.
+-- Adds the tasks that start (the field asking of p_capacities) to the holders of their resource keys, and stores the fencing token p_fence.
+-- The caller has locked the keys' rows.
+--
+-- A key's eighth write moves its state from resource_key to resource_state. That write also updates the row in resource_key, so a
+-- transaction whose snapshot lacks the move fails to lock the key.
+-- p_min_writes, p_max_writes: the lowest and highest write counter in p_capacities, to skip statements that would change nothing.
 create or replace function pgqueue._save_holders(
 	p_namespace text, p_capacities pgqueue._room[], p_fence bigint, p_min_writes bigint, p_max_writes bigint)
 returns void

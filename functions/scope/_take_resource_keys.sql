@@ -1,6 +1,8 @@
--- Locks the rows of resource keys, and inserts the missing ones. taken: the locked keys, without those that other claims hold.
--- fence: the fencing token for the last of p_tasks tasks. Tokens start at the current time in microseconds, or above the keys' last token,
--- so that they exceed those of all tasks that started with these keys before.
+-- Locks the rows of resource keys, and inserts the missing ones. It skips keys that another transaction has locked.
+-- p_tasks: the number of claimed tasks, which get consecutive fencing tokens.
+-- taken: the requests whose keys it locked or inserted.
+-- fence: the last task's token. The tokens start above both the current time in microseconds and the keys' stored tokens, so they exceed
+-- those of all tasks that started with these keys before.
 create or replace function pgqueue._take_resource_keys(
 	p_namespace text, p_requests pgqueue._asking[], p_tasks integer, p_now timestamptz, out taken pgqueue._asking[], out fence bigint)
 returns record

@@ -1,5 +1,7 @@
--- The partial sums of queue_activity, from the stored statistics and from the tasks that these do not cover.
--- measure: created, successful or unsuccessful with bucket 0, or waited or ran with a histogram bucket.
+-- Returns the task counts that queue_activity sums up, by queue, type and time interval of width p_step. They come from the table statistic
+-- and, for what that does not cover, from count_log and the tasks. The same combination can appear in several rows.
+-- measure: created, successful or unsuccessful for a plain count, whose bucket is 0. For waited and ran, the row counts the tasks whose
+-- wait or run time falls into that histogram bucket (see _bucket).
 create or replace function pgqueue._activity(
 	p_namespace text, p_now timestamptz, p_since timestamptz, p_step interval, p_queue text, p_name text)
 returns table (queue text, name text, at timestamptz, measure text, bucket integer, tasks bigint)
@@ -12,7 +14,8 @@ declare
 	v_first_id uuid := pgqueue._min_id_at(p_since);
 	v_covered_id uuid;
 begin
-	-- Use the longest period that divides the step, then shorter periods for the time before its first row.
+	-- The table statistic has rows per minute, hour and day. Use the longest of these periods that divides p_step, and then shorter ones
+	-- for the time between p_since and the first whole longer period.
 	for v_period in
 		select p.seconds, pgqueue._round_up(greatest(p_since, p.kept_from), p.seconds) as first_at
 		from pgqueue._periods(p_now) p

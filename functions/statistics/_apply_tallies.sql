@@ -1,5 +1,5 @@
--- Adds tallies to task_count and statistic. Only the session that holds the archive job calls it, so its rows are never contended.
--- Histogram elements are 1000 * count + bucket (see _bucket).
+-- Adds tallies (see _new_tally) to the tables task_count and statistic. Only the session that has locked the archive job (see _lock_job)
+-- calls it, so these rows are never contended. Histogram elements are 1000 * count + bucket (see _bucket).
 create or replace function pgqueue._apply_tallies(p_namespace text, p_tallies pgqueue._tally[], p_now timestamptz)
 returns void
 language plpgsql
@@ -9,7 +9,7 @@ declare
 	v_counts pgqueue.task_count[];
 	v_statistics pgqueue.statistic[];
 begin
-	-- The first grouping is the only pass over the entries.
+	-- p_tallies can be large, so only the CTE entry reads it. The other aggregates read that CTE's grouped rows.
 	with entry as materialized (
 		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,

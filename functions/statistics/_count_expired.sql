@@ -1,4 +1,5 @@
--- Adds the tallies of _log_expired to the statistics. As for _apply_tallies, the caller holds the archive job.
+-- Adds the counts that _log_expired has logged to statistic.expired. The caller has locked the archive job (see _lock_job), so these rows
+-- are never contended.
 create or replace function pgqueue._count_expired(p_namespace text, p_tallies pgqueue._expiry_tally[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Logs tasks that have just expired, for count_expired and for maintenance to count.
+-- Appends the number of tasks that have just expired, by queue and type, to count_log. Maintenance later moves the counts to the table
+-- statistic, and count_expired reads both tables.
 create or replace function pgqueue._log_expired(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns void
 language plpgsql

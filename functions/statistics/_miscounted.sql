@@ -1,4 +1,5 @@
--- Compares the stored counts with a full scan of the history, and returns those that differ.
+-- Compares the stored counts of archived tasks with a full scan of task_history, and returns each queue, type and status for which they
+-- differ. missing: the actual number minus the stored one.
 create or replace function pgqueue._miscounted(p_namespace text)
 returns table (queue text, name text, status pgqueue.task_status, missing bigint)
 language sql

@@ -1,5 +1,11 @@
--- Begins a sleep or a wait for a signal or children, and decides it if possible. The task keeps running: its worker's snooze suspends it.
--- Without p_signals, the signal has the name of the wait, and a timeout closes it to senders. With them, a timeout ends only this wait.
+-- Begins or checks a sleep, or a wait for a signal or children, which is stored as the step p_name. If the wait is over, it stores and
+-- returns DONE or TIMED_OUT. Otherwise it sets the task's suspended_in, and returns WAITING with the delay for which the worker must snooze
+-- the task. The task keeps running until that snooze.
+--
+-- p_length: the duration of the sleep, or the timeout.
+-- p_signals: the signals of await_any_signal, whose timeout ends only this wait. If null, a SIGNAL wait is for the signal named p_name,
+-- which can no longer be sent after a timeout.
+-- p_group_id, p_until: for a wait for children, their group and the condition.
 create or replace function pgqueue._await(
 	p_namespace text, p_task_id uuid, p_lease_number integer, p_name text, p_kind pgqueue.step_kind, p_length interval,
 	p_signals text[] default null, p_group_id uuid default null, p_until pgqueue.child_condition default null)

@@ -22,7 +22,8 @@
 				limit 1) is null)
 {{- end -}}
 
--- The signals for which a task is suspended and that can still arrive in time, in the order of its waits.
+-- Returns the names of the signals that a suspended task is waiting for, in the order of its waits. It omits waits that have received a
+-- signal or are past their deadline.
 create or replace function pgqueue._awaited_signals(p_namespace text, p_task_id uuid, p_now timestamptz)
 returns text[]
 language plpgsql

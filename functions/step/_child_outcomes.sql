@@ -1,7 +1,8 @@
 -- Evaluates a wait for children from a single snapshot. met: whether its condition holds. outcomes: what the wait stores if it ends now.
 --
--- In outcomes, "first" is the ordinal of the child that met the condition, and "others" has the children that have not succeeded, by
--- ordinal. Only those can still change. Their errors share a budget of 1,000,000 characters.
+-- In outcomes, "first" is the item number of the child that met a FIRST or FIRST_SUCCESS condition. "others" has the ID, status and error
+-- of each child that has not succeeded, by item number. Successful children need no copy, because their outcome cannot change. The errors
+-- are truncated to 1,000,000 characters in total.
 create or replace function pgqueue._child_outcomes(
 	p_namespace text, p_group_id uuid, p_until pgqueue.child_condition, out met boolean, out outcomes jsonb)
 returns record

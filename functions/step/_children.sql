@@ -1,5 +1,7 @@
--- Returns the children of one step, with a row for each item. It reads their tasks, because group_member.state can lag behind. A superseded
--- child is shown as READY until its follower has replaced it in the group. ended_at is null for a pending child.
+-- Returns the children in the group of one spawn_children step, with a row for each of its items. It reads their tasks, because
+-- group_member.state can lag behind. A superseded child is shown as READY until its follower has replaced it in the group.
+-- p_results: whether to include the results. ended_at: null for a pending child.
+-- result_lost: the child succeeded, but was deleted without its result being copied to the group.
 create or replace function pgqueue._children(p_namespace text, p_group_id uuid, p_results boolean)
 returns table (
 	ordinal integer, task_id uuid, name text, status pgqueue.task_status, ended_at timestamptz,

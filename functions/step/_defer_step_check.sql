@@ -1,4 +1,5 @@
--- Asks _sweep_steps to check a task after this transaction has committed.
+-- Inserts a row in step_check. After the commit, maintenance (_sweep_steps) then resumes the task if its wait is over, or deletes its steps
+-- and signals if the task was deleted.
 create or replace function pgqueue._defer_step_check(p_namespace text, p_task_id uuid)
 returns void
 language plpgsql

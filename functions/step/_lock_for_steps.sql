@@ -1,4 +1,5 @@
--- Locks a running task so that its steps can be written, or raises PQ011. Several sessions can hold the lock.
+-- Locks a running task so that its steps can be written, or raises PQ011 if it is no longer running under this lease number. The lock is
+-- shared, so several sessions can write steps concurrently.
 create or replace function pgqueue._lock_for_steps(p_namespace text, p_task_id uuid, p_lease_number integer)
 returns void
 language plpgsql

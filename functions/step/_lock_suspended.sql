@@ -1,5 +1,5 @@
--- Locks a task without waiting, if it is still suspended under this lease number. Otherwise it returns false and keeps no lock, because a
--- lock could block the task's worker.
+-- Locks a task without waiting, if it is still suspended under this lease number, and returns true. Otherwise it returns false and keeps no
+-- lock, because a lock could block the task's worker.
 create or replace function pgqueue._lock_suspended(p_namespace text, p_task_id uuid, p_lease_number integer)
 returns boolean
 language plpgsql
@@ -11,7 +11,8 @@ begin
 		and t.suspended_in = p_lease_number
 	for no key update skip locked;
 	if not found then
-		raise lock_not_available; -- the rollback releases the lock that SKIP LOCKED keeps on a concurrently claimed row
+		-- SKIP LOCKED can keep a lock on a row that was claimed concurrently and no longer matches. Rolling back releases that lock.
+		raise lock_not_available;
 	end if;
 	return true;
 exception when lock_not_available or serialization_failure then

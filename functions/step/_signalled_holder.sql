@@ -1,5 +1,5 @@
--- Returns the pending task that receives the signals for an active key: its holder or, if the key is stale, the task that inherits it.
--- Returns null if there is none.
+-- Returns the ID of the task that receives the signals sent to an active key. That is the key's holder or, if the holder is settled,
+-- deleted or expired, the first pending task that shares the key (unique_lock.beside). Returns null if there is none.
 create or replace function pgqueue._signalled_holder(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

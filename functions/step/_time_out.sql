@@ -1,4 +1,6 @@
--- Stores a timeout in place of a signal, unless the signal was sent. While the sender's transaction is open, the wait stays undecided.
+-- Records that the wait for a signal has timed out, by inserting the signal's row with a null value, which keeps it from being sent later.
+-- It does nothing if the signal was already sent. If a sender's transaction is still open after 50 ms, it gives up, and the wait stays
+-- undecided.
 create or replace function pgqueue._time_out(p_namespace text, p_task_id uuid, p_generation uuid, p_name text, p_now timestamptz)
 returns void
 language plpgsql

@@ -1,4 +1,4 @@
--- Volatile, so that it sees a claim in the same statement.
+-- This function writes nothing, but is volatile so that it sees a task that the calling statement has just claimed.
 create or replace function pgqueue.get_checkpoint(
 	task_id uuid,
 	lease_number integer,

@@ -1,5 +1,6 @@
--- Normalizes an error text so that failures with the same cause are equal, by replacing the variable parts with #. Unlike _error_kind,
--- which cannot change because released filters depend on its results, it keeps status codes and masks whole IDs.
+-- Normalizes an error text so that failures with the same cause are equal, by replacing the variable parts with #. Unlike _error_kind, it
+-- keeps status codes and masks whole IDs. _error_kind cannot change, because the error filter of find_tasks in released versions depends on
+-- its results.
 create or replace function pgqueue._error_pattern(p_error text)
 returns text
 language plpgsql
@@ -34,7 +35,7 @@ begin
 			v_part := regexp_replace(v_part,
 				'[A-Za-z]*[0-9][A-Za-z0-9]*|\m[a-f]{8,}\M'
 				'|\m(?=[\w-]{20})(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]*[0-9][\w-]*' -- long base64url tokens
-				-- Random letters change case more often than CamelCase.
+				-- Random IDs of 12 or more letters, recognized by changing case more often than CamelCase names do.
 				'|\m(?=[A-Za-z]{12})(?:[A-Za-z]*[A-Z][a-z]{1,2}){3}[A-Z][A-Za-z]*\M',
 				'#', 'g');
 			v_part := regexp_replace(v_part, '-?#(?:(?:[-.:_+,/ ]|, )#)*', '#', 'g');

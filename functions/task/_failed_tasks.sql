@@ -1,6 +1,8 @@
--- Returns up to p_limit FAILED and LOST tasks, and as many superseded or expired tasks whose last attempt failed, preferring recent ones.
--- In task_history, each combination of queue, type and status gets an equal share of the limit, and unused shares go to the larger ones. So
--- many failures of one type do not hide the others.
+-- Returns up to p_limit FAILED and LOST tasks, and up to p_limit superseded or expired tasks whose last attempt failed, preferring recent
+-- ones. p_since, p_task_name and p_queue are optional filters. truncated: more tasks match.
+--
+-- In task_history, each combination of queue, type and status gets an equal share of the limit, and what one does not use goes to the
+-- combinations with more tasks. So many failures of one type do not hide those of other types.
 create or replace function pgqueue._failed_tasks(
 	p_namespace text, p_since timestamptz, p_task_name text, p_queue text, p_limit integer, out tasks pgqueue._failed_task[],
 	out truncated boolean)
@@ -21,7 +23,8 @@ begin
 		from (
 			select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_live o where o.namespace = p_namespace
 			union all
-			-- Tasks kept for a pending group are not in the index that the loop reads.
+			-- Archived tasks that are kept for a pending group (kept_for) are read here, because the index that the loop below uses omits
+			-- them.
 			(select o.id, o.name, o.queue, o.status, o.finished_at from pgqueue.task_history o
 			where o.namespace = p_namespace and o.kept_for is not null order by o.kept_for offset 0)
 		) t

@@ -1,5 +1,6 @@
--- Returns the IDs of the archived tasks that a search must check, newest first, if an index narrows them down to a small set. Otherwise it
--- returns null: those indexes are not in ID order, so every page of the search would read all their matches again.
+-- Returns the IDs of the archived tasks that find_tasks must check, newest first, if the index on the active key or the one on queue, type
+-- and status narrows them down to a small set. Otherwise it returns null, and the search scans by ID. Those indexes are not in ID order, so
+-- every page of results reads all their matches again, which is too slow for a large set.
 create or replace function pgqueue._history_candidates(
 	p_namespace text, p_statuses text[], p_task_name text, p_queue text, p_active_key text)
 returns uuid[]
@@ -51,7 +52,8 @@ begin
 		where t.namespace = p_namespace and t.queue = k.queue and t.name = k.name and t.status = k.status and t.kept_for is null
 		order by t.finished_at
 	) h;
-	if cardinality(v_ids) < v_tasks then -- the others are kept for a pending group
+	if cardinality(v_ids) < v_tasks then
+		-- The missing tasks are kept for a pending group (kept_for), which excludes them from the index used above.
 		v_ids := v_ids || array(
 			select t.id from pgqueue.task_history t
 			where t.namespace = p_namespace and t.kept_for is not null and t.queue = any (v_queues) and t.name = any (v_names)

@@ -1,5 +1,5 @@
 -- Whether a task has one of these statuses, or is READY and in one of the derived states RETRYING, SCHEDULED and BLOCKED.
--- p_attempt: with task.earlier_failures, so that a follower that waits for an inherited backoff is RETRYING.
+-- p_attempt: task.attempt plus task.earlier_failures, so that a LATEST follower that waits for an inherited backoff is RETRYING.
 create or replace function pgqueue._in_states(
 	p_states text[], p_status pgqueue.task_status, p_attempt integer, p_run_after timestamptz, p_waits_for text, p_suspended boolean,
 	p_now timestamptz)

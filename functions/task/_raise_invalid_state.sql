@@ -1,4 +1,5 @@
--- Raises the error for an operation that does not apply to a task: PQ008 if the task does not exist, or else PQ009 with its status.
+-- Raises the error for an operation that does not apply to a task: PQ008 if the task does not exist, or else PQ009 with its status. For the
+-- message, p_what names the operation and p_allowed the statuses that it accepts.
 create or replace function pgqueue._raise_invalid_state(p_namespace text, p_what text, p_task_id uuid, p_allowed text)
 returns void
 language plpgsql

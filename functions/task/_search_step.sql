@@ -1,9 +1,11 @@
--- For find_tasks: selects the next tasks to check in each partition, which include every possible match with an ID from next_id up to
--- p_before. next_id is null if the step covers everything from p_from. A null list means all tasks in that range, which is cheaper to read,
--- and a list can extend beyond the range. Steps are small because each task may cost a disk read.
+-- Selects the next tasks for find_tasks to check. The search goes down through the IDs from p_before (exclusive) to p_from, in small steps
+-- because each task may cost a disk read.
 --
 -- p_attempted: only tasks with a recorded attempt can match. p_successful: SUCCESSFUL tasks can match.
 -- p_candidates: see _history_candidates.
+-- next_id: this step covers the IDs from next_id up to p_before. Null if it reaches p_from.
+-- live, history: the IDs to check in task_live and task_history. They include every possible match in the step's range, and may include
+-- lower IDs. Null means all tasks in that range, which is cheaper to read than a list.
 create or replace function pgqueue._search_step(
 	p_namespace text, p_from uuid, p_before uuid, p_attempted boolean, p_successful boolean, p_candidates uuid[],
 	out live uuid[], out history uuid[], out next_id uuid)
@@ -21,7 +23,8 @@ begin
 	where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
 	order by t.id desc offset v_step - 1 limit 1;
 	if p_attempted and next_id is not null then
-		-- Each table covers all matches in its range, so use the one that reaches further back. This skips a backlog that has never run.
+		-- Both task_live and attempt list every possible match, so use the table whose next v_step tasks reach the lower ID. Using attempt
+		-- skips a backlog of tasks that have never run.
 		v_attempted := array(
 			select distinct a.task_id from pgqueue.attempt a
 			where a.namespace = p_namespace and a.task_id >= p_from and a.task_id < p_before

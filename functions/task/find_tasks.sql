@@ -51,8 +51,9 @@ declare
 	v_by_error boolean := num_nonnulls(find_tasks.error, v_search_text, v_cause) > 0;
 	v_since timestamptz := least(greatest(find_tasks.created_from, 'epoch'), '9999-01-01');
 	v_until timestamptz := greatest(least(find_tasks.created_before, '9999-01-01'), 'epoch');
-	-- A task's ID is generated shortly before created_at, and is rounded to milliseconds. So created_at decides for tasks near a bound, and
-	-- the indexed ID for all others.
+	-- The time filters use the indexed ID, which contains a timestamp. That timestamp is rounded to milliseconds and can be slightly
+	-- earlier than created_at. So the scan covers the wider range from v_from to v_before, and compares created_at only for IDs outside the
+	-- range from v_inner_from to v_inner_before.
 	v_from uuid := pgqueue._min_id_at(v_since - interval '1 second');
 	v_inner_from uuid := pgqueue._min_id_at(v_since + interval '1 millisecond');
 	v_inner_before uuid := pgqueue._min_id_at(v_until - interval '1 second');
@@ -80,7 +81,7 @@ begin
 		from pgqueue._search_step(v_namespace, v_from, v_before, v_by_error or v_statuses <@ '{FAILED,LOST}',
 			'SUCCESSFUL' = any (v_statuses), v_candidates) s;
 		v_oldest := coalesce(v_page.next_id, v_from);
-		-- For each partition, read the tasks that the step lists or, if its list is null, its whole range of IDs.
+		-- For each partition, read the tasks that _search_step has listed or, if that list is null, all tasks from v_oldest up to v_before.
 		select array_agg(c.id order by c.id desc) into v_found
 		from (
 			select t.* from unnest(v_live) i (id)

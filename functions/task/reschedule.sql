@@ -56,7 +56,7 @@ begin
 	if v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then
 		perform pgqueue._move_deadline(v_namespace, reschedule.task_id, v_due);
 	end if;
-	-- Idle workers reset their timers.
+	-- Notify idle workers, so that they reset their timers to the new due time.
 	perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_due) q;
 	if v_due is distinct from v_old.run_after or reschedule.priority <> v_old.priority or v_expires_at is distinct from v_old.expires_at
 			or v_suspended and num_nonnulls(reschedule.run_after, reschedule.delay) > 0 then

@@ -63,7 +63,8 @@ begin
 			if v_suspended then
 				perform pgqueue._move_deadline(v_namespace, v_id, v_due, p_only_sleeps => true);
 			end if;
-			if pgqueue._is_wait(v_result.waits_for, 'key') then -- only due tasks queue for a key; the next claim checks it again
+			if pgqueue._is_wait(v_result.waits_for, 'key') then
+				-- Only due tasks may wait for a resource key, so remove that wait. The next claim checks the key again.
 				perform pgqueue._set_waits(v_namespace, v_id, null);
 				v_result.waits_for := null;
 			end if;
