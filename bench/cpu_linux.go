@@ -26,7 +26,8 @@ func cpuOf(postmaster int) (serverCPU, error) {
 	return s, err
 }
 
-// cpuOfParent finds the postmaster as the parent of a backend process. That PID must belong to PostgreSQL on this machine too.
+// cpuOfParent returns a serverCPU for the postmaster, which it finds as the parent of the backend with the given PID. It returns the zero
+// value if that PID is not a PostgreSQL process on this machine.
 func cpuOfParent(backend int) (serverCPU, error) {
 	stat, err := readStat(backend)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && stat.name != "postgres" {
@@ -95,7 +96,7 @@ func readStat(pid int) (procStat, error) {
 	if err != nil {
 		return procStat{}, err
 	}
-	// The name is in parentheses, and may itself contain some.
+	// The process name is in parentheses, and may itself contain parentheses.
 	from, to := bytes.IndexByte(text, '('), bytes.LastIndexByte(text, ')')
 	if from < 0 || to < from {
 		return procStat{}, fmt.Errorf("/proc/%d/stat is not as expected", pid)

@@ -176,7 +176,8 @@ func (i *instance) admin(ctx context.Context, f func(context.Context, *pgx.Conn)
 	return errors.Join(f(ctx, conn), conn.Close(ctx))
 }
 
-// cleanUp cleans up after a cell, so that its dead rows cause no autovacuum during the next one.
+// cleanUp empties the tables after a measurement or, with keep, only vacuums them, so that their dead rows cause no autovacuum during the
+// next measurement.
 func (i *instance) cleanUp(ctx context.Context, keep bool) error {
 	if keep {
 		return i.vacuum(ctx)

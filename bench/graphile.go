@@ -111,7 +111,8 @@ func (q *graphileQueue) enqueueTx(ctx context.Context, tx pgx.Tx, number int) (b
 	return graphileAddJob(ctx, tx.QueryRow, number)
 }
 
-// graphileAddJob sends only a key and a payload: graphile-worker has no timeouts or metadata.
+// graphileAddJob enqueues one job through SQL, and reports whether it is new. It sends only a key and a payload, because graphile-worker
+// has no timeouts or metadata.
 func graphileAddJob(ctx context.Context, queryRow func(context.Context, string, ...any) pgx.Row, number int) (created bool, err error) {
 	payload, err := json.Marshal(newOrder(number))
 	if err != nil {

@@ -68,7 +68,8 @@ func fillPgqueue(ctx context.Context, i *instance, rows int) error {
 	})
 }
 
-// multiply copies a table's only row many times. values has SQL expressions for the columns that differ.
+// multiply inserts the given number of copies of a table's only row, sorted by the SQL expression order. values has SQL expressions for the
+// columns that differ, in which n is the number of the copy.
 func multiply(ctx context.Context, conn *pgx.Conn, table string, rows int, order string, values map[string]string) error {
 	// CollectRows returns any error from Query.
 	found, _ := conn.Query(ctx, `select attname::text from pg_attribute
@@ -106,7 +107,7 @@ func execute(ctx context.Context, conn *pgx.Conn, sql string) error {
 	return err
 }
 
-// enqueueOnHistory enqueues new keys, right after a checkpoint if cold.
+// enqueueOnHistory measures single enqueues of new keys in h's preloaded database. With cold, it forces a checkpoint first.
 func (e *env) enqueueOnHistory(ctx context.Context, h history, round int, cold bool) (s sample, err error) {
 	i, err := e.instance(ctx, h.system, h.label)
 	if err != nil {

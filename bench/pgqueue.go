@@ -129,7 +129,7 @@ func (q *pgqueueQueue) busy(ctx context.Context) (busy bool, err error) {
 	return busy, err
 }
 
-// count also checks the invariants, if the tables are small enough.
+// count returns the numbers of pending and successful tasks. If there are at most 100,000, it also checks the queue's invariants.
 func (q *pgqueueQueue) count(ctx context.Context) (c counts, err error) {
 	err = q.pool.QueryRow(ctx, `select count(*) filter (where status in ('READY', 'RUNNING')), count(*) filter (where status = 'SUCCESSFUL')
 		from pgqueue.task_view`).Scan(&c.pending, &c.settled)

@@ -105,8 +105,8 @@ func (g group) table(b *strings.Builder) {
 	}
 }
 
-// counterpart returns the variant of another system that does the same work as the named one. If the group has several of the listed
-// systems, the last one wins.
+// counterpart returns the name of the variant to compare the named one with, or "" if the group has none of the listed systems. It takes
+// the last listed system that the group has, and prefers its variant with the same suffix as name, such as ", window keys".
 func (g group) counterpart(name string, systems ...string) (found string) {
 	for _, system := range systems {
 		if g.samples(system) != nil {

@@ -23,7 +23,7 @@ var (
 	plainOrder  = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{})
 	uniqueOrder = pgqueue.Define(taskName, pgqueue.TaskOptions[order]{UniqueWhileActive: order.key})
 
-	// Registered types require their keys, so they need other names than the tasks that are loaded without a key.
+	// A registered type rejects tasks without its key, so these types cannot share taskName with the tasks that are loaded without one.
 	headlineOrder = pgqueue.Define("ship", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key})
 	windowOrder   = pgqueue.Define("charge", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueRequest: order.key, Window: orderWindow})
 	latestOrder   = pgqueue.Define("index", pgqueue.TaskOptions[order]{Timeout: orderTimeout, UniqueWhileActive: order.key, Latest: true})

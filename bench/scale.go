@@ -5,30 +5,31 @@ import (
 	"time"
 )
 
-// scale sets how much work the cells do.
+// scale sets how much work the benchmark does. A cell is one variant of a workload, measured once per round. W1, W2 and so on are the
+// workloads in README.md.
 type scale struct {
 	rounds        int
 	slowRounds    int                // rounds of the workloads that need long preparation
-	latencyRounds int                // W6
+	latencyRounds int                // rounds of the latency workloads, such as W6
 	budget        time.Duration      // time for the whole run, kept by dropping rounds; 0 for no limit
 	weights       map[string]float64 // shares of the budget, by workload
 	cell, warm    time.Duration      // measured time and warm-up of the timed workloads
-	tasks         int                // W5
-	slowTasks     int                // W5, for slow systems; the figures are per task, so they stay comparable
-	latencies     int                // W6
-	pending       int                // W7
-	snapshot      int                // W8, W27
-	history       []int              // W9
-	pruned        int                // W10
-	sustained     int                // W11; 0 leaves it out
-	retention     time.Duration      // W11
-	waiting       int                // W12
-	passes        int                // W12
-	rated         time.Duration      // W12
-	schedules     int                // W13
-	awaited       int                // W14
-	members       int                // W15
-	keyLength     time.Duration      // W25
+	tasks         int                // W5: tasks in the backlog
+	slowTasks     int                // W5: fewer tasks for slow systems; the figures are per task, so they stay comparable
+	latencies     int                // W6: tasks whose latency is measured
+	pending       int                // W7: tasks in the long backlog
+	snapshot      int                // W8, W27: tasks to run
+	history       []int              // W9: the sizes of the history to compare, in tasks
+	pruned        int                // W10: finished tasks to prune
+	sustained     int                // W11: tasks to run; 0 leaves it out
+	retention     time.Duration      // W11: how long finished tasks are kept
+	waiting       int                // W12: tasks that wait for a resource key
+	passes        int                // W12: tasks that take turns holding one key
+	rated         time.Duration      // W12: duration of the run under a rate limit
+	schedules     int                // W13: schedules that are due together
+	awaited       int                // W14: tasks that the client awaits
+	members       int                // W15: members of the group
+	keyLength     time.Duration      // W25: duration of each run
 	long          longScale
 }
 
@@ -36,8 +37,8 @@ type scale struct {
 type longScale struct {
 	length     time.Duration // per system; 0 skips them
 	peerLength time.Duration // run length for the other queues, and for retention 0
-	history    int           // W17
-	baseline   time.Duration // W24, before the snapshot
+	history    int           // W17: finished tasks to preload
+	baseline   time.Duration // W24: how long to measure before the snapshot is taken
 	rate       int           // W24, tasks per second
 }
 

@@ -74,7 +74,8 @@ func (t *targetList) ratioAtMost(target float64, other string, m measure, what s
 	t.atMost(target, what+", pgqueue / "+other, t.ratioTo(other, m))
 }
 
-// aheadOfPeers compares the rate of the headline request with that of the faster peer. It needs both.
+// aheadOfPeers adds the target that pgqueue's rate for the headline request is at least target times that of River or graphile-worker,
+// whichever is faster. It counts as measured only if the run included both.
 func (t *targetList) aheadOfPeers(target float64, river, graphile string) {
 	t.atLeast(target, "headline rate, pgqueue / the faster peer", min(t.ratioTo(river, rate), t.ratioTo(graphile, rate)))
 }

@@ -22,7 +22,7 @@ const (
 	oneKey     = "tenant:42"
 	keyRate    = 20                   // starts per second
 	keyWorkers = 2                    // each with its own pool, like separate processes
-	keyHold    = 5 * time.Millisecond // how long their handlers take
+	keyHold    = 5 * time.Millisecond // how long a handler runs, and so holds the key
 )
 
 // W12: the cost of resource keys, and how fully their limits are used.

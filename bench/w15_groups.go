@@ -78,8 +78,8 @@ func (e *env) completeSingly(ctx context.Context, system system) (s sample, err 
 	return s, i.cleanUp(ctx, false)
 }
 
-// completeConcurrently completes the tasks from several sessions, and returns when the last one ended. Meanwhile another session runs
-// tasks in a different queue, whose latencies it returns in milliseconds.
+// completeConcurrently completes the tasks from several sessions, and returns the time at which all were complete. Meanwhile another
+// session enqueues, claims and completes one task after another in a different queue. otherLatencies has the milliseconds that each took.
 func completeConcurrently(ctx context.Context, pool *pgxpool.Pool, tasks []claimed) (end time.Time, otherLatencies []float64, err error) {
 	var next atomic.Int64
 	errs := make([]error, completers+1)

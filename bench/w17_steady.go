@@ -32,8 +32,8 @@ func workload17() workload {
 	}}
 }
 
-// steadyState measures one system. Its history stays the same size only if tasks expire as fast as they finish, so a trial run finds that
-// rate first.
+// steadyState measures one system's throughput while it prunes a preloaded history. The history keeps its size only if old tasks are pruned
+// as fast as new ones finish, so a trial run first measures the throughput, from which the retention follows.
 func (e *env) steadyState(ctx context.Context, system steadySystem) (s sample, err error) {
 	i, err := e.instance(ctx, system.system, " W17")
 	if err != nil {

@@ -66,7 +66,7 @@ func (r *traffic) saturate(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// scrape returns how many milliseconds each scrape took.
+// scrape runs a metrics exporter's query every scrapeInterval until done is closed, and returns how many milliseconds each run took.
 func (r *traffic) scrape(ctx context.Context, query string, done <-chan struct{}) (took []float64, err error) {
 	ticks := time.Tick(scrapeInterval)
 	for {

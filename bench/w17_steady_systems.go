@@ -11,7 +11,8 @@ import (
 type steadySystem struct {
 	system
 
-	// preload inserts the rows of pastTasks as finished tasks, and recount follows it. Both are empty where they do not apply.
+	// preload inserts the rows of pastTasks as finished tasks, and recount runs once after the last insert. Each is empty for a system that
+	// does not need it.
 	preload, recount string
 	// scrape is what a metrics exporter runs.
 	scrape string
@@ -60,9 +61,9 @@ func steadySystems() []steadySystem {
 	}}
 }
 
-// preload fills the empty tables with tasks that finished evenly over about span, up to the moment when it returns, and returns the oldest
-// one's time. A gap before that moment would later pause pruning. So it loads in parts, and spreads the remaining ones up to the time when
-// it expects to be done.
+// preload fills the empty tables with finished tasks, and returns the finish time of the oldest. The finish times are spread evenly over
+// about span and must reach up to the moment when preload returns, because pruning would later idle during any gap. So it loads in parts,
+// and before each part estimates again when it will be done.
 func (e *env) preload(ctx context.Context, system steadySystem, i *instance, span time.Duration) (oldest time.Time, err error) {
 	const parts = 10
 	err = i.admin(ctx, func(ctx context.Context, conn *pgx.Conn) error {

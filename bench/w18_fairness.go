@@ -17,8 +17,8 @@ const (
 	behindBacklog = "one task behind another key's backlog"
 	weighted      = "shares of weights 1, 2 and 7 in 10,000 starts by 8 workers"
 
-	// tasksPerKey applies to the variant with the most keys. It makes runs several archiving intervals long: in shorter ones, faster
-	// variants leave more of that work undone.
+	// tasksPerKey is the number of tasks per key in the variant with the most keys, and so sets the total for all variants. It makes a run
+	// last several archiving intervals. In a shorter run, a faster variant would gain by leaving more archiving undone.
 	tasksPerKey = 4
 
 	weightedStarts  = 10_000
@@ -58,7 +58,8 @@ func loadKeys(ctx context.Context, i *instance, tasks int, prefix string, keys i
 	})
 }
 
-// drainKeys measures a worker on a backlog that is spread evenly over the keys. The key or class heavy, if any, has weight 10.
+// drainKeys measures a worker on a backlog that is spread evenly over the given number of fairness keys. future is the number of further
+// keys, each with one task that is not yet due. heavy, if not empty, is a key or a pattern such as "tenant:*" that gets weight 10.
 func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W18", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {
@@ -81,7 +82,8 @@ func (e *env) drainKeys(name string, keys, future int, heavy string) variant {
 	}}
 }
 
-// onBacklog is a variant that measures claims from SQL. measure returns the number of starts and its figure.
+// onBacklog returns a variant that loads the backlog h, opens a lease and runs measure, which claims through SQL. measure returns the
+// number of tasks that it started, and a value that is reported under the name figure.
 func (e *env) onBacklog(name, figure string, h history, measure func(ctx context.Context, pool *pgxpool.Pool, lease string) (int, float64, error)) variant {
 	return variant{Name: name, run: func(ctx context.Context, _ int) (s sample, err error) {
 		if err := e.fill(ctx, h); err != nil {
@@ -142,7 +144,8 @@ func (e *env) shares(claimSize int) variant {
 	})
 }
 
-// newKeyDelay measures the most single-task claims needed to start a new fairness key's task behind another key's backlog.
+// newKeyDelay enqueues tasks for new fairness keys behind another key's backlog, one at a time, and measures the largest number of
+// single-task claims that it takes to start one. capacity is that of the backlog's resource key, and state describes it in the report.
 func (e *env) newKeyDelay(state string, capacity int) variant {
 	h := history{pgqueueSystem(), " W18 backlog", e.pending, func(ctx context.Context, i *instance, tasks int) error {
 		return loadKeys(ctx, i, tasks, "tenant:", 1, `{"resource_keys": ["tenant:0"]}`)

@@ -52,7 +52,8 @@ func workload19() workload {
 	}}
 }
 
-// workUnarchived archives before the cell instead of during it. Archiving starts at a random time, so cells would get unequal shares of it.
+// workUnarchived is like work, but archives the finished tasks first and postpones further archiving by an hour. Archiving starts at a
+// random time, so it would otherwise slow some measurements more than others.
 func (e *env) workUnarchived(ctx context.Context, c workCell) (sample, error) {
 	i, err := e.instance(ctx, c.system, c.label)
 	if err != nil {
@@ -136,7 +137,8 @@ func startEach(n int, f func(number int) error) error {
 	return all.Wait()
 }
 
-// untilComplete waits for the handlers first, so that polling the database does not slow them.
+// untilComplete waits until the query pending returns no rows. It starts to poll only when unhandled has reached 0, so that polling does
+// not slow the handlers.
 func untilComplete(ctx context.Context, pool *pgxpool.Pool, unhandled *atomic.Int64, pending string) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()

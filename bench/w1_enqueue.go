@@ -73,7 +73,8 @@ func (p producers) String() string {
 	return fmt.Sprintf("%d callers on %d connections", p.callers, p.connections)
 }
 
-// systems omits rest if there are more callers than connections. Those systems would only wait for a connection, which shows nothing new.
+// systems returns the systems to compare. It omits rest if there are more callers than connections, because the callers of those systems
+// would only wait for a connection, which shows nothing new.
 func (p producers) systems(first, second, third system, rest ...system) []system {
 	compared := []system{first, second, third}
 	if p.callers > p.connections {

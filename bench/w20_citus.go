@@ -156,7 +156,8 @@ func inSQL(step func(context.Context, *citusSession) (int, error)) citusWork {
 	}
 }
 
-// inGo keeps a worker supplied with a backlog. Its heartbeats and maintenance are measured too.
+// inGo starts a Go worker, and returns a step that enqueues a batch as soon as the worker's backlog is small enough. The measurement thus
+// includes the worker's heartbeats and maintenance.
 func inGo(ctx context.Context, at citusTarget, background *errgroup.Group) (citusStep, error) {
 	client, err := pgqueue.NewClient(ctx, at.pool, pgqueue.Config{Namespace: at.namespace, Router: at.router, Logger: quietLogger()})
 	if err != nil {

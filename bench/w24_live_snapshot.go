@@ -110,8 +110,8 @@ var liveFigures = []struct {
 	limit float64
 }{{"pages per task", pagesOf, 3}, {"p50 wait in ms", p50Of, 3}, {"p99 wait in ms", p99Of, 10}}
 
-// extremes returns a figure of a W24 sample without the snapshot, in the last interval and in the worst. worst is NaN if an interval has no
-// figure.
+// extremes returns three values of the figure that of extracts from a W24 sample: before the snapshot, in the last interval with the
+// snapshot, and in the worst such interval. worst is NaN if one of those intervals lacks the figure.
 func extremes(s sample, of func(point) float64) (baseline, last, worst float64) {
 	values := make([]float64, len(s.Timeline))
 	for n, p := range s.Timeline {

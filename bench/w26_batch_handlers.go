@@ -29,7 +29,8 @@ func workload26() workload {
 	}}
 }
 
-// drainInCalls measures the same number of calls for both handlers, from the worker's start until its last outcome is committed.
+// drainInCalls measures a worker with a batch handler or a plain one, from its start until its last outcome is committed. The batch handler
+// gets callSize times as many tasks, so that both are called equally often.
 func (e *env) drainInCalls(ctx context.Context, batched bool) (s sample, err error) {
 	i, pool, q, err := e.emptyQueue(ctx, pgqueueSystem(), 2)
 	if err != nil {

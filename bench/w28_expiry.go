@@ -46,7 +46,7 @@ func (r *expiryRun) handle(_ context.Context, task *pgqueue.Task[struct{ Sent ti
 	return nil
 }
 
-// expireBacklog measures the rate of discards, and the longest wait of a live task until they are done.
+// expireBacklog measures how fast workers discard an expired backlog, and the longest time that a new, unexpired task waits meanwhile.
 func (e *env) expireBacklog(ctx context.Context, _ int) (s sample, err error) {
 	i, err := e.instance(ctx, pgqueueSystem(), "")
 	if err != nil {

@@ -116,7 +116,7 @@ func moveAll(ctx context.Context, client *pgqueue.Client) (moved int, err error)
 	return moved, nil
 }
 
-// drainWithPausedTenant measures a worker on the tasks of 100 tenants, behind the older tasks of one more that is paused.
+// drainWithPausedTenant measures a worker on the tasks of 100 tenants. They are queued behind the older tasks of a paused tenant.
 func (e *env) drainWithPausedTenant(name string, paused int) variant {
 	cell := workCell{system: pgqueueSystem(), label: " W29", tasks: tasksPerKey * e.waiting, mark: 1000, backlog: tasksPerKey*e.waiting + 5*warmTasks}
 	return variant{Name: name, run: func(ctx context.Context, _ int) (sample, error) {

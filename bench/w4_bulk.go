@@ -58,7 +58,8 @@ func prepareBulk(ctx context.Context, q queue) (int, error) {
 	return total, err
 }
 
-// bulkCall puts the duplicates first and in order, because systems that lock existing rows would otherwise deadlock.
+// bulkCall returns a call that enqueues one batch, in which held is the number of duplicates of pending tasks. The duplicates come first
+// and in ascending order, because systems that lock existing rows would otherwise deadlock.
 func bulkCall(q queue, held int) call {
 	var next atomic.Int64
 	return func(ctx context.Context, random *rand.Rand) (tally, error) {

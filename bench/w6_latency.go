@@ -44,7 +44,8 @@ func (e *env) latency(ctx context.Context, system system, gap func(took time.Dur
 	return e.latencyOf(ctx, gap, system)
 }
 
-// latencyOf measures the latency of one system, or of two that take turns.
+// latencyOf measures the time from an enqueue to the start of its handler, for one system or for two that take turns. The names of the
+// second system's figures start with "peer_".
 func (e *env) latencyOf(ctx context.Context, gap func(took time.Duration) time.Duration, systems ...system) (s sample, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

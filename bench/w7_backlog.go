@@ -18,7 +18,7 @@ func workload7() workload {
 
 const baselineSuffix = ", alone"
 
-// longSystems omits gue when there is a time budget, because W5 already shows its rate.
+// longSystems returns the systems for the long variations of W5. With a time budget it omits gue, whose rate W5 already shows.
 func (e *env) longSystems() []system {
 	if e.budget > 0 {
 		return e.available([]system{pgqueueSystem(), riverTunedSystem(), graphileTunedSystem(), bareSystem()})

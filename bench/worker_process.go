@@ -21,7 +21,7 @@ type workerProcess struct {
 	stderr bytes.Buffer
 	marks  []event
 	cancel context.CancelFunc
-	// observe, if set, gets every event, and no marks are kept.
+	// observe, if set, is called with every event, and marks then stays empty.
 	observe func(event)
 }
 
@@ -138,7 +138,7 @@ func (w *workerProcess) between(tasks int) (time.Duration, error) {
 	return time.Duration(last - first), nil
 }
 
-// windows returns the rate for each window of size tasks.
+// windows divides the first total tasks into consecutive runs of size tasks, and returns the tasks per second of each run.
 func (w *workerProcess) windows(size, total int) ([]float64, error) {
 	var rates []float64
 	var before time.Duration

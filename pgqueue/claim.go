@@ -18,7 +18,8 @@ type claimResult struct {
 	unprefetchable bool // at least one of them could not have been prefetched
 }
 
-// claim starts runs of due tasks, for which the caller has taken slots. Their contexts do not end with ctx, because the worker drains.
+// claim claims due tasks and starts a run for each, in slots that the caller has reserved. The runs' contexts do not end with ctx, so that
+// handlers can finish during a graceful shutdown.
 func (w *Worker) claim(ctx context.Context, p gen.ClaimParams) (result claimResult, err error) {
 	w.health.claimingSince.CompareAndSwap(nil, new(time.Now()))
 	defer func() { w.recordClaim(err) }()

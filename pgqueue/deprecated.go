@@ -48,7 +48,8 @@ type ExecutionResult struct {
 	Took      time.Duration
 }
 
-// appendTo adds the hooks that a Middleware can express. The others need to tell a batch from a single request, or the worker's name.
+// appendTo appends the Claimed and Written hooks to middleware, as one Middleware. The other hooks cannot be converted, because they need
+// the worker's name or need to tell a batch from a single request.
 func (h *Hooks) appendTo(middleware []Middleware) []Middleware {
 	if h.Claimed == nil && h.Written == nil {
 		return middleware

@@ -154,5 +154,5 @@ func (w *Worker) queueOutcome(r *run, cause error) {
 	w.outcomes.add(r)
 }
 
-// dropPayload keeps outcomes that wait to be written from holding their tasks' payloads.
+// dropPayload clears the run's payload and metadata, so that their memory can be freed while its outcome waits to be written.
 func (r *run) dropPayload() { r.Payload, r.Metadata = nil, nil }

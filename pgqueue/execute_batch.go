@@ -216,7 +216,8 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	var stops []func() bool
 	for _, m := range members {
 		stops = append(stops, context.AfterFunc(m.ctx, func() {
-			// Ctx has its own deadline below, so that its Err is DeadlineExceeded too.
+			// Do not forward a member's timeout. ctx gets the earliest deadline below, so that its Err is DeadlineExceeded and not
+			// Canceled.
 			if !errors.Is(m.ctx.Err(), context.DeadlineExceeded) {
 				cancel(context.Cause(m.ctx))
 			}

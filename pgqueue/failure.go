@@ -152,8 +152,8 @@ func (t *TaskType[T]) failureType() Definition {
 	return t.options.OnFailure
 }
 
-// checkFailureTypes keeps a worker from running tasks whose OnFailure would silently never run. A different declaration is only a
-// warning, because a newer deployment may have made it.
+// checkFailureTypes returns an error if a handler's type has OnFailure but the database has no failure task declared for it, since that
+// task would silently never run. If the database has a different one, it only warns, because a newer deployment may have declared that.
 func (w *Worker) checkFailureTypes(ctx context.Context) error {
 	var wanted []gen.DeclareTaskParams
 	for _, h := range w.handlers {

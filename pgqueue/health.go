@@ -36,7 +36,7 @@ type healthState struct {
 	stuck, detached atomic.Int64
 }
 
-// reset prepares for a Run. Detached handlers outlive the previous one.
+// reset clears the state at the start of a Run. It keeps the count of detached handlers, which may still be running from the previous Run.
 func (v *healthState) reset() {
 	v.heartbeat.Store(nil)
 	v.claimingSince.Store(nil)

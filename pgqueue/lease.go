@@ -300,7 +300,7 @@ func (l *leases) beginClaim() *lease {
 	return l.inUse
 }
 
-// endClaim is called once the claim's runs have been added.
+// endClaim ends the claim that beginClaim began, so that its lease may be closed again. The claim's runs must have been added first.
 func (l *leases) endClaim() {
 	defer l.claiming.Unlock()
 	l.mu.Lock()

@@ -269,7 +269,8 @@ func (o *TaskOptions[T]) conflict() string {
 	return o.failureConflict()
 }
 
-// fill builds the request in place, because a Request is large and a batch has many to copy.
+// fill builds the request for args in *r, and stores any error in r.err. It writes in place because a Request is large, and a batch would
+// have to copy many.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 	payload, err := t.encode(args)
 	if err != nil {
@@ -346,7 +347,8 @@ func WithExpiresAfter(d time.Duration) EnqueueOption {
 	return withExpiry(time.Time{}, wholeMilliseconds(d))
 }
 
-// withExpiry rejects zero values, which in a Request would mean that the task never expires.
+// withExpiry returns the option for WithExpiresAt and WithExpiresAfter. It makes the request invalid if both values are zero, which would
+// otherwise silently mean that the task never expires.
 func withExpiry(at time.Time, after time.Duration) EnqueueOption {
 	return func(r *Request) {
 		r.ExpiresAt, r.ExpiresAfter = at, after

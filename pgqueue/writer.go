@@ -118,8 +118,8 @@ func (o *outcomeWriter) write(ctx context.Context) {
 	}
 }
 
-// collect waits for an outcome, or for a delayed batch to be due. It then waits briefly for more, unless other tasks may be waiting for
-// these.
+// collect waits for an outcome, or for a delayed batch to be due, and returns the pending outcomes. It first waits briefly for more to
+// arrive, unless other tasks may be waiting for those it has. last reports that flush has been called.
 func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {

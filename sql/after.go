@@ -16,11 +16,11 @@ var afterFiles embed.FS
 
 // afterStep is an index build or a data repair that runs after the upgrade has committed.
 type afterStep struct {
-	// Function exists in the database for as long as the step is unfinished.
+	// Function names a function that exists in the database for as long as the step is unfinished.
 	Function string
 	// Index is the name of the index to build, or "" for a repair.
 	Index string
-	// Text is the index definition from "on", or the body of the repair.
+	// Text is the part of the "create index" statement that starts at "on", or the body of the repair.
 	Text string
 }
 
@@ -65,7 +65,8 @@ func afterSteps(loaded []migration) []afterStep {
 	return steps
 }
 
-// runAfterStep does nothing if the step has finished before.
+// runAfterStep builds the step's index or runs its repair, and then drops s.Function to record that the step has finished. It does nothing
+// if that function is already gone.
 func (m migrator) runAfterStep(ctx context.Context, s afterStep) error {
 	pending, err := m.hasFunction(ctx, s.Function)
 	if err != nil || !pending {

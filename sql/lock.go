@@ -14,7 +14,8 @@ const (
 	lockKey = "pg_catalog.hashtextextended('pgqueue.migrate', 0)"
 
 	lockPollInterval = 50 * time.Millisecond
-	// pollsBeforeReport keeps migrators that start together from reporting each other.
+	// pollsBeforeReport is the number of failed tries after which lock reports who holds the lock. The delay keeps migrators that start
+	// together from reporting each other.
 	pollsBeforeReport = 40
 )
 
@@ -30,8 +31,8 @@ type locker interface {
 	unlock(ctx context.Context) error
 }
 
-// lock makes this the only migrator. It polls, because a statement that waits holds a snapshot, which would deadlock with a
-// "create index concurrently" of the lock's holder.
+// lock waits for the advisory lock that excludes other migrators, and returns a function that releases it. It polls, because a statement
+// that waits holds a snapshot. A "create index concurrently" by the lock's holder would wait for that snapshot, and the two would deadlock.
 func lock(ctx context.Context, conn *pgx.Conn, notify func(text string)) (unlock func() error, err error) {
 	// Detect a pooler: it gives its clients a process ID that is not the backend's.
 	var pid uint32

@@ -40,7 +40,8 @@ func migrateTo(ctx context.Context, conn *pgx.Conn, loaded []migration, notify f
 	return m.reportReplication(ctx, found)
 }
 
-// migrate returns the state in which it found the database once it had the lock.
+// migrate takes the migration lock, and installs or upgrades the schema, repairs its recorded version or finishes an interrupted upgrade,
+// as needed. It returns the state of the database before these changes.
 func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	unlock, err := lock(ctx, m.conn, m.notify)
 	if err != nil {
@@ -99,7 +100,8 @@ func (m migrator) upgrade(ctx context.Context, from int) error {
 	return errors.Join(err, m.run(cleanup, script{}, "remove barrier"))
 }
 
-// finish does the work that follows the commit of this upgrade, or of an interrupted one.
+// finish runs the pending steps of after/, and then drops the objects that an upgrade has replaced. This also completes an earlier upgrade
+// that was interrupted after its commit.
 func (m migrator) finish(ctx context.Context) error {
 	for _, s := range afterSteps(m.loaded) {
 		if err := m.runAfterStep(ctx, s); err != nil {
@@ -149,7 +151,8 @@ func (m migrator) exec(ctx context.Context, statements string) error {
 	})
 }
 
-// commit does work in one transaction, then reports the notes that it left for the operator.
+// commit runs work in one transaction. It then passes to notify each line that the SQL has left for the operator in the setting
+// pgqueue.upgrade_notes.
 func (m migrator) commit(ctx context.Context, work func(tx pgx.Tx) error) error {
 	var notes string
 	err := m.transact(ctx, func(tx pgx.Tx) error {
@@ -167,7 +170,7 @@ func (m migrator) commit(ctx context.Context, work func(tx pgx.Tx) error) error 
 	return nil
 }
 
-// transact retries the transaction after a lock timeout or deadlock.
+// transact runs work in a transaction, and retries it after a lock timeout or deadlock.
 func (m migrator) transact(ctx context.Context, work func(tx pgx.Tx) error) error {
 	return retryOnLockTimeout(ctx, m.conn, m.notify, func() error { return withMigrationTx(ctx, m.conn, work) })
 }

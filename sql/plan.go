@@ -64,7 +64,7 @@ func (p plan) migration(i int) (string, error) {
 	return t.String(), t.err
 }
 
-// script puts the pending migrations up to a version into the named template.
+// script renders the named template with the SQL of the migrations that take the schema from version p.from to version to.
 func (p plan) script(name string, to int) (string, error) {
 	statements, err := p.begin()
 	if err != nil {

@@ -37,7 +37,7 @@ type script struct {
 // Number returns the number of the first pending migration.
 func (s script) Number() int { return s.From + 1 }
 
-// Marked reports whether the catalog of this version records the version: see script/version.sql.
+// Marked reports whether schema s.Version records its version in the system catalogs; see script/version.sql.
 func (s script) Marked() bool { return s.Version >= firstMarkedVersion }
 
 // renderScript puts all migrations of an install or upgrade into the named template.

@@ -103,7 +103,7 @@ func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error)
 // blockLine finds the line of the outermost block in an error's context.
 var blockLine = regexp.MustCompile(`inline_code_block line (\d+)[^\n]*$`)
 
-// explain adds the line of the rendered text in which a migration failed.
+// explain adds the number and text of the failing line of SQL to a migration's error. It returns err unchanged if the line is unknown.
 func explain(err error) error {
 	var failed migrate.MigrationPgError
 	if !errors.As(err, &failed) {

@@ -16,8 +16,8 @@ const firstMarkedVersion = 14
 type state struct {
 	// version is the schema version of the tables, or 0 if there are none.
 	version int
-	// recorded has the rows of the version table, and compatibilityRows counts those of schema_compatibility. Both are read only if
-	// the role may.
+	// recorded has the rows of the version table, and compatibilityRows counts the rows of schema_compatibility. Both are set only if the
+	// current role may read those tables, which readable reports.
 	recorded          []int
 	compatibilityRows int
 	readable          bool

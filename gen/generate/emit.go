@@ -51,7 +51,7 @@ type emitter struct{ *bytes.Buffer }
 
 func (e emitter) linef(text string, args ...any) { fmt.Fprintf(e, text+"\n", args...) }
 
-// doc writes a comment from the database. Each of its lines becomes a paragraph.
+// doc writes a Go doc comment: the paragraph first, and then one paragraph for each line of comment, which comes from the database.
 func (e emitter) doc(first, comment string) {
 	paragraphs := []string{first}
 	for line := range strings.SplitSeq(comment, "\n") {

@@ -114,7 +114,7 @@ func build(c catalog) (model, error) {
 	return b.model, nil
 }
 
-// take reserves a Go name. Two SQL objects, such as overloaded functions, can map to the same one.
+// take reserves a Go name for the SQL object sql. It fails if another object, such as an overload of the same function, has that name.
 func (b *builder) take(name, sql string) error {
 	if other, ok := b.taken[name]; ok {
 		return fmt.Errorf("%s and %s would both be %s in Go", other, sql, name)

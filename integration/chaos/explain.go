@@ -111,8 +111,8 @@ var faultPriority = []string{
 	faultKill, faultStop, faultTerminate, faultHole, faultCut, faultDelay, faultRestart, faultFailover, faultStall,
 }
 
-// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have hit its worker between one lease
-// length before the execution began and until.
+// explainingFault returns the kind of fault that explains a wasted execution, or "". The fault must have affected the execution's worker in
+// the period that starts one lease length before the execution and ends at the time until.
 func (e *evidence) explainingFault(x *execution, until time.Time) string {
 	best := len(faultPriority)
 	for _, f := range e.faults {

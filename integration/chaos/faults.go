@@ -100,7 +100,7 @@ func (c *orchestrator) killWorker(random *rand.Rand) error {
 	return s.start()
 }
 
-// suspend stops a worker process with SIGSTOP while meanwhile runs.
+// suspend stops a random worker process with SIGSTOP, calls meanwhile with its name, resumes it, and records a fault of the given kind.
 func (c *orchestrator) suspend(random *rand.Rand, kind string, meanwhile func(process string)) error {
 	s := c.pick(random)
 	defer s.free()

@@ -183,7 +183,7 @@ func (p *producer) nextTry(r *request) *request {
 	return &next
 }
 
-// send makes one call. An error means that it got no reply, and maybe then reports whether it may have committed.
+// send enqueues the batch in one call. err is set if the call got no reply, and the result maybe is then true if it may have committed.
 func (p *producer) send(ctx context.Context, batch []*request) (outcomes []pgqueue.Outcome, maybe bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

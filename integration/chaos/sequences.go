@@ -13,8 +13,8 @@ import (
 // sequencedType's argument is the number of its sequence.
 var sequencedType = pgqueue.Define("sequenced", pgqueue.TaskOptions[int]{})
 
-// handleSequenced fails 5% of its attempts. The others record the order in which they ran, and whether another task of their sequence was
-// running, in a guarded transaction.
+// handleSequenced records in chaos.ran the order in which tasks run, and whether another task of the same sequence was running. It commits
+// that row together with the task's completion. 5% of the attempts fail on purpose and record nothing.
 func handleSequenced(ctx context.Context, t *pgqueue.Task[int], pool *pgxpool.Pool) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		if err := t.Guard(ctx, tx); err != nil {

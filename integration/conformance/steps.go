@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// Languages with exceptions also have the handler "careless", which candidate.carelessHandlers describes.
+// Languages with exceptions also have the handler "careless", which conformanceEnv.carelessHandlers describes.
 
 // announce runs a step that prints "STEP PAYLOAD". It returns result or, if that is empty, its idempotency key.
 func announce(ctx context.Context, t *task, step, result string) error {
@@ -27,7 +27,7 @@ func announce(ctx context.Context, t *task, step, result string) error {
 	return err
 }
 
-// reserve inserts a row in a transactional step, which then returns failure.
+// reserve runs a transactional step that inserts a row and then returns the error failure, which may be nil.
 func reserve(ctx context.Context, t *task, failure error) error {
 	_, err := pgqueue.StepTx(ctx, t, "reserve", func(ctx context.Context, tx pgx.Tx) (int64, error) {
 		tag, err := tx.Exec(ctx, "insert into shop_reservation (order_id) values (1)")

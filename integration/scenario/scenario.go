@@ -156,16 +156,16 @@ var arguments = map[string][]string{
 	"list_past_expiry": {`array['{ready}']::uuid[]`},
 
 	"list_sequence_positions": {`array['{ready}']::uuid[]`},
-	"get_expiry":       {`'{ready}'`},
-	"count_expired":    {``},
-	"expand_id":        {`right('{ready}', 12)`},
-	"list_attempts":    {`'{failed}'`},
-	"list_steps":       {`'{asleep}'`},
-	"list_tasks":       {`array['{running}', '{failed}']::uuid[]`},
-	"list_settled":     {`array['{running}', '{failed}']::uuid[]`},
-	"find_tasks":       {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`},
-	"group_graph":      {`'{parent}'`},
-	"group_results":    {`'{parent}'`},
+	"get_expiry":              {`'{ready}'`},
+	"count_expired":           {``},
+	"expand_id":               {`right('{ready}', 12)`},
+	"list_attempts":           {`'{failed}'`},
+	"list_steps":              {`'{asleep}'`},
+	"list_tasks":              {`array['{running}', '{failed}']::uuid[]`},
+	"list_settled":            {`array['{running}', '{failed}']::uuid[]`},
+	"find_tasks":              {`max_tasks => 5`, `task_name => 't', active_key => 'held'`, `'{FAILED}', max_tasks => 1`, `awaited_signal => 'go'`},
+	"group_graph":             {`'{parent}'`},
+	"group_results":           {`'{parent}'`},
 
 	"get_failure":        {`'{failure_task}'`},
 	"list_failure_links": {`array['{failure_task}', '{compensated}']::uuid[]`},
@@ -208,7 +208,8 @@ var arguments = map[string][]string{
 	"schema_version":   {``},
 }
 
-// alsoTuned are the functions that take other paths with fairness weights or a retention of 0.
+// alsoTuned lists the functions that behave differently with fairness weights or a retention of 0, and so also get scenarios with Tuned
+// set.
 var alsoTuned = []string{"claim", "complete", "complete_many"}
 
 // Scenario is one call of a function.

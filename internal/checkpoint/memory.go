@@ -145,7 +145,7 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
 	if _, started := m.deadlines[wait.Name]; !started {
-		// A reopened wait is already listed.
+		// List the name, unless this is a wait for children that is already stored and is only starting again.
 		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait {
 			m.names = append(m.names, wait.Name)
 		}

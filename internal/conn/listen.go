@@ -164,7 +164,8 @@ func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// next waits for a notification. It returns none if the subscriptions change, or after listenCheckInterval.
+// next runs LISTEN for each subscribed channel that is not yet in channels, adds it there, and waits for a notification. It returns the
+// subscriptions that it waited for, and the notification. That is nil if the subscriptions change or listenCheckInterval passes first.
 func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
 	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()

@@ -58,8 +58,8 @@ func (l *locator) refresh(ctx context.Context) {
 	l.due.Store(new(time.Now().Add(l.router.refresh)))
 }
 
-// lookUp queries the coordinator, because a node that was removed keeps outdated metadata. If the coordinator is down, the location is
-// kept.
+// lookUp finds the namespace's node and stores it as the current location. It asks the coordinator, because a node that was removed keeps
+// outdated metadata. If the coordinator is down, the location stays unchanged.
 func (l *locator) lookUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -48,7 +48,8 @@ type failoverRoute struct {
 	flushed     atomic.Bool // pool was reset within the last stallTimeout
 }
 
-// routes holds weak pointers because a Client has no Close method.
+// routes maps each application pool to its failoverRoute. The pointers are weak, because a Client has no Close method that could remove its
+// entry.
 var routes = struct {
 	sync.Mutex
 	of map[weak.Pointer[pgxpool.Pool]]weak.Pointer[failoverRoute]
@@ -116,8 +117,8 @@ func (r *failoverRoute) use(ctx context.Context, pool *pgxpool.Pool, f func(*pgx
 	return again
 }
 
-// flush replaces the connections of pool. The user's pool also serves reads, so a server that stays read-only must not reset it on every
-// call.
+// flush replaces the connections of pool. It resets the application's pool at most once per stallTimeout: that pool also serves reads,
+// which would suffer if a server that stays read-only caused a reset on every call.
 func (r *failoverRoute) flush(pool *pgxpool.Pool) {
 	if pool = r.choose(pool); pool != r.pool {
 		pool.Reset()

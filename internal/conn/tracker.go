@@ -128,7 +128,8 @@ func (t *tracker) record(conn *pgconn.PgConn, s session) (moved bool) {
 	return moved || len(t.primaries) > 1
 }
 
-// queryRow uses the simple protocol, which works behind every pooler.
+// queryRow runs a query that must return one row, and returns its columns as text. It uses the simple protocol, which works behind every
+// pooler.
 func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte, error) {
 	results, err := conn.Exec(ctx, query).ReadAll()
 	if err != nil {

@@ -48,15 +48,16 @@ func connect(ctx context.Context, application *pgxpool.Pool) (*workerPools, erro
 	return l, nil
 }
 
-// newWorkerPools keeps at least warm connections open for claims.
+// newWorkerPools creates the workers' pools with the settings of the application's pool. warm is the minimum number of connections that the
+// pool for claims keeps open.
 func newWorkerPools(ctx context.Context, application *pgxpool.Pool, warm int32) (*workerPools, error) {
 	route := routeOf(application)
 	pool, err := route.newPool(ctx, maxWorkerConnections, 0)
 	if err != nil {
 		return nil, err
 	}
-	// A session's first claim compiles and plans for about 10 ms. In a shared pool, other calls would keep pushing claims onto new
-	// sessions.
+	// Claims get their own pool, because a session's first claim spends about 10 ms on compiling and planning. In a shared pool, other
+	// calls would keep taking the sessions that have already done that.
 	claims, err := route.newPool(ctx, maxWorkerConnections, warm)
 	if err != nil {
 		pool.Close()
@@ -90,7 +91,7 @@ func (l *workerPools) disconnect() {
 	}
 }
 
-// close does not wait long for dead connections, which take 15 s to close.
+// close closes the workers' pools. It waits at most a second, because a dead connection takes 15 s to close.
 func (l *workerPools) close() {
 	closed := make(chan struct{})
 	go func() {

@@ -22,7 +22,8 @@ func fieldsOf(v reflect.Value) map[string]reflect.Value {
 	return fields
 }
 
-// encodeFields returns nil unless the error consists of plain data and its causes.
+// encodeFields returns the error's non-zero fields as JSON, by name. It returns nil if a field is neither plain data nor one of causes, or
+// if the fields together exceed maxFieldBytes.
 func encodeFields(err error, causes []error) map[string]json.RawMessage {
 	original := reflect.Indirect(reflect.ValueOf(err))
 	if !original.IsValid() {
@@ -83,7 +84,8 @@ func plain(t reflect.Type, depth int) bool {
 	return true
 }
 
-// restore sets target, which has the type of the original. It fails if a field cannot be decoded, as after a change to that type.
+// restore rebuilds the original error from e's stored fields in target, which has the original's type. It returns false if no fields were
+// stored or one cannot be decoded, as after a change to that type.
 func (e *Error) restore(target reflect.Value) bool {
 	if e.Fields == nil {
 		return false

@@ -57,7 +57,7 @@ func stringSize(text []byte, start int) (size, end int) {
 	return size, end
 }
 
-// unitSize measures a UTF-16 code unit.
+// unitSize returns how many bytes a \u escape with this UTF-16 code unit takes when PostgreSQL prints the jsonb value.
 func unitSize(r rune) int {
 	switch {
 	case utf16.IsSurrogate(r) || strings.ContainsRune("\b\f\n\r\t\"\\", r):
@@ -68,7 +68,8 @@ func unitSize(r rune) int {
 	return utf8.RuneLen(r)
 }
 
-// numberSize also reports whether numeric can hold the number: 131,072 digits before the point and 16,383 after it.
+// numberSize returns the length of a JSON number as PostgreSQL prints it, without an exponent. fits reports whether the type numeric can
+// hold it: at most 131,072 digits before the point and 16,383 after it.
 func numberSize(number string) (size int, fits bool) {
 	const maxBefore, maxAfter, maxExponent = 131072, 16383, 1<<30 - 2
 	number, negative := strings.CutPrefix(number, "-")

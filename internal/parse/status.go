@@ -16,7 +16,8 @@ var statusAliases = map[string][]string{
 	"SCHEDULED":  {"DELAYED"},
 }
 
-// ambiguousStatuses are not guessed at, because a status selects the tasks to retry or discard.
+// ambiguousStatuses maps words that could mean several statuses to their possible meanings. They are rejected, because a wrong guess could
+// retry or discard the wrong tasks.
 var ambiguousStatuses = map[string]string{
 	"PENDING":  "READY or READY,RUNNING",
 	"ACTIVE":   "RUNNING or READY,RUNNING",

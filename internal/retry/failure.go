@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// countLinks sets Compensated and Withdrawn, and notes the tasks that will be rejected.
+// countLinks looks up the tasks' failure tasks and counts them in p.Compensated and p.Withdrawn. It adds to p.rejected the tasks whose
+// retry the database will reject because of such a link.
 func (p *Plan) countLinks(ctx context.Context, ids []pgqueue.TaskID) error {
 	links, err := p.client.FailureLinks(ctx, ids)
 	for _, link := range links {

@@ -42,7 +42,8 @@ type Plan struct {
 // Rejects reports whether the database will reject a task because of its expiry or a failure task, unless that changes meanwhile.
 func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] }
 
-// task is a DISCARDED task before the retry. Tasks in other states have run, and wait for nothing.
+// task describes what a DISCARDED task was waiting for before the retry. The plan needs no such record for tasks in other states, which
+// have run and wait for nothing.
 type task struct {
 	pgqueue.TaskExplanation
 
@@ -107,8 +108,8 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 	return found, err
 }
 
-// order puts members before the tasks that they revive. With IgnoreMembers it puts them after, because a revived task waits for its
-// members.
+// order divides the tasks into p.Rounds. A task that was discarded because of a group member comes after that member, whose retry revives
+// it. With IgnoreMembers the order is reversed, because a task that is revived that way would wait for its members.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {

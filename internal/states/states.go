@@ -7,7 +7,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The wait states, as members of that list. No task has one as its status.
+// The wait states, typed as statuses so that one list can hold both. No task has a wait state as its status.
 const (
 	Retrying  = pgqueue.TaskStatus(pgqueue.Retrying)
 	Scheduled = pgqueue.TaskStatus(pgqueue.Scheduled)

@@ -25,9 +25,11 @@ type action struct {
 	Rare bool
 	// phrase is the format of the confirmation button's label. Its %s is a number of tasks.
 	phrase string
-	// from are the statuses that it is offered for, and defaults the states that it selects if a search names none.
+	// from lists the statuses of the tasks that the action is offered for. defaults lists the states that it selects if a search names
+	// none.
 	from, defaults []pgqueue.TaskStatus
-	// errorsAsResults makes POST /operate return status 200 even if the action fails before its first result. Released routes need it.
+	// errorsAsResults makes POST /operate return status 200 even if the action fails before its first result. It is set for the actions
+	// that did so in earlier releases, for compatibility.
 	errorsAsResults bool
 	// build reads the confirmation form. It must accept an empty form, because a preview has no arguments yet.
 	build func(url.Values) (bulk.Action, error)
@@ -114,8 +116,8 @@ func actionsFor(statuses ...pgqueue.TaskStatus) []action {
 // For returns the action's label for a number of tasks, such as "Run 3 tasks now".
 func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(tasks)) }
 
-// unconfirmed returns the action before its arguments are known. It counts every task that some choice in the form would accept, and
-// selects by a wait for any signal.
+// unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive ones, such as "*" for
+// any signal, so that the preview counts every task that some choice in the form would accept.
 func (a action) unconfirmed() (bulk.Action, error) {
 	built, err := a.build(url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}, "step": {"*"}})
 	built.From = a.from

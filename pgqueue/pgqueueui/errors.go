@@ -48,7 +48,7 @@ func (s *Handler) errors(r *http.Request) (view, error) {
 	return view{template: "errors", title: "Errors", data: d, counted: counted}, nil
 }
 
-// countCauses reads all pages in one call, because a single page costs the database just as much.
+// countCauses returns all causes of errors, without paging, because one page of them would cost the database just as much.
 func countCauses(ctx context.Context, client *pgqueue.Client) (*causes, error) {
 	found, err := client.Causes(ctx, pgqueue.CausesOptions{Limit: math.MaxInt32})
 	return &found, err

@@ -102,7 +102,7 @@ func (c *counts) total(query url.Values, statuses []pgqueue.TaskStatus) (n int64
 	}
 	wants := func(s pgqueue.TaskStatus) bool { return len(statuses) == 0 || slices.Contains(statuses, s) }
 	if !wants(pgqueue.Ready) && wants(states.Blocked) && (wants(states.Retrying) || wants(states.Scheduled)) {
-		return 0 // these overlap
+		return 0 // a task can be in several of these wait states, so their counts cannot be added
 	}
 	for _, q := range c.Queues {
 		waiting := c.Waiting[q.Queue]

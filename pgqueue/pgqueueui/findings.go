@@ -103,7 +103,8 @@ func (s *Handler) eligible(ctx context.Context, actionName, task string) (bool, 
 	return found.Fit > 0, err
 }
 
-// addOffers reports whether the finding still applies.
+// addOffers adds a button for each action that the finding's remedy suggests. It returns false if the finding is obsolete, because its
+// remedy resumes something that is no longer paused.
 func (f *finding) addOffers(paused pauses) bool {
 	var taskName string
 	for _, statement := range parse.CodeSpan.FindAllString(text(f.Remedy), -1) {

@@ -192,7 +192,8 @@ func (s *Handler) operate(r *http.Request) (view, error) {
 	return view{template: "operated", title: title, data: results}, nil
 }
 
-// taskPage returns the URL of the task's page with a message that reports this result. It is empty if no such message says enough.
+// taskPage returns the URL of the task's page with a message that reports this result. It returns "" if the result needs more explanation
+// than such a message can give.
 func (o actionResult) taskPage(what action) string {
 	if what.Name == "run" && o.Outcome == bulk.Unchanged {
 		return "tasks/" + o.ID.String() + "?" + unchanged + "=waiting"

@@ -44,10 +44,11 @@ func parsePeriod(text string) (period, error) {
 	return period{}, userError{http.StatusBadRequest, "There is no period " + strconv.Quote(text) + ". Choose 1h, 24h, 7d or 30d."}
 }
 
-// start is the beginning of the first whole step.
+// start returns when the period's first time bucket begins, given that its last bucket is the one that contains now.
 func (p period) start(now time.Time) time.Time { return now.Truncate(p.step).Add(p.step - p.length) }
 
-// steps counts the charted steps. The current one is incomplete, and is left out only if it is a minute.
+// steps returns the number of time buckets in the period's charts. That includes the current, incomplete bucket, unless buckets are one
+// minute long.
 func (p period) steps() int {
 	if p.step == time.Minute {
 		return chartMinutes

@@ -55,7 +55,8 @@ func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error)
 	return slices.Compact(queues), err
 }
 
-// offered returns the actions that can have an effect on the task. Steps and signals are deleted from its history instead.
+// offered returns the actions that can have an effect on the task. It omits those that delete a step or signal, which the page offers in
+// the task's history instead.
 func (d *taskData) offered(steps []pgqueue.StepInfo) []action {
 	status, reason := d.Status, waits.Parse(d.WaitsFor)
 	if d.Sequence != nil && d.Sequence.Halts {

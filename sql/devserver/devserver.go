@@ -51,7 +51,8 @@ func (m StopMode) String() string {
 	return "fast"
 }
 
-// socketURL always includes the port, because clients would otherwise use PGPORT from the environment.
+// socketURL returns the superuser's URL for the socket in folder. It always includes the port, because clients would otherwise use PGPORT
+// from the environment.
 func socketURL(folder string, port int) string {
 	query := url.Values{"host": {folder}, "port": {strconv.Itoa(port)}, "user": {superuser}}
 	// Neither pgx nor libpq decodes a plus sign as a space.

@@ -33,7 +33,7 @@ func tryLock(file *os.File, how int) (bool, error) {
 	}
 }
 
-// waitLock polls, because a blocking flock cannot be cancelled.
+// waitLock waits until it has locked the file or ctx ends. how is the flock mode. It polls, because a blocking flock cannot be cancelled.
 func waitLock(ctx context.Context, file *os.File, how int) error {
 	for {
 		got, err := tryLock(file, how)

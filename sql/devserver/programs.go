@@ -135,7 +135,8 @@ func (s search) find(ctx context.Context) (Programs, error) {
 
 var versionPattern = regexp.MustCompile(`\) ((\d+)\S*)`)
 
-// inspect gets the version from the postgres binary, because the directory's name may not contain it.
+// inspect checks that dir has the server binaries of a supported version, and describes them. It gets the version from the postgres binary,
+// because the directory's name may not contain it.
 func inspect(dir string) (Programs, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

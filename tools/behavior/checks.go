@@ -18,7 +18,7 @@ const (
 	referenceExamples = "docs/sql/"
 )
 
-// checkOf names the smallest check that a file belongs to.
+// checkOf returns the name of the narrowest check that covers a file, in the form that the flag -only accepts.
 func checkOf(file string) string {
 	switch {
 	case file == referencePage || strings.HasPrefix(file, referenceExamples):

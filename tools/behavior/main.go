@@ -30,11 +30,13 @@ type difference struct {
 type kind int
 
 const (
-	// corrected is a wrong result that the release expects. The check must fail without the entry.
+	// corrected means that the release's check expects a wrong result, which has since been fixed. The check must fail without this
+	// difference.
 	corrected kind = iota + 1
-	// internal is a check's use of a table, a name that starts with _ or an internal package. The entry must not change what it expects.
+	// internal means that the check uses something internal that has changed: a table, a name that starts with _ or an internal package.
+	// The difference must not change the results that the check expects.
 	internal
-	// added is a new key in the JSON of an error's DETAIL. The check must fail without the entry.
+	// added means that the JSON of an error's DETAIL has a new key. The check must fail without this difference.
 	added
 )
 

@@ -80,7 +80,8 @@ func (t tree) addCurrent(root, file string) error {
 	case err != nil:
 		return err
 	case strings.HasPrefix(file, referenceExamples):
-		// The release's generator wants an example of every function. Its own examples replace this one, except for new functions.
+		// The release's generator of the SQL reference needs an example for every function, so write a placeholder. The release's own
+		// examples overwrite the placeholders, except those of functions added since.
 		return t.write(file, []byte("select 1;\n"), info.Mode())
 	case isCheck(file):
 		return nil
@@ -162,7 +163,7 @@ func (t tree) originals(listed []difference) (map[string]string, error) {
 	return texts, nil
 }
 
-// apply rewrites the files with exactly these differences.
+// apply writes each file of originals to the tree with the listed differences applied, which undoes any that were applied before.
 func (t tree) apply(originals map[string]string, listed []difference) error {
 	for file, text := range originals {
 		for _, d := range listed {

@@ -13,7 +13,8 @@ var (
 	wildcardName = regexp.MustCompile(`\{\w+`)
 )
 
-// routeFacts finds the http.ServeMux patterns in the source, because a mux cannot list them. Clients do not see the names of wildcards.
+// routeFacts returns the http.ServeMux patterns, which it finds in the source because a mux cannot list them. It removes the names of
+// wildcards, because renaming one does not affect clients.
 func routeFacts(loaded []*packages.Package) []string {
 	var facts []string
 	for _, p := range loaded {

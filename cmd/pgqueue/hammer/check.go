@@ -33,8 +33,9 @@ const (
 	checkPause = 10 * time.Millisecond
 	// Waiting tasks are checked less often, because there are many.
 	fullCheckPause = 200 * time.Millisecond
-	// wake_step must find a runnable task within maxWait. On a slow machine that may take longer, but not more than maxWakeSteps calls:
-	// claims that contend for a key may block the task again a few times.
+	// A task that could run must not stay blocked. That is a violation once it has waited for over maxWait and maxWakeSteps calls of
+	// wake_step have finished. Counting calls allows for a slow machine, and several are allowed because claims that contend for a key may
+	// block the task again.
 	maxWait      = 2 * time.Second
 	maxWakeSteps = 5
 	// Once a task with several keys has been due for this long, the queue reserves a slot for it.
@@ -156,7 +157,7 @@ func (l *limits) countPending(tasks []pendingTask) {
 	l.backlogged.Store(&crowded)
 }
 
-// scopeOf returns a key's limits. It requires l.changing.
+// scopeOf returns a key's limits. The caller must hold l.changing.
 func (l *limits) scopeOf(key string) scope {
 	if s, declared := l.scopes[key]; declared {
 		return s
@@ -192,8 +193,8 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 	l.seen.waiting = waiting
 }
 
-// checkWait checks how long a runnable task has waited. The wait counts from when it was first seen runnable, or from the last start or
-// change at one of its keys.
+// checkWait reports a violation if a task that could run has waited too long, and returns the updated record of its wait. The wait counts
+// from when the task was first seen runnable, and restarts when one of its keys starts a task, gets new limits or reopens.
 func (l *limits) checkWait(t pendingTask) wait {
 	w, known := l.seen.waiting[t.ID]
 	since := w.since

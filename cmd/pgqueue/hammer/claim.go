@@ -90,7 +90,7 @@ func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn,
 	return nil
 }
 
-// end reports an outcome for the tasks, chosen at random. With last, it completes them so that the queue empties.
+// end reports outcomes for the tasks in a randomly chosen way. If last is set, it always completes them, so that the queue empties.
 func (l *limits) end(ctx context.Context, conn *pgxpool.Conn, tasks []gen.ClaimedTask, last bool) error {
 	way := rand.IntN(100)
 	switch {

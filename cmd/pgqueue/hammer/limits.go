@@ -42,7 +42,7 @@ type limits struct {
 	totals     limitsSummary
 }
 
-// scope holds a key's declared limits. Tasks that started before since may legitimately exceed them.
+// scope holds a key's declared limits, which apply from the time since. Tasks that started earlier may legitimately exceed them.
 type scope struct {
 	capacity    int
 	since       time.Time
@@ -253,7 +253,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// clean also removes the declared limits.
+// clean deletes the run's tasks, reopens its keys and removes their declared limits.
 func (l *limits) clean(ctx context.Context) error {
 	errs := []error{l.run.clean(ctx)}
 	for key := range l.scopes {

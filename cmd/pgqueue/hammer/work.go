@@ -17,7 +17,8 @@ import (
 
 func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Keys)) }
 
-// declared is a type whose batches take the sequential path, because its keys are not known beforehand.
+// declared is a type whose active key the server derives from the payload, so that the batches also test keys that the client does not
+// send.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
 // produceBatches enqueues batches of all keys, in reverse order in every other session to provoke deadlocks. The batches rotate between
@@ -86,7 +87,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// The matching active key is at the other end of this batch, and single enqueues take both keys.
+			// Use the window key of the mirrored position in the batch. Single enqueues take that window key together with that position's
+			// active key, so the two kinds of call compete for both keys.
 			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
@@ -144,7 +146,7 @@ func quote(key string) json.RawMessage {
 	return text
 }
 
-// hold records that a worker is running a task for its key. It does not lock: a second task for the same key is a violation to report.
+// hold records that a worker is running the task, and reports a violation if a task with the same key is already running.
 func (r *run) hold(task gen.ClaimedTask) {
 	key := string(task.Payload)
 	if other, held := r.held.Swap(key, task.ID); held {

@@ -152,7 +152,7 @@ func runTests(ctx context.Context, s *server, tests, name, pattern string) resul
 	}
 	cmd := exec.CommandContext(ctx, tests, "-test.v", "-test.failfast", "-test.run", pattern, "-test.timeout", testTimeout)
 	cmd.Dir = "integration"
-	// The long run, because a skipped test detects nothing.
+	// Enable the long tests too, because a skipped test cannot detect a mutation.
 	cmd.Env = append(os.Environ(), mutation.Env+"="+name, pgqueuetest.ServerEnv+"="+url, slow.LongEnv+"=1")
 	// Interrupt rather than kill, so that the tests drop their databases and stop their own servers.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

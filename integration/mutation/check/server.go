@@ -13,11 +13,12 @@ import (
 	"github.com/pgqueue/pgqueue/sql/devserver"
 )
 
-// server serves one run of the tests after another, because starting a server costs more than most mutations' tests.
+// server is a PostgreSQL server that consecutive test runs reuse, because starting one takes longer than the tests of most mutations.
 type server struct{ running *devserver.Server }
 
-// url returns the server for the next run: the one that the environment names, or else a temporary one. That is replaced if the
-// previous run left a database behind, whose transactions could fail the next run's tests and so seem to detect its mutation.
+// url returns the URL of the server for the next run: the server that the environment names, or else a temporary one. It replaces the
+// temporary server if the previous run left a database behind. Open transactions there could fail the next run's tests, which would then
+// seem to have detected their mutation.
 func (s *server) url(ctx context.Context) (string, error) {
 	if given := os.Getenv(pgqueuetest.ServerEnv); given != "" {
 		return given, nil
