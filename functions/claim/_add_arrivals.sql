@@ -1,9 +1,10 @@
--- Extends the ranges of a position to cover the tasks that were created or requeued since p_since. Returns null, which invalidates the
--- position, if that takes reading p_limit tasks or gives more than 3000 ranges. Also returns null if p_ranges is null.
+-- Returns p_ranges, the ranges of a position (see "Positions" in README.md), extended to cover the tasks that were created or requeued
+-- since p_since. Returns null, which invalidates the position, if p_ranges is null, if it has to read p_limit tasks (null for no limit), or
+-- if the result has more than 3000 ranges.
 --
--- A task with a recent due time moves the start of its lane's range back. A task with an old due time gets a single-task range (last_due is
--- null) instead, because the index entries after it are mostly dead. Only the oldest 1000 are kept as single-task ranges. The others are
--- merged into their lane's range.
+-- A task that is due at or after p_since moves the start of its lane's range back, if necessary. A task with an earlier due time gets a
+-- single-task range (last_due is null) instead, because the index entries that follow it are mostly dead. At most 1000 single-task ranges
+-- are kept, those with the earliest due times. The rest are merged into their lanes' ranges.
 create or replace function pgqueue._add_arrivals(
 	p_namespace text, p_queues text[], p_task_names text[], p_ranges pgqueue._claim_range[], p_since timestamptz, p_now timestamptz,
 	p_limit bigint)

@@ -1,7 +1,8 @@
--- For _save_position: moves the start of each range past its dead entries, to its first due task, and drops the exhausted ranges.
+-- For _save_position: returns p_ranges with the start of each range moved past its dead index entries, to its first due task. Ranges that
+-- have no task left are dropped.
 --
--- A locked or suspect task at the start of a range becomes a single-task range (last_due is null). Claims may skip it for a long time, and
--- it would otherwise keep the range from advancing.
+-- If the task at the start of a range is locked or is a suspect (see _reap_tasks), it is split off as a single-task range (last_due is
+-- null). Claims may skip such a task for a long time, and it would otherwise keep the range from advancing.
 create or replace function pgqueue._advance_ranges(
 	p_namespace text, p_task_names text[], p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns pgqueue._claim_range[]

@@ -1,8 +1,11 @@
--- Claims up to p_limit due tasks of one queue. It reads each priority separately, so that it never scans tasks that are not due. The field
--- tasks of the result is null if it finds none.
+-- Claims up to p_limit due tasks of one queue under the lease p_lease_id, and returns them as _start_tasks does. The result's field tasks
+-- is null if there are none or the queue is paused. It scans each priority separately, highest first, so that each scan can stop at the
+-- first task that is not due.
 --
--- p_task_names: the types to claim, or null for all. p_suspect_floor: see _suspect_floor. p_ranges: the ranges of the claim's position, or
--- null. p_explain_conflict: add a hint to the serialization failure that concurrent claims cause above READ COMMITTED.
+-- p_task_names: the types to claim, or null for all.
+-- p_suspect_floor: skip the tasks whose crash_limit is at most this number (see _suspect_floor). Null skips none.
+-- p_ranges: the ranges of the claim's position (see "Positions" in README.md), or null to scan task_claim_idx from the front.
+-- p_explain_conflict: add a hint to the serialization failure that concurrent claims cause above READ COMMITTED.
 create or replace function pgqueue._claim_queue(
 	p_namespace text, p_queue text, p_lease_id uuid, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_ranges pgqueue._claim_range[], p_explain_conflict boolean)
@@ -36,7 +39,8 @@ begin
 		return v_claimed;
 	end if;
 	loop
-		-- The unkeyed lane sorts last, so the first lane of a priority shows whether any of its tasks has a fairness key.
+		-- Find the next lower priority and its first lane. The lane of tasks without a fairness key sorts last, so any other first lane
+		-- means that this priority has fairness keys and needs a round robin.
 		if p_ranges is null then
 			select t.priority::integer, t.lane into v_priority, v_lane
 			from pgqueue.task_live t

@@ -1,5 +1,5 @@
--- Returns the task types that a claim may take: p_batch_of, or else all of the lease's types that have no batch handler. Raises an error
--- for invalid batch arguments.
+-- Returns the task types that a claim may take: only p_batch_of if that is set, and otherwise the lease's types (p_task_names, null for
+-- all) except those with a batch handler (p_batch_names). Raises an error if p_batch_of or p_batch_wait is invalid.
 create or replace function pgqueue._claim_types(p_task_names text[], p_batch_names text[], p_batch_of text, p_batch_wait interval)
 returns text[]
 language plpgsql

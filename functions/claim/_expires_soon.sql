@@ -1,5 +1,5 @@
--- Whether a task could expire while it waits in a worker's prefetch buffer. Workers do not know a task's expiry, but they hand back
--- prefetched tasks that have not started well within 5 seconds.
+-- Whether a task expires within 5 seconds of its claim, and so could expire while it waits in a worker's prefetch buffer. Workers do not
+-- know a task's expiry, but they start or hand back every prefetched task in much less than 5 seconds.
 create or replace function pgqueue._expires_soon(p_expires_at timestamptz, p_claimed_at timestamptz)
 returns boolean
 language sql

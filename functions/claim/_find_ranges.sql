@@ -2,9 +2,11 @@
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.claimable and (t.name = any (p_task_names) or t.run_after > p_now) is not false
 					and not (p_all_lanes and pgqueue._past_expiry(t.expires_at, p_now))` -}}
--- Scans task_claim_idx from the front, and returns a range for each of up to p_limit lanes that have unexpired tasks of these types. Tasks
--- that are not due yet count whatever their type, because _register_waiter needs them. Without p_all_lanes, it returns only the first lane
--- of each priority, which may start with an expired task.
+-- Scans task_claim_idx from the front, and returns a range for each lane of p_queues that has unexpired tasks of the types p_task_names
+-- (null for all), up to p_limit ranges. A range runs from the lane's first such task to the lane's latest due time (last_due). Tasks that
+-- are not due yet are included whatever their type, because _register_waiter looks for upcoming tasks of all types.
+--
+-- If p_all_lanes is false, it returns only the first lane of each priority. That range has no last_due, and may start with an expired task.
 --
 -- The recursion is a loose index scan. Its seed rows have priority 101, above the highest, and each step finds the next lane, priority or
 -- queue.

@@ -1,4 +1,7 @@
--- Unclaims those of the tasks just claimed that would exceed a crash_limit under this lease. They stay claimable for other workers.
+-- Limits how many suspects, the tasks that were running in a crash (see _reap_tasks), run together under a lease. Of the tasks just claimed
+-- (p_tasks), it unclaims each suspect that would exceed its own crash_limit or that of a running suspect. These stay claimable for other
+-- workers. It stores the running suspects in lease.suspects.
+--
 -- tasks: the tasks that stay claimed. floor: the lease's new _suspect_floor.
 create or replace function pgqueue._isolate_suspects(
 	p_namespace text, p_lease_id uuid, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out floor integer)

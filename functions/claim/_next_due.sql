@@ -1,5 +1,6 @@
--- Returns the earliest due time after p_after among the claimable tasks of these queues and types (null for all), or null. It skips paused
--- queues, and reads at most 1000 tasks per lane. p_ranges: the ranges of a position that includes these queues, or null.
+-- Returns the earliest due time after p_after among the claimable tasks of these queues and types, or null if there is none. It skips
+-- paused queues, and reads at most 1000 tasks per lane. p_task_names: null for all types. p_ranges: the ranges of a position that includes
+-- these queues, or null to scan task_claim_idx from the front.
 create or replace function pgqueue._next_due(
 	p_namespace text, p_queues text[], p_task_names text[], p_after timestamptz, p_ranges pgqueue._claim_range[])
 returns timestamptz

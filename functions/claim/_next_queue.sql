@@ -1,5 +1,8 @@
--- For a claim from all queues: returns the next queue after p_after that has claimable tasks. The cycle starts after p_last, wraps around,
--- and ends with p_last. Pass a null p_after to begin. Returns null when the cycle is complete. p_ranges: see _claim_queue.
+-- For a claim from all queues: returns the next queue in name order that has claimable tasks, or null once all queues have been visited.
+-- The cycle starts after p_last, wraps around, and ends with p_last.
+--
+-- p_last: the queue that an earlier claim served last. p_after: the result of the previous call, or null to begin the cycle. p_ranges: see
+-- _claim_queue.
 create or replace function pgqueue._next_queue(
 	p_namespace text, p_after text, p_last text, p_ranges pgqueue._claim_range[], p_now timestamptz)
 returns text

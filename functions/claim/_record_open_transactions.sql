@@ -1,6 +1,8 @@
--- Records in a position which transactions are in progress at p_now. Their tasks are not visible yet, so a later claim must search for
--- them. Call it before reading the tasks. It sets searched_from to the earliest time at which a transaction that has ended since the last
--- call can have written.
+-- Returns p_position with the transactions that are in progress at p_now recorded in open_xids and open_since, and with valid_at set to
+-- p_now. The tasks of those transactions are not visible yet, so a later claim must search for them. Call it before reading the tasks.
+--
+-- If transactions that the position listed have ended, it sets searched_from to the earliest time at which any of them can have written.
+-- Otherwise it sets that field to null.
 create or replace function pgqueue._record_open_transactions(p_namespace text, p_position pgqueue.claim_position, p_now timestamptz)
 returns pgqueue.claim_position
 language plpgsql
@@ -15,7 +17,8 @@ begin
 	select pg_current_snapshot(), count(*) + pg_current_xact_id_if_assigned()::text::bigint into v_snapshot, v_own_xid
 	from pgqueue.claim_position o
 	where o.namespace = p_namespace and o.key = 0;
-	-- A snapshot does not list the transactions at or above its xmax, so add those up to this transaction's own ID.
+	-- A snapshot does not list the transactions at or above its xmax. So also treat the IDs from xmax up to this transaction's own ID as in
+	-- progress, at most 1000 of them.
 	select array_agg(n.xid) filter (where n.xid is not null),
 		array_agg(coalesce(o.since, p.valid_at, 'epoch')) filter (where n.xid is not null), min(o.since) filter (where n.xid is null)
 	into p.open_xids, p.open_since, p.searched_from

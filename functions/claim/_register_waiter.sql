@@ -1,9 +1,10 @@
--- Records that a worker waits on these queues, so that enqueues notify it of tasks that are due within p_wait_for. To limit writes, a
--- queue's row is renewed only after a sixth of that time. A locked row is skipped, because the worker that holds it is recording the same.
+-- Records in the table queue that a worker is idle on these queues, so that enqueues notify it of tasks that are due within p_wait_for. To
+-- limit writes, a queue's registration is renewed only after a sixth of p_wait_for. A locked row is skipped, because the worker that holds
+-- it is registering too. p_ranges: see _next_due.
 --
--- Returns the queues to notify: those with a task that becomes due within the renewed time. Its enqueue may not have notified, and workers
--- reset their timers only when they are woken. Workers poll three times per p_wait_for, so several renewals can see such a task, and an
--- enqueue that is uncommitted during the first is not missed.
+-- Returns the queues to notify: the renewed ones that have a task which becomes due within p_wait_for. Such a task may have been enqueued
+-- without a notification, and workers reset their timers only when they are woken. Workers poll three times per p_wait_for, so several
+-- renewals check for each task. If its enqueue is still uncommitted during the first renewal, a later one finds it.
 create or replace function pgqueue._register_waiter(p_namespace text, p_queues text[], p_wait_for interval, p_ranges pgqueue._claim_range[])
 returns setof text
 language plpgsql

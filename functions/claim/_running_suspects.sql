@@ -1,5 +1,5 @@
--- Returns the suspects that are running under a lease, except those in p_except, and their lowest crash_limit. A suspect is a task that was
--- running when its worker crashed (see _reap_tasks).
+-- Finds the suspects that are running under a lease, except those in p_except. A suspect is a task that was running when its worker crashed
+-- (see _reap_tasks). ids: their IDs. lowest: their lowest crash_limit, or null if there are none.
 create or replace function pgqueue._running_suspects(p_namespace text, p_lease_id uuid, p_except uuid[], out ids uuid[], out lowest integer)
 returns record
 language plpgsql

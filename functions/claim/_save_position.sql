@@ -1,13 +1,18 @@
-{{- /* Costs are in index entries; see _claim_reads. A scan from the front that costs less than this is not worth a position. */ -}}
+{{- /* Costs are in index entries; see _claim_reads. No position is kept if a full scan costs less than this. */ -}}
 {{- define "min position cost" }}500{{ end -}}
 {{- /* A position expires after a time that is proportional to the cost of the scan that rebuilds it, and after an hour at most. */ -}}
 {{- $lifetimePerEntry := "interval '2 ms'" -}}
 {{- $maxLifetimeCost := 1800000 -}}
-{{- /* Each postponed scan doubles the lifetime. With this limit, the postponements add up to about an hour. */ -}}
+{{- /* Postponing a full scan doubles a position's scan_cost and lifetime. This cap on the cost keeps the total to about an hour. */ -}}
 {{- $maxCostToPostpone := 500000 -}}
 {{- $singleRangeCost := 20 -}}
--- Appends a new version of a position that _load_position returned. p_cost: what the claim has read beyond its own tasks, in index entries
--- (see _claim_reads). Depending on the position's state, it advances the ranges, rebuilds them by a full scan, or suspends the position.
+-- Saves a position that _load_position returned as a new row of claim_position, and deletes the row that it replaces. p_cost: the index
+-- entries that the claim has read beyond its own tasks (see _claim_reads). What it saves depends on the position's state:
+--   - Not expired: the ranges, advanced past their dead entries.
+--   - New or expired: ranges from a full scan of task_claim_idx. Under an old snapshot, it may extend the old ranges' lifetime instead.
+--   - Ranges would cost more than they save: null ranges. This suspends the position, so claims scan from the front until it expires.
+--
+-- It writes nothing above READ COMMITTED, while the position is suspended, or while an upgrade is still building task_requeued_idx.
 create or replace function pgqueue._save_position(
 	p_namespace text, p_queues text[], p_task_names text[], p_now timestamptz, p_position pgqueue.claim_position, p_cost bigint)
 returns void
@@ -29,8 +34,8 @@ begin
 			p.expires_at := p_now + {{ $lifetimePerEntry }} * p.scan_cost;
 		end if;
 	elsif cardinality(p.ranges) * {{ $singleRangeCost }} > p.scan_cost then
-		-- Tasks that arrive with an old due time, as those of sequences do, each need a single-task range. With many of them, a scan from
-		-- the front is cheaper, unless an old snapshot makes that scan grow.
+		-- A task that becomes claimable long after its due time, as in a sequence, needs its own single-task range. With many such ranges,
+		-- a scan from the front is cheaper, unless an old snapshot keeps adding dead entries to that scan.
 		v_costly := (select count(*) from unnest(p.ranges) r where r.last_due is null) * {{ $singleRangeCost }} > p.scan_cost
 			and not pgqueue._old_snapshot_exists(p.scan_xid);
 	end if;

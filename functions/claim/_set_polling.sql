@@ -1,6 +1,6 @@
--- Turns enqueue notifications for these queues off (p_polling) or back on. A worker turns them off while it claims every few milliseconds
--- anyway, and on when it has no free slots. They stay on while another worker handles task types that this one does not (p_task_names, null
--- for all). Usually nothing changes, and no row is written.
+-- Turns enqueue notifications for these queues off if p_polling is true, and otherwise back on. A worker turns them off while it claims
+-- every few milliseconds anyway, and on when it has no free slots. They stay on for a queue that has another worker with task types outside
+-- the caller's (p_task_names, null for all). Usually nothing changes, and no row is written.
 --
 -- Returns the queues whose notifications it turned on. The caller notifies them, because other workers may have missed tasks meanwhile.
 create or replace function pgqueue._set_polling(p_namespace text, p_queues text[], p_polling boolean, p_task_names text[] default null)

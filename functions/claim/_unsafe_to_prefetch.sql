@@ -1,13 +1,14 @@
 -- Finds the claimed tasks that must not wait in a worker's prefetch buffer. The first p_starting tasks start immediately, and are exempt.
+-- p_bytes: the budget for the payloads and metadata of the remaining tasks, or null for no limit. p_batch: the tasks form a batch and all
+-- start immediately, so only the byte budget applies.
 --
--- ids: the tasks to unclaim, or null. They are:
+-- ids: the tasks that the caller must unclaim, or null. They are:
 --   - last attempts, which a crash would use up without running them
---   - tasks with resource keys, which would count a start that has not happened
---   - suspects, which would be blamed for a crash in which they did not run
+--   - tasks with resource keys, whose limits would count a start that has not happened
+--   - suspects (see _reap_tasks), which would be blamed for a crash in which they did not run
 --   - tasks that expire soon
---   - all tasks from the first that exceeds the budget of p_bytes
---
--- The tasks of a batch (p_batch) all start immediately, so only the byte budget applies to them. bytes_left: the rest of that budget.
+--   - the first task that exceeds the byte budget, and all after it
+-- bytes_left: the unused part of p_bytes, negative if it was exceeded.
 create or replace function pgqueue._unsafe_to_prefetch(
 	p_namespace text, p_claimed pgqueue._claimed, p_starting integer, p_bytes bigint, p_batch boolean, out ids uuid[],
 	out bytes_left bigint)

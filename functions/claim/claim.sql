@@ -1,6 +1,6 @@
-{{- /* The index reads (see _claim_reads) that claiming one task is allowed, before the rest counts as waste. */ -}}
+{{- /* The index reads (see _claim_reads) that one claimed task is expected to cost. Any further reads count as waste. */ -}}
 {{- $readsPerTask := 10 -}}
-{{- /* How often one call claims from a queue whose tasks keep being unclaimed. */ -}}
+{{- /* The most times that one call claims from the same queue, when it has to unclaim tasks and looks for replacements. */ -}}
 {{- $maxTries := 10 -}}
 create or replace function pgqueue.claim(
 	lease_id uuid,
@@ -28,7 +28,7 @@ declare
 	v_namespace text := pgqueue._authorized('claim', claim.namespace);
 	v_queues text[];
 	v_task_names text[];
-	v_lease_names text[]; -- all of the lease's types, where v_task_names leaves some out
+	v_lease_names text[]; -- all of the lease's types; set if batch handlers may narrow v_task_names
 	v_batch_names text[];
 	v_batch record;
 	v_max integer := coalesce(claim.max_tasks, 1);
@@ -65,7 +65,8 @@ begin
 	order by l.id desc -- finds the newest row version first, before the dead ones
 	limit 1
 	for key share;
-	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then -- one test for all rare cases
+	-- The rare cases share one IF, so that an ordinary claim evaluates only one condition.
+	if not found or num_nonnulls(v_suspects, v_batch_names, claim.batch_of, claim.batch_wait) > 0 then
 		if not found then
 			raise exception using errcode = 'PQ009', message = format('lease %s is unknown or has expired', claim.lease_id),
 				hint = 'Open a new one with pgqueue.open_lease().';
@@ -85,7 +86,8 @@ begin
 			v_batch := pgqueue._batch_due(v_namespace, v_queues, claim.batch_of, v_max, claim.batch_wait, v_now, v_position.ranges);
 			if (v_batch.due_at <= v_now) is not true then
 				v_stop_at := v_max; -- claim nothing
-				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks; -- a position would not avoid reading these
+				-- v_cost is the baseline for measuring wasted reads. Counting the batch's tasks was not waste, so add those reads.
+				v_cost := v_cost + {{ $readsPerTask }} * v_batch.tasks;
 			end if;
 		end if;
 	end if;
@@ -120,10 +122,11 @@ begin
 				if v_prefetch.ids is not null then
 					v_stop_at := claim.prefetch;
 					v_tasks := pgqueue._unclaim_some(v_namespace, v_tasks, v_prefetch.ids);
-					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped them while they were locked
+					perform pgqueue._notify(v_namespace, v_queue); -- other workers skipped the unclaimed tasks while they were locked
 				end if;
 			end if;
-			if v_found.promoted or v_has_pauses or v_found.suspects or v_found.limited then -- one test for all rare cases
+			-- The rare cases share one IF, so that an ordinary claim evaluates only one condition.
+			if v_found.promoted or v_has_pauses or v_found.suspects or v_found.limited then
 				if v_found.promoted then
 					perform pgqueue._notify(v_namespace, q) from pgqueue._queues_to_notify(v_namespace, v_queue, v_now, v_now) q;
 				end if;
@@ -160,8 +163,8 @@ begin
 			if v_rotating and v_found.tasks is not null then
 				v_served := v_queue;
 			end if;
-			-- Some tasks were unclaimed, so try to replace them, unless the queue had no more. After too many tries, leave the rest to the
-			-- next claim.
+			-- If tasks were unclaimed, claim from this queue again to replace them, unless it had no more. After too many tries, notify the
+			-- queue instead, so that another claim continues.
 			if cardinality(v_tasks) < cardinality(v_found.tasks) then
 				if cardinality(v_found.tasks) - cardinality(v_tasks) = v_remaining or v_stop_at > 0 or v_woken is not null then
 					v_retries := v_retries + 1;
@@ -176,15 +179,17 @@ begin
 			v_retries := 0;
 		end loop;
 	end loop;
-	if v_served is not null and v_served <> v_rotation.lane then -- reading a field of an unset record has a cost
+	-- Save the queue that * served last. The null test spares other claims the cost of reading a field of the unset v_rotation.
+	if v_served is not null and v_served <> v_rotation.lane then
 		v_rotation.lane := v_served;
 		perform pgqueue._save_rotation(v_namespace, v_rotation, v_now);
 	end if;
 	-- Reads beyond what the claimed tasks account for were wasted on dead or unusable index entries. A position would avoid them.
 	v_cost := pgqueue._claim_reads(v_namespace) - v_cost - {{ $readsPerTask }} * (v_max - v_remaining);
 	if v_cost > {{ template "min position cost" }} or v_position.searched_from is not null then
-		-- Save only if that is cheaper than the waste. It costs about as much as reading 50 entries plus one per range, or as searching the
-		-- arrivals of 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
+		-- Save the position only if that costs less than the work it avoids: the wasted reads, or a long search for arrivals. Saving costs
+		-- about as much as reading 50 index entries plus one per range. It also costs about as much as searching the tasks that arrived in
+		-- a period of 40 ms (160 * 0.25 ms) plus 0.25 ms per range.
 		if v_cost > 50 + coalesce(cardinality(v_ranges), 0)
 			or v_position.searched_from < v_now - interval '0.25 ms' * (160 + coalesce(cardinality(v_ranges), 0)) then
 			perform pgqueue._save_position(v_namespace, v_queues, v_task_names, v_now, v_position, v_cost);
@@ -196,7 +201,8 @@ begin
 	elsif claim.wait_for > interval '0' and v_remaining = v_max then
 		perform pgqueue._notify(v_namespace, q) from pgqueue._register_waiter(v_namespace, v_queues, claim.wait_for, v_ranges) q;
 	elsif claim.wait_for = interval '0' and (v_remaining < v_max or claim.polling) then
-		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max); -- a batch of any size fills a slot
+		-- The worker keeps polling if it still has a free slot. A batch claim is for one slot, which a batch of any size fills.
+		v_polling := v_remaining > 0 and (claim.batch_of is null or v_remaining = v_max);
 		if claim.polling and not v_polling then -- a worker without free slots turns notifications on only if other workers need them
 			perform from pgqueue.lease l
 			where l.namespace = v_namespace and l.closed_at is null and l.expires_at > v_now and l.id <> claim.lease_id

@@ -8,13 +8,19 @@ coalesce(
 {{- $lockable := `t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false
 					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)` -}}
--- Locks up to p_limit tasks in one round of weighted round robin, starting with the lane after p_lane. Each lane contributes up to p_turns
--- * its weight - p_served tasks. The lanes come from p_heads or, if that is null, from a loose index scan. The query is evaluated lazily,
--- so it visits and locks no more rows than it needs.
+-- Locks up to p_limit due tasks of one queue and priority in one round of weighted round robin, starting with the lane after p_lane. Each
+-- lane contributes up to (p_turns * its weight - p_served) tasks. The query is evaluated lazily, so it visits and locks no more rows than
+-- it needs.
 --
--- ctids: the locked rows, in starting order.
--- lane, served: the new cursor, which is the last lane and the tasks that it has had in its turn. served is null if that turn is complete.
--- heads: where to continue in the lanes that may have more tasks. total_weight: the sum of their weights.
+-- p_heads: the lanes to visit and where to start in each, or null to find them by a loose index scan.
+-- p_turns: how many turns each lane gets in this round.
+-- p_served: when resuming a lane's unfinished turn, the number of tasks that it has already had. Otherwise 0.
+-- p_weighted: look up weights in fairness_weight. If false, every weight is 1.
+--
+-- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
+-- lane, served: the new cursor: the lane of the last task, and how many tasks it has had in its turn (null if the turn is complete).
+-- heads: where to continue in the lanes that used their whole share, and so may have more tasks.
+-- total_weight: the sum of the weights of the lanes in heads.
 create or replace function pgqueue._lock_round(
 	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,
 	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean,
@@ -27,8 +33,8 @@ declare
 	v_nil constant uuid := uuid '00000000-0000-0000-0000-000000000000';
 	v_start constant text := case when p_lane = {{ template "unkeyed lane" }} then '' else p_lane end;
 begin
-	-- The scan visits the key lanes after the cursor, then the unkeyed lane, and then the key lanes up to the cursor. The index lookup that
-	-- finds a key's lane also locks its first task.
+	-- The scan visits the lanes of fairness keys after p_lane, then the lane of tasks without a key, and then wraps around to the keys'
+	-- lanes up to p_lane. The index lookup that finds a key's lane also locks its first task.
 	with recursive scanned (step, lane, run_after, id, row_id, last_lane) as (
 		select 0, v_start collate "C", null::timestamptz, v_nil, null::tid, text {{ template "end of key lanes" }} collate "C"
 		where p_heads is null

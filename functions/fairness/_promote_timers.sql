@@ -11,11 +11,14 @@
 					and t.run_after <= p_now and not pgqueue._past_expiry(t.expires_at, p_now)
 					and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 {{- end -}}
--- Moves due tasks from the timer lane to the lanes of their fairness keys, and returns their IDs.
+-- Moves due tasks from the timer lane to the lanes of their fairness keys (see _lane), and returns their IDs, or null if it moved none.
+-- p_rotation: the claim's round-robin cursor, which also names the queue and priority. p_limit: how many tasks the claim still needs.
+-- p_since: the due time at which to start reading the timer lane.
 --
--- Moved tasks stay locked until the caller commits, and other claims cannot take them. So it ranks the oldest due tasks in round-robin
--- order, and moves only those that this claim could take. If more are due than it ranks, it also moves the next 1000, so that the keys
--- behind them are reached, and the newest 100, so that those do not wait for the whole backlog.
+-- Moved tasks stay locked until the caller commits, and other claims cannot take them. So it ranks the oldest p_limit + 100 due tasks in
+-- round-robin order, and moves only the p_limit that this claim could take. If more tasks are due than it ranks, it also moves the next
+-- 1000 (or p_limit, if larger), so that claims reach the keys further back in the timer lane. It then moves the newest 100 too, so that a
+-- task which has just become due does not wait for the whole backlog to be moved.
 create or replace function pgqueue._promote_timers(
 	p_namespace text, p_rotation pgqueue.rotation, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz,
 	p_since timestamptz)
@@ -49,7 +52,7 @@ begin
 			offset 0 -- prevents inlining, which would evaluate this subquery for each reference
 		) w
 	), in_turn as materialized (
-		-- A locked task is replaced by the next of its key, so that the key keeps its turn.
+		-- If another transaction has locked a task, take the next task of the same fairness key, so that the key keeps its turn.
 		select l.row_id
 		from (
 			select array_agg(o.row_id order by o.rank) as ctids, count(*) filter (where o.rank <= p_limit) as quota

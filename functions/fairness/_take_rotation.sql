@@ -1,10 +1,12 @@
-{{- /* A value of rotation.served that ends a lane's turn, because no weight is higher. */ -}}
+{{- /* A value of rotation.served that ends any lane's turn: a turn has as many tasks as the lane's weight, which is at most 100. */ -}}
 {{- define "turn complete" }}100{{ end -}}
--- Reserves the first free round-robin cursor of a queue until the transaction ends, and returns it. used_at is null for a new cursor.
+-- Reserves a round-robin cursor for this queue, priority and set of task types until the transaction ends, and returns it. A cursor is a
+-- row of the table rotation, and says which lane was served last. Its used_at is null if it has not been saved yet.
 --
--- Concurrent claims use different cursors. Each cursor is a complete round robin, so the shares are right however the claims are spread
--- over them. The lock is advisory, because SKIP LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock keys per
--- slot, which bounds the locks of a claim from many queues.
+-- Concurrent claims use different cursors, numbered by slot, and each takes the lowest free slot. Each cursor cycles through all lanes, so
+-- the fairness keys get their shares however the claims are spread over the cursors. The reservation is an advisory lock, because even SKIP
+-- LOCKED can wait for a row that is updated this often. Queues are hashed to 64 lock keys per slot, which bounds the number of locks that a
+-- claim from many queues takes.
 create or replace function pgqueue._take_rotation(p_namespace text, p_queue text, p_priority integer, p_task_names text[])
 returns pgqueue.rotation
 language plpgsql

@@ -1,9 +1,9 @@
--- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions). Such
--- a transaction holds an advisory lock on the last 64 bits of the lease's ID. p_closed: also check the leases that were closed in the last
--- hour, which takes a scan of the namespace's closed leases.
+-- Returns the PIDs of sessions that still hold a transaction open for a worker that has lost its lease (see list_abandoned_sessions), or
+-- null if there is no lost lease. Such a transaction is recognized by its advisory lock on the last 64 bits of the lease's ID. p_closed:
+-- also check the lost leases that were closed in the last hour, which takes a scan of the namespace's closed leases.
 --
--- The transaction must be at least half a lease length old. A frozen worker's transaction began at most a third of that length after its
--- last heartbeat, so it qualifies when the lease expires.
+-- Only transactions that are at least half a lease length old count. Workers send a heartbeat every third of that length, so a frozen
+-- worker's transaction began at most that long after its last heartbeat, and is old enough by the time the lease expires.
 create or replace function pgqueue._abandoned_sessions(p_namespace text, p_now timestamptz, p_closed boolean)
 returns integer[]
 language plpgsql
@@ -13,7 +13,8 @@ declare
 	v_ids uuid[];
 	v_lengths interval[];
 begin
-	-- _end_lease may have set the length to 0. A lease has no expiry if its worker closed it while one of its tasks was locked.
+	-- _end_lease may have set length to 0, in which case lost_at - renewed_at gives the original length. A lease has neither expires_at nor
+	-- lost_at if its worker closed it while one of its tasks was locked. It then counts as lost a minute after its last heartbeat.
 	select array_agg(l.id), array_agg(greatest(l.length, l.lost_at - l.renewed_at)) into v_ids, v_lengths
 	from pgqueue.lease l
 	where l.namespace = p_namespace and l.closed_at is null
@@ -34,8 +35,8 @@ begin
 			on right(replace(l.id::text, '-', ''), 16) = lpad(to_hex(k.classid::bigint), 8, '0') || lpad(to_hex(k.objid::bigint), 8, '0')
 		join pg_stat_activity a on a.pid = k.pid and a.datname = current_database()
 		where k.locktype = 'advisory' and k.objsubid = 1 and k.pid <> pg_backend_pid()
-			-- pg_locks and pg_stat_activity are read at different moments, so the session may be between transactions by now. If its state
-			-- is hidden or not tracked, so is its age, and it counts as old enough.
+			-- pg_locks and pg_stat_activity are read at different moments, so the session may have ended its transaction by now, and then
+			-- does not match. If its state is hidden or not tracked, the transaction's age is unknown, and counts as old enough.
 			and (p_now - a.xact_start >= l.length / 2 or coalesce(a.state, 'disabled') = 'disabled'));
 end
 $$;

@@ -1,6 +1,9 @@
--- For close_lease: waits for the claims under a lease to finish and locks the lease, then waits for the outcomes in progress of its tasks
--- outside p_keep. Each wait is limited to 500 ms. With tasks to keep, the first wait uses the session's lock_timeout instead, because that
--- caller must find the tasks of a claim whose result it never received.
+-- For close_lease: locks a lease, which waits for the claims in progress under it. It then waits for the transactions that have locked the
+-- lease's running tasks, such as outcomes in progress, except for the tasks in p_keep. It leaves no task locked. Each wait gives up after
+-- 500 ms, without an error.
+--
+-- If p_keep is not empty, the wait for the lease uses the session's lock_timeout instead, and a timeout is an error. Such a caller wants to
+-- release the tasks of a claim whose result it never received, and cannot see them until that claim has committed.
 create or replace function pgqueue._await_lease(p_namespace text, p_lease_id uuid, p_keep uuid[])
 returns void
 language plpgsql

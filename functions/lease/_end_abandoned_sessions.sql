@@ -1,5 +1,5 @@
--- Terminates the abandoned sessions of leases that are not closed yet, and waits up to 500 ms for each to exit. If the schema's owner lacks
--- the privilege, it only warns.
+-- Terminates the sessions that hold a transaction open for a lost lease that is not closed yet (see _abandoned_sessions), and waits up to
+-- 500 ms for each to exit. If the schema's owner lacks the privilege to terminate a session, it only raises a warning.
 create or replace function pgqueue._end_abandoned_sessions(p_namespace text, p_now timestamptz)
 returns void
 language plpgsql

@@ -1,13 +1,15 @@
--- Advances a lease through these states, as far as is safe without waiting:
+-- Advances a lease through these states, as far as is safe without waiting for a lock:
 --
 --   open     expires_at is set.
 --   ended    expires_at is null. It cannot be renewed or start a claim, but a claim in progress may still commit.
 --   fenced   length is also 0. The row was locked FOR UPDATE, so every claim under it had finished.
 --   closed   closed_at is set. No task runs under it, and reap_lost no longer visits it.
 --
--- A claim locks the lease but does not update it, so a transaction whose snapshot misses a claim gets no serialization failure. Above READ
--- COMMITTED, a lease is therefore closed only if it was fenced before the snapshot. The setting pgqueue.fenced_in_snapshot lists those that
--- this transaction fenced itself.
+-- It deletes a closed lease if nothing needs the row any more (see _unused_leases).
+--
+-- A claim locks the lease but does not update it, so a transaction whose snapshot misses a claim gets no serialization failure, and could
+-- overlook that claim's tasks. Above READ COMMITTED, a lease is therefore closed only if it was fenced before the snapshot. The setting
+-- pgqueue.fenced_in_snapshot lists the leases that this transaction fenced itself, which it must not close.
 --
 -- p_expired_by: do nothing if the lease expires after this time. p_force: end it even if a task or a claim is still running under it.
 create or replace function pgqueue._end_lease(

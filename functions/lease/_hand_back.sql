@@ -1,4 +1,5 @@
--- Returns locked running tasks to their queues without using up an attempt. statuses: their new statuses. woken: the queues to notify.
+-- Makes running tasks that the caller has locked READY again, without using up an attempt. _end_tasks discards a task instead if it was
+-- cancelled, has expired or has a LATEST follower. statuses: the tasks' new statuses. woken: the queues to notify.
 create or replace function pgqueue._hand_back(
 	p_namespace text, p_task_ids uuid[], p_now timestamptz, out statuses pgqueue.task_status[], out woken text[])
 returns record

@@ -1,6 +1,7 @@
--- Returns whether an expired or ended lease has tasks to reclaim now. If so, it locks the lease, so that a concurrent heartbeat waits for
--- the result. A heartbeat in progress gets 100 ms to commit. After that, its session counts as stalled, and the tasks are reclaimed without
--- the lock. p_heartbeat_age: see _lock_running.
+-- Returns whether an expired or ended lease has tasks that can be reclaimed now. If so, it locks the lease (unless that is closed), so that
+-- a concurrent heartbeat waits until the caller's transaction ends. A heartbeat that already holds the lock gets 100 ms to commit, and if
+-- it renews the lease, the result is false. If it takes longer, its session counts as stalled, and the result is true without the lock.
+-- p_heartbeat_age: see _lock_running.
 create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_heartbeat_age interval)
 returns boolean
 language plpgsql
@@ -12,7 +13,8 @@ declare
 begin
 	begin
 		v_has_tasks := pgqueue._lock_running(p_lease.namespace, p_lease.id, p_heartbeat_age, 1, null) is not null;
-		raise no_data_found; -- unlocks the task, which comes after the lease in the lock order
+		-- Roll back to unlock the task, because the lock order forbids waiting for the lease while holding a task.
+		raise no_data_found;
 	exception when no_data_found then
 		if not v_has_tasks or p_lease.closed_at is not null then
 			return v_has_tasks;
@@ -24,7 +26,8 @@ begin
 		where l.namespace = p_lease.namespace and l.id = p_lease.id and (l.expires_at > p_now) is not true
 		for no key update;
 		if not found then
-			raise no_data_found; -- it was renewed, and is locked although it no longer matches
+			-- A heartbeat renewed the lease. PostgreSQL has locked the row although it no longer matches, so roll back to unlock it.
+			raise no_data_found;
 		end if;
 		perform pgqueue._set_lock_timeout(v_lock_timeout);
 		return true;

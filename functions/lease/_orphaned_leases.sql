@@ -1,8 +1,9 @@
--- Returns the closed or deleted leases under which tasks are still running, marked as lost so that reap_lost reclaims those tasks. Schema
--- 13 and manual changes can leave such tasks.
+-- Returns a lease row for each closed or deleted lease under which tasks are still RUNNING. Schema version 13 and manual changes can leave
+-- such tasks. The returned rows have closed_at and lost_at set, so that reap_lost reclaims the tasks. The table lease is not changed.
 --
--- It reads the gaps between the open leases in task_lease_idx, which are empty when archiving has caught up. It stops after 5000 tasks. If
--- it read over 2000 entries and found nothing, as it can under an old snapshot, it skips the search for a minute.
+-- It reads task_lease_idx only in the gaps between the IDs of unclosed leases. Those gaps are empty once the closed leases' tasks are
+-- archived. It stops after 5000 tasks. If it read over 2000 entries and found nothing, as it can under an old snapshot, it updates the row
+-- 'orphans' in chore so that calls in the next minute skip the search.
 create or replace function pgqueue._orphaned_leases(p_namespace text, p_now timestamptz)
 returns setof pgqueue.lease
 language plpgsql

@@ -1,11 +1,13 @@
--- Reclaims locked tasks of a lost lease, and returns their new statuses.
+-- Reclaims running tasks of a lost lease, which the caller has locked, and returns their new statuses. It records a LOST attempt for each.
+-- A task becomes READY, or LOST if it has no attempt left, unless _end_tasks discards it.
 --
--- Any of the tasks may have crashed the worker, so all become suspects: they get a crash_limit, the most suspects that may run together
--- under one lease. After a first crash it is 1000000, which restricts nothing. Each further crash sets it to a quarter of the suspects
--- involved, and it is 1 for a last attempt. So the task that causes the crashes eventually fails alone.
+-- Any of the tasks may have crashed the worker, so all become suspects: each gets a crash_limit, the maximum number of suspects that may
+-- run together under its lease. After a task's first crash its limit is 1000000, which restricts nothing. Each further crash sets it to a
+-- quarter of the number of suspects in that crash, and it is 1 before a last attempt. So the task that causes the crashes eventually runs
+-- and fails without other suspects.
 --
--- The tasks of a batch handler are split from the first crash on, and get their attempt refunded unless they ran as the only suspect. Each
--- refund lowers the task's limit, so it cannot repeat forever.
+-- For the tasks of a batch handler, the limit drops to a quarter of their number from the first crash on. Their attempt is refunded unless
+-- the limit was already 1. Each refund lowers the task's limit, so refunds cannot repeat forever.
 create or replace function pgqueue._reap_tasks(p_lease pgqueue.lease, p_task_ids uuid[], p_now timestamptz)
 returns pgqueue.task_status[]
 language plpgsql

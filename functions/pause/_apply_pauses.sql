@@ -1,4 +1,4 @@
-{{- /* The reason that the task with this alias must wait with, or null if no pause applies to it. */ -}}
+{{- /* The wait reason for the pause that applies to a task, or null if none does. The template's argument is the task's table alias. */ -}}
 {{- define "pause of" -}}
 coalesce(
 				(select pgqueue._pause_wait(p.kind, p.key) from pgqueue.pause p
@@ -7,7 +7,8 @@ coalesce(
 					where p.namespace = p_namespace and p.key = {{ . }}.fairness_key and p.kind = 'fairness' limit 1))
 {{- end -}}
 
-{{- /* Whether its stored reason disagrees with the pauses. A task with a dependency is left until that has ended. */ -}}
+{{- /* Whether a READY task's wait reason disagrees with the table pause. Null while the task waits for another task, a group or its
+	turn in a sequence, because pauses are applied only after that wait. The template's argument is the task's table alias. */ -}}
 {{- define "pause is outdated" -}}
 case when {{ . }}.status = 'READY' and pgqueue._checked_by_claims({{ . }}.waits_for) is not false then
 			case when pgqueue._is_wait({{ . }}.waits_for,

@@ -1,4 +1,4 @@
--- The first p_limit tasks that wait with one of these reasons.
+-- Returns the IDs of up to p_limit tasks whose wait reason is one of p_reasons, which are pause reasons (see _pause_wait).
 create or replace function pgqueue._paused_tasks(p_namespace text, p_reasons text[], p_limit integer)
 returns uuid[]
 language plpgsql

@@ -1,5 +1,5 @@
--- Undoes the claim of those tasks that a pause applies to, and makes them wait for its end. tasks: the tasks that stay claimed. woken: the
--- queues to notify.
+-- Of the tasks just claimed (p_tasks), unclaims those whose type or fairness key is paused, and blocks them until the pause ends.
+-- tasks: the tasks that stay claimed. woken: the queues to notify, in which it woke tasks that wait for the same resource keys.
 create or replace function pgqueue._unclaim_paused(
 	p_namespace text, p_tasks pgqueue.claimed_task[], out tasks pgqueue.claimed_task[], out woken text[])
 returns record
@@ -23,7 +23,7 @@ begin
 	end if;
 	perform pgqueue._unclaim(p_namespace, v_ids, null, v_reasons);
 	tasks := array(select t from unnest(p_tasks) t where t.id not in (select i from unnest(v_ids) i));
-	-- A task may have been woken for a free slot of its resource key, which now goes to the next one.
+	-- A paused task may have been woken to take a free slot of its resource key. It will not use the slot, so wake the next waiting task.
 	v_keys := array(select distinct k from unnest(p_tasks) t cross join lateral unnest(t.resource_keys) k where t.id = any (v_ids));
 	if v_keys <> '{}' then
 		woken := array(select distinct q from pgqueue._wake(p_namespace, v_keys) q);

@@ -1,4 +1,5 @@
--- For each of the first 10,000 due schedules, the queue that its task will go to. It skips those whose type or fairness key is paused.
+-- Returns the queue that each due schedule will enqueue its task to, with one element per schedule and at most 10,000. It skips schedules
+-- whose task type or fairness key is paused.
 create or replace function pgqueue._due_schedule_queues(p_namespace text, p_now timestamptz)
 returns text[]
 language plpgsql

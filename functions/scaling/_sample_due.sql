@@ -1,9 +1,12 @@
--- Reads up to twice p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired and paused tasks are
--- left out.
--- unlimited: how many have no resource key. limited: a JSON array with the resource keys of each of the others. cut_off: there may be more.
+-- For count_startable: samples up to 2 * p_limit due, claimable tasks of the unpaused queues among p_queues, which may include *. Expired
+-- and paused tasks are left out of the results.
 --
--- No LIMIT bounds a scan of dead index entries. So this function keeps a position, as a claim for all types on these queues would, and
--- shares it with such claims. See "Positions" in README.md.
+-- unlimited: the number of sampled tasks that have no resource key.
+-- limited: a JSON array with an element for each sampled task that has resource keys, which is the array of those keys.
+-- cut_off: the sample reached p_limit tasks or lanes, so there may be more due tasks.
+--
+-- A LIMIT does not bound how many dead index entries a scan reads. So this function loads and saves a position, as a claim for all types on
+-- these queues would, and shares it with such claims. See "Positions" in README.md.
 create or replace function pgqueue._sample_due(
 	p_namespace text, p_queues text[], p_limit integer, p_now timestamptz, out unlimited bigint, out limited jsonb, out cut_off boolean)
 returns record
@@ -36,7 +39,8 @@ begin
 			not pgqueue._past_expiry(t.expires_at, p_now)
 				and (t.name = any (v_paused_types) or t.fairness_key = any (v_paused_keys)) is not true as startable
 		from (
-			-- The first pass takes an equal share of each range, so that one fairness key's blocked tasks cannot fill the sample.
+			-- Read each range in two passes. The first takes an equal share of each range, so that one fairness key's tasks cannot fill the
+			-- sample when their resource keys are full. The second continues after that share.
 			select o.*, p.skipped, p.taken
 			from (values (0, v_share), (v_share, p_limit)) p (skipped, taken)
 			cross join unnest(v_ranges) o
@@ -61,7 +65,7 @@ begin
 		) t
 		limit 2 * p_limit
 	) s;
-	-- Subtract the reads that a position would not avoid: about 2 per counted task and 50 per lane.
+	-- Compute the index reads that a position would have avoided: all but about 2 per counted task and 50 per range.
 	v_cost := pgqueue._claim_reads(p_namespace) - v_cost - 2 * (unlimited + jsonb_array_length(limited)) - 50 * cardinality(v_ranges);
 	if (v_cost > {{ template "min position cost" }} or v_position.searched_from is not null)
 		and not current_setting('transaction_read_only')::boolean then

@@ -15,8 +15,8 @@ declare
 	v_paused_keys constant text[] := pgqueue._paused_names(p_namespace, 'fairness');
 begin
 	if pgqueue._cleanup_deferred(p_namespace) then
-		-- A search would read every dead entry of task_wait_idx. Use the keys that _wake_step found last, and add up to 1000 known keys in
-		-- case those are out of date.
+		-- Under an old snapshot, a search for keys with waiting tasks would read every dead entry of task_wait_idx. Use the keys that
+		-- _wake_step found last, and add the first 1000 keys of resource_key in case that list is out of date.
 		select c.position::text[] into v_keys from pgqueue.chore c where c.namespace = p_namespace and c.name = 'search';
 		v_keys := array(
 			select unnest(v_keys) collate "C"
@@ -24,7 +24,8 @@ begin
 			(select k.key from pgqueue.resource_key k where k.namespace = p_namespace order by k.key limit 1000));
 	else
 		v_keys := array(select k from pgqueue._waiting_keys(p_namespace, null, 1000) k);
-		if p_queues is not null then -- this costs far less than reading the state of other queues' keys
+		if p_queues is not null then
+			-- Keep only the keys that have a waiting task in p_queues. This check costs far less than reading each key's capacity below.
 			v_keys := array(
 				select distinct k.key
 				from unnest(v_keys) k (key)
@@ -41,7 +42,7 @@ begin
 	if cardinality(v_capacities) = 0 then
 		return jsonb '[]';
 	end if;
-	-- _first_waiters reads one task for each free slot.
+	-- _first_waiters reads one task for each free slot, so cap each key's free slots at its share of p_limit.
 	v_capacities := array(
 		select jsonb_populate_record(r, jsonb_build_object('free', least(r.free, 1 + p_limit / cardinality(v_capacities))))
 		from unnest(v_capacities) r

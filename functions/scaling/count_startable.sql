@@ -41,7 +41,8 @@ begin
 	if v_count >= v_max then
 		return v_max::bigint;
 	elsif v_due.cut_off then
-		v_count := greatest(v_count, 1); -- the sample may hide startable tasks, which only a worker's claims uncover
+		-- There may be startable tasks beyond the sample. Report at least 1, so that the autoscaler runs a worker, whose claims find them.
+		v_count := greatest(v_count, 1);
 	end if;
 	v_scheduled := pgqueue._due_schedule_queues(v_namespace, v_now);
 	v_unpaused := pgqueue._unpaused_queues(v_namespace, coalesce(v_queues, v_scheduled));

@@ -1,5 +1,6 @@
--- Turns the floors of resource keys on or off (see _move_floors), on every 128th write of a key. A key gets floors if a snapshot is older
--- than its previous check, and loses them otherwise. p_capacities: as read before _save_holders. The caller has locked the keys.
+-- Turns the floors of resource keys (see _move_floors) on or off in resource_state, on every 128th write of a key. A key has floors while a
+-- snapshot exists that is older than the key's previous check, and loses them otherwise. The caller has locked the keys. p_capacities: the
+-- keys' states as they were read before _save_holders counted this write.
 create or replace function pgqueue._check_floors(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Whether a reason is a resource key or a pause. Claims check both again, so such a reason is a task's only one and may be dropped.
+-- Whether a wait reason is for a resource key or a pause. Only a task with no other reason gets one of these. It is safe to drop, because
+-- the next claim checks resource keys and pauses again.
 create or replace function pgqueue._checked_by_claims(p_reason text)
 returns boolean
 language sql

@@ -1,4 +1,5 @@
--- READY tasks that wait for a predecessor, a member or their group. It reads at most p_limit tasks of each kind; null reads all.
+-- Returns the READY tasks that wait for a LATEST predecessor, for their group, or for a member of it that did not succeed. It reads at most
+-- p_limit tasks of each of these three kinds, or all if p_limit is null. waits: all of the task's wait reasons.
 create or replace function pgqueue._dependent_tasks(p_namespace text, p_limit integer)
 returns table (id uuid, name text, created_at timestamptz, run_after timestamptz, waits text[])
 language sql

@@ -1,5 +1,5 @@
--- Removes the sequence wait reason from READY tasks that the caller has locked, and returns the queues to notify. That reason is always the
--- last, so it is either the task's only one or in also_waits_for.
+-- Removes the sequence wait reason from READY tasks that the caller has locked, and returns the queues to notify. A task becomes claimable
+-- if it has no other reason. The sequence reason always sorts last, so it is in waits_for only if also_waits_for is null.
 create or replace function pgqueue._end_sequence_waits(p_namespace text, p_ctids tid[], p_now timestamptz)
 returns text[]
 language plpgsql

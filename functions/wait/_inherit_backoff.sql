@@ -1,5 +1,6 @@
--- Copies the count of consecutive failures and the backoff of a settled task to its LATEST follower, which the caller has locked. Otherwise
--- a key whose requests keep arriving would be retried without any delay.
+-- If the settled task p_task_id failed, was lost or was superseded, copies its count of consecutive failures and its backoff to its LATEST
+-- follower, and delays the follower until that backoff ends. The caller has locked the follower. Without this, a failing task would be
+-- retried with no delay as long as new requests for its active key keep arriving.
 create or replace function pgqueue._inherit_backoff(p_namespace text, p_task_id uuid, p_follower_id uuid)
 returns void
 language plpgsql

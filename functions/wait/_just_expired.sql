@@ -1,6 +1,6 @@
--- Whether a task expired less than 3 seconds ago. Queries for the first waiters of a resource key skip such tasks, because maintenance is
--- about to discard them. They do not skip older ones: if maintenance is behind, there can be any number, and every call would read them
--- all.
+-- Whether a task expired less than 3 seconds ago. Queries for the first tasks that wait for a resource key skip such tasks, because
+-- maintenance is about to discard them. They do not skip tasks that expired earlier: if maintenance is behind, there can be any number of
+-- those, and every query would have to read past them all.
 create or replace function pgqueue._just_expired(p_expires_at timestamptz, p_now timestamptz)
 returns boolean
 language sql

@@ -1,10 +1,15 @@
--- Updates the floors of resource keys that the caller has locked. A floor is the due time at which a scan of task_wait_idx starts, for one
--- key, queue and priority. p_capacities: as read before _save_holders. p_tasks: the claim's tasks. p_blocked: some of them now wait.
+-- Updates the floors of resource keys that the caller has locked, in resource_state. A floor is the due time at which a scan of
+-- task_wait_idx starts, for one key, queue and priority. Under an old snapshot, every woken task leaves a dead index entry in front of the
+-- tasks that still wait. Claims and outcomes skip those entries by reading only the queues and priorities that have a floor, starting at
+-- the floor.
 --
--- Under an old snapshot, every woken task leaves a dead entry in front of the waiting ones. Claims and outcomes then read only the queues
--- and priorities that have a floor, starting at the floor. A floor is lowered to the claim's tasks, and raised to the first waiting task on
--- every fourth write. Each raise is delayed until the next one (next_due), because a claim that finds the key locked blocks its tasks
--- without lowering the floor. wake_step ignores floors, so it finds any task that still ends up below one.
+-- A floor is lowered to the earliest due time of the claim's tasks, and raised to that of the first waiting task on every fourth write of
+-- the key. A raise is first stored in next_due, and takes effect only at the following raise. The delay is needed because a claim that
+-- finds the key locked blocks its tasks without lowering the floor. wake_step ignores floors, so it finds any task that still ends up below
+-- one.
+--
+-- p_capacities: the keys' states as they were read before _save_holders counted this write. p_tasks: the claim's tasks. p_blocked: the
+-- claim has blocked some of them on a resource key.
 create or replace function pgqueue._move_floors(
 	p_namespace text, p_capacities pgqueue._room[], p_tasks pgqueue.claimed_task[], p_blocked boolean, p_now timestamptz)
 returns void

@@ -1,6 +1,6 @@
--- Sorts a task's wait reasons for storage. Only the first is indexed, so a READY follower lists its predecessor first, where
--- _release_followers finds it. A resource key or pause is dropped from the list: a task waits for one only as the last step before it
--- runs, and the next claim checks it again.
+-- Returns a task's wait reasons without duplicates, in the order in which they are stored. Only the first is indexed, so a READY LATEST
+-- follower lists its predecessor first, where _release_followers finds it. Reasons for a resource key or a pause are dropped: a task gets
+-- one only when nothing else blocks it, and the next claim checks both again.
 create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,5 @@
--- Returns the distinct reasons of the tasks that wait for a pause. Like _waiting_keys, it reads one entry of task_wait_idx for each.
+-- Returns the distinct wait reasons of the tasks that a pause blocks. The recursion is a loose index scan, which reads one entry of
+-- task_wait_idx per reason.
 create or replace function pgqueue._pause_waits(p_namespace text)
 returns setof text
 language sql

@@ -1,4 +1,5 @@
--- Ends the wait of the LATEST followers of settled tasks. Locked followers are left to maintenance. Returns the queues to notify.
+-- Stops the LATEST followers of the settled tasks p_task_ids from waiting for them, and passes on each predecessor's backoff
+-- (_inherit_backoff). Followers that another transaction has locked are left to maintenance. Returns the queues to notify.
 create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
 returns text[]
 language plpgsql

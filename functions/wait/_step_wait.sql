@@ -1,5 +1,5 @@
--- The reason of a suspended task: sleep NAME, signal NAME or children NAME. It is only displayed, not stored,
--- because the task stays claimable at its deadline.
+-- The wait reason shown for a task that is suspended in the step p_name: sleep NAME, signal NAME or children NAME. It is not stored in
+-- waits_for, because a stored reason would keep the task from being claimed when the step's deadline arrives.
 create or replace function pgqueue._step_wait(p_kind pgqueue.step_kind, p_name text)
 returns text
 language sql

@@ -1,4 +1,4 @@
--- Whether a task's group is sealed and not yet released.
+-- Whether the wait reasons p_waits show that a task's group is sealed, and that the task still waits for the members to succeed or end.
 create or replace function pgqueue._waits_for_members(p_task_id uuid, p_waits text[])
 returns boolean
 language sql

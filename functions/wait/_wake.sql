@@ -8,7 +8,8 @@ language plpgsql
 volatile
 as $$
 declare
-	v_now timestamptz := pgqueue._now(); -- a volatile argument would keep the server from inlining _queues_to_notify
+	-- The clock is read into a variable, because a volatile argument would keep the planner from inlining _queues_to_notify.
+	v_now timestamptz := pgqueue._now();
 	v_reasons text[];
 	v_slots bigint[];
 	v_floored_keys text[];
@@ -27,11 +28,11 @@ begin
 		select o.floors from pgqueue.resource_state o where o.namespace = p_namespace and o.key = k.key order by o.epoch desc limit 1
 	) s on not p_exhaustive
 	where s.floors is not null or (
-		-- Only task_wait_idx has this order. Any other index would be scanned from its beginning.
+		-- Skip keys that no task waits for. The ORDER BY forces task_wait_idx. Any other index would be scanned from its beginning.
 		select true from pgqueue.task_live t where t.namespace = p_namespace and t.waits_for = k.name
 		order by t.queue, t.priority desc, t.run_after, t.id limit 1);
 	if v_reasons is not null or v_floored_keys is not null then
-		-- A separate statement, because the executor may skip one side of a join, and this call must run.
+		-- _wake_first writes, so it gets its own statement. Inside the join below, the executor might skip the call.
 		v_queues := pgqueue._wake_first(p_namespace, v_reasons, v_slots, v_floored_keys, v_floored_slots);
 		return query select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, v_now, v_now) q;
 	end if;

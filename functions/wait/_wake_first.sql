@@ -1,5 +1,9 @@
--- In each queue, makes the first p_slots tasks that wait for each of p_reasons claimable, and likewise for p_floored_keys, which are read
--- from their floors (see _move_floors). Returns the queues that had some.
+-- For _wake: makes the first tasks that wait for each resource key claimable, in each queue, and returns the queues in which it woke a
+-- task. It skips locked tasks.
+--
+-- p_reasons: the wait reasons (see _key_wait) of the keys whose waiting tasks are read from the front of task_wait_idx.
+-- p_floored_keys: the keys whose waiting tasks are read starting at their floors (see _move_floors).
+-- p_slots, p_floored_slots: how many tasks to wake per queue, for each element of p_reasons and p_floored_keys respectively.
 create or replace function pgqueue._wake_first(
 	p_namespace text, p_reasons text[], p_slots bigint[], p_floored_keys text[], p_floored_slots bigint[])
 returns text[]

@@ -1,4 +1,4 @@
--- Removes the wait reasons that make a task wait for the members of its group.
+-- Returns p_waits without the reasons that make task p_task_id wait for the members of its group. The reason for an open group stays.
 create or replace function pgqueue._without_members(p_task_id uuid, p_waits text[])
 returns text[]
 language sql
