@@ -1,5 +1,6 @@
--- Validates the arguments of enqueue_arrays. Returns the error message, or null if they are valid. p_lengths: the length of each array in
--- p_names, or -1 for an argument that should be a JSON array and is not.
+-- Validates the arguments of enqueue_arrays. Returns the error message, or null if they are valid. p_items: the length of task_names.
+-- p_names, p_lengths: the names of the other array arguments, and their lengths. A length is null for an omitted argument, and -1 for one
+-- that should be a JSON array and is not.
 create or replace function pgqueue._arrays_error(p_namespace text, p_items integer, p_names text[], p_lengths integer[])
 returns text
 language plpgsql
@@ -7,7 +8,7 @@ stable
 parallel safe
 as $$
 begin
-	-- The fast path avoids compiling the error messages.
+	-- Return early for ordinary valid arguments, so that PL/pgSQL need not compile the large expression below.
 	if p_items <= 250000 and (p_items = all (p_lengths)) is not false and p_namespace ~ '^[ -~]{1,48}$' then
 		return null;
 	end if;

@@ -1,13 +1,15 @@
--- Enqueues a batch with the same results as one request after another, and returns the receipts in order.
+-- Enqueues a batch with the same results as one request after another, and returns the receipts in order. p_wait: whether to wait for keys
+-- that other transactions have locked. p_continue: return rejections in the receipts, instead of raising the first one.
 --
 -- 1. _batch_duplicates fills in the receipts of the requests that write nothing.
--- 2. _take_batch_keys locks the keys that the others may write, in the lock order. This is the only step that waits for keys.
--- 3. _create_tasks inserts the tasks of those that got their keys, at the ends of their sequences.
--- 4. The rest change an existing task or depend on an earlier request. Replacements and duplicates are again handled as sets, and
---    _batch_sequential enqueues the others in order.
+-- 2. _take_batch_keys locks the keys of the remaining requests, in the lock order. This is the only step that waits for keys.
+-- 3. _create_tasks inserts a task for each request that got all its keys. A task with a sequence key is appended to its sequence.
+-- 4. The requests that are left change an existing task or depend on an earlier request. _batch_replacements and a second call of
+--    _batch_duplicates handle what they can in bulk, and _batch_sequential enqueues the rest one by one.
 --
--- If step 2 times out on a key, the batch starts again, skips busy keys and rejects their requests. After any other conflict, every request
--- goes through _enqueue without waiting, which reports the conflict for the requests that it affects.
+-- If step 2 times out on a key, the batch starts again, skips the locked keys and rejects their requests. With p_wait and without
+-- p_continue, it raises the error instead. A serialization failure or unique violation causes the same restart. If the second try fails
+-- too, every request goes through _enqueue without waiting, which reports the conflict for the requests that it affects.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
@@ -15,10 +17,10 @@ volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
-	-- Above READ COMMITTED a duplicate must probe its holder, which only _enqueue does.
+	-- Above READ COMMITTED, a duplicate must check that its key's holder has not changed since the snapshot, which only _enqueue does.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- For waits that must be short, in milliseconds: enough for a transaction that is just committing. It grows if the lock was not a
-	-- key's.
+	-- The lock_timeout, in milliseconds, for wait => false and for the plain insert of new keys below. It is long enough for a transaction
+	-- that is just committing. With wait => false, it grows after each timeout on a lock other than a key's.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
@@ -41,8 +43,8 @@ declare
 	v_context text;
 begin
 	p_requests := pgqueue._resolve_all(p_namespace, p_requests);
-	-- IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the batch. The counter
-	-- starts at random, because people tell tasks apart by the ends of their IDs.
+	-- The batch's task IDs share 12 bytes and count up in the last 4, so that tasks due at the same time are claimed in the order of the
+	-- batch. The counter starts at a random value, because people tell tasks apart by the ends of their IDs.
 	v_prefix := substring(uuid_send(pgqueue._new_id(pgqueue._now())) for 12);
 	v_start := get_byte(v_prefix, 9) << 22 | get_byte(v_prefix, 10) << 14 | get_byte(v_prefix, 11) << 6;
 	select array_agg(encode(v_prefix || int4send(v_start + i.ordinal), 'hex')::uuid), array_agg(i.lock_key),
@@ -55,17 +57,19 @@ begin
 		from (select unnest(p_requests)) u (r)
 		offset 0
 	) i;
-	if v_error_receipts is not null and v_windows is null and not p_continue then -- no earlier request can conflict
+	-- Report an invalid request immediately, unless there are window keys. An earlier request could then have a window conflict, which
+	-- must be reported first.
+	if v_error_receipts is not null and v_windows is null and not p_continue then
 		perform pgqueue._raise_item(v_error_receipts);
 	elsif v_fixed_snapshot then
-		-- With window keys or LATEST, create no tasks in step 3. The later probes could see the task of a later request, or miss a change
-		-- since the snapshot.
+		-- With window keys or LATEST, create no tasks in step 3, and leave every request to _enqueue in step 4. Otherwise its checks for
+		-- one request could see the task of a later request, or miss a change since the snapshot.
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
-	-- Most batches have only new keys, and a plain insert of those is cheaper than looking first. It is rolled back if a key exists, or if
-	-- it has to wait: a duplicate must not wait for the transaction that is completing its holder. Citus would run it as COPY, which hides
-	-- the error's code.
+	-- Most batches have only new keys, and a plain insert of those is cheaper than looking them up first. The insert is rolled back if a
+	-- key exists or if it has to wait, because a duplicate must not wait for the transaction that is completing its holder. The loop then
+	-- repeats with the four steps above. Citus never gets this fast path: it would run the insert as COPY, which hides the error's code.
 	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then
@@ -74,8 +78,8 @@ begin
 		v_all_new := not found;
 	end if;
 	while not pg_is_in_recovery() loop
-		-- Take the keys in this subtransaction, not in a nested one. After a nested one has ended, its waiters would keep waiting even if
-		-- this one rolls back.
+		-- Take the keys in this subtransaction, not in a nested one. Once a nested subtransaction has ended, sessions that wait for its
+		-- rows wait for the top-level transaction, and would keep waiting even if this block rolls back.
 		begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_timeout_ms || 'ms');
@@ -92,7 +96,7 @@ begin
 					v_sequenced) k;
 				if v_fixed_snapshot then
 					v_receipts := v_error_receipts;
-				elsif v_grouped then -- existing tasks that join a group must outlive this transaction
+				elsif v_grouped then -- existing tasks that join a group must not be deleted before this transaction ends
 					if not pgqueue._pin_tasks(p_namespace, array(
 							select (i.receipt).task_id from (select unnest(p_requests), unnest(v_receipts)) i (r, receipt)
 							where (i.r).grouped and (i.receipt).status is not null)) then
@@ -103,7 +107,7 @@ begin
 			if v_all_new or not p_wait then
 				perform pgqueue._swap_lock_timeout(v_lock_timeout);
 			end if;
-			-- Read the clock only now, because the new tasks must be dated after any that held their keys while the batch waited.
+			-- Read the clock only now, because the new tasks must be dated after any tasks that held their keys while the batch waited.
 			v_now := pgqueue._now();
 			if v_all_new or true = any (v_creates) then
 				if v_sequenced then
@@ -115,7 +119,7 @@ begin
 			end if;
 			exit;
 		exception when sqlstate 'PQP01' then
-			continue; -- a duplicate's task was pruned before it could be pinned
+			continue; -- an existing task was deleted before _pin_tasks could lock it, so look up the keys again
 		when lock_not_available or serialization_failure or unique_violation then
 			get stacked diagnostics v_context = pg_exception_context;
 			v_receipts := v_error_receipts;
@@ -148,7 +152,7 @@ begin
 			v_receipts := pgqueue._batch_replacements(p_namespace, p_requests, v_ids, v_receipts);
 		end if;
 		if array_position(v_receipts, null) is not null and v_grouped is not true then
-			-- Duplicates that join a group go through _enqueue, which pins them.
+			-- In a batch for a group, the remaining duplicates go through _enqueue instead, which locks their tasks against deletion.
 			select d.* into v_receipts, v_policies
 			from pgqueue._batch_duplicates(p_namespace, p_requests, v_lock_keys, v_windows, v_receipts, v_policies) d;
 		end if;

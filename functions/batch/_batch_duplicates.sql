@@ -1,8 +1,10 @@
--- Fills in the receipts of the requests that write nothing: duplicates of a pending task, and requests whose window is open. p_receipts has
--- a null for each request without a receipt, or is null if no request has one.
+-- Finds the requests of a batch that need no new task: duplicates of a pending task, except LATEST ones, and requests whose window is open.
+-- It writes nothing, and returns p_receipts with their receipts filled in. p_receipts has a null for each request without a receipt, or is
+-- null if no request has one. p_lock_keys, p_windows: the hashes of each request's active key and window key.
 --
--- A request with a new window key and a held active key also gets the holder's receipt, but must still write its window (_needs_write). The
--- holder's policy hash is added to p_policies for that window, because the holder may be deleted before the batch has locked its keys.
+-- A request with a new window key and a held active key also gets the holder's receipt, but must still write its window (_needs_write).
+-- That write needs the holder's policy hash, and the holder may be deleted before the batch has locked its keys. So policies returns
+-- p_policies with the hash added at the request's position.
 create or replace function pgqueue._batch_duplicates(
 	p_namespace text, p_requests pgqueue._request[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	out receipts pgqueue.receipt[], out policies bytea[])

@@ -1,6 +1,7 @@
--- The last step of _batch: enqueues the unfinished requests one by one, in order. The batch has locked their keys, except those in p_busy,
--- whose requests are rejected with p_error. p_time: the due time of the tasks that the batch created, or null if it holds no keys.
--- p_policies: see _batch_duplicates.
+-- The last step of _batch: enqueues the requests that still need a write one by one, in order, and returns p_receipts with their receipts
+-- filled in. Without p_continue, it stops at the first rejection.
+-- p_busy: the keys that the batch could not lock. Their requests get a race error, which includes PostgreSQL's message p_error.
+-- p_time: the default due time of the batch's tasks, or null if the batch has locked no keys. p_policies: see _batch_duplicates.
 create or replace function pgqueue._batch_sequential(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_windows uuid[], p_receipts pgqueue.receipt[], p_policies bytea[],
 	p_time timestamptz, p_busy uuid[], p_error text, p_wait boolean, p_continue boolean)
@@ -24,7 +25,8 @@ begin
 		elsif (p_receipts[v_ordinal]).ordinal is not null then
 			v_receipt := pgqueue._take_window(p_namespace, r, p_ids[v_ordinal], false);
 			if v_receipt.ordinal is null then
-				-- The active key is not locked, so the window is linked to the holder that was seen, even if that has ended since.
+				-- The window is new, and must point to the holder of the active key. The batch has not locked that key, so use the holder
+				-- that _batch_duplicates found, even if that task has ended since.
 				v_receipt := p_receipts[v_ordinal];
 				v_receipt.policy_drift := p_policies[v_ordinal] <> r.policy_hash;
 				r.policy_hash := p_policies[v_ordinal];

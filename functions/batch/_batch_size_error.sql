@@ -1,4 +1,4 @@
--- The error for a batch that is too large; null otherwise. p_what: items, or references in "after".
+-- Returns the error message if p_count exceeds the limit of a batch, or else null. p_what names what was counted, such as 'items'.
 create or replace function pgqueue._batch_size_error(p_what text, p_count bigint)
 returns text
 language sql

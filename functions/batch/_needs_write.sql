@@ -1,5 +1,5 @@
--- Whether a request in a batch still has to write: it has no receipt yet, or its new window key must be linked to the holder in its
--- receipt.
+-- Whether a request in a batch still has to write. That is so if it has no receipt yet. It is also so if it has a window key (p_window) but
+-- matched an existing task by its active key alone, because a window must then be opened for that task.
 create or replace function pgqueue._needs_write(p_window uuid, p_receipt pgqueue.receipt)
 returns boolean
 language sql

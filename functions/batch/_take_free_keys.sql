@@ -1,8 +1,9 @@
--- Takes the wanted keys of one kind (window, active or sequence) one at a time, and skips those that it cannot get within lock_timeout.
--- taken: the first ID of each key that it got. busy: the skipped keys.
+-- Takes a batch's keys of one kind one at a time, and skips those that it cannot lock within lock_timeout. p_kind: 'window', 'active' or
+-- 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
+-- taken: for each key that it got, the task ID of the first request that wants it. busy: the skipped keys.
 --
--- Even such short waits must follow the lock order. Otherwise a transaction that waits for this one could run its deadlock check at that
--- moment, and be aborted.
+-- Even such short waits must follow the lock order. Otherwise they could briefly form a cycle with a transaction that waits for this one.
+-- If that transaction ran its deadlock check just then, it would be aborted.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	out taken uuid[], out busy uuid[])

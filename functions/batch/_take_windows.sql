@@ -1,5 +1,6 @@
--- Like _take_keys, for window keys: opens those that are new or expired, locks the others, and returns the IDs that got theirs.
--- A second call for the same IDs restarts their windows.
+-- Takes the window keys of the requests for which p_wanted is true. It opens the windows that are new or expired, locks the rows of those
+-- that are already open, and returns the IDs from p_ids for which it opened one. If several requests have one key, the lowest ID gets it. A
+-- second call for the same IDs restarts their windows at the current time.
 create or replace function pgqueue._take_windows(p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql

@@ -26,7 +26,7 @@ declare
 	v_more jsonb := case when enqueue_many.group_id is not null then jsonb '{"grouped": true}' else '{}' end;
 begin
 	if v_after and v_error is null then
-		-- Not jsonb_path_query, whose time is quadratic in the number of results.
+		-- Count with jsonb_path_query_array, because the time of jsonb_path_query is quadratic in the number of results.
 		v_error := pgqueue._batch_size_error('references in after',
 			jsonb_array_length(jsonb_path_query_array(enqueue_many.items, '$[*].after[*] ? (@ != null)')));
 	end if;

@@ -1,5 +1,6 @@
--- Whether a task or a window was changed after this transaction's snapshot, at REPEATABLE READ or SERIALIZABLE. It tries to lock the row,
--- which fails with a serialization error in that case. The private error code PQP00 then rolls back the subtransaction, so no lock is kept.
+-- Whether the task p_task_id or the window with the hash p_window was changed after this transaction's snapshot, at REPEATABLE READ or
+-- SERIALIZABLE. Either may be null. It tries to lock the rows, which fails with a serialization error if they were changed. Otherwise it
+-- raises and catches the private error code PQP00 to roll back the subtransaction, so that no lock is kept.
 create or replace function pgqueue._changed_since_snapshot(p_namespace text, p_task_id uuid, p_window uuid default null)
 returns boolean
 language plpgsql

@@ -1,10 +1,12 @@
--- Enqueues one request: resolves it, takes its window key, its active key and its sequence, and inserts the task. If a key leads to an
--- existing task, that task is returned instead. Errors are returned in the receipt, not raised.
+-- Enqueues one request and returns its receipt. It validates the request (see _resolve), takes its window key and its active key, locks its
+-- sequence, and inserts the task. If a key leads to an existing task, the receipt is for that task instead. A rejection is returned in the
+-- receipt, not raised. p_wait: whether to wait for a key that another transaction has locked; null means true.
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
--- lock_timeout, with wait => false), _guarded_enqueue calls it again with p_guarded. It also sets p_fixed_snapshot above READ COMMITTED,
--- where reads may be out of date. As in _resolve, each expression that a request reaches has a cost: measure changes with
--- bench/instructions.
+-- lock_timeout, with wait => false), it calls _guarded_enqueue, which calls back with p_guarded set. p_fixed_snapshot is then true above
+-- READ COMMITTED, where reads may be out of date.
+--
+-- PL/pgSQL compiles each expression again in every transaction that reaches it, so measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(
 	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean default false, p_fixed_snapshot boolean default false)
 returns pgqueue.receipt
@@ -83,7 +85,8 @@ begin
 		end if;
 	end loop;
 
-	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited.
+	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited. An ID contains its
+	-- creation time, so generate the ID now if there is none yet or it is a millisecond old. A preassigned r.task_id is kept.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -94,7 +97,7 @@ begin
 	if num_nonnulls(r.run_after, r.delay, r.batch_time, r.fairness_key, r.awaits, r.expires_after, v_follows, r.sequence_key) > 0 then
 		if r.sequence_key is not null then
 			perform pgqueue._lock_sequences(p_namespace, array[pgqueue._sequence_id(r.sequence_key)]);
-			if pgqueue._now() - v_now >= interval '1 millisecond' then -- it may have waited for another producer
+			if pgqueue._now() - v_now >= interval '1 millisecond' then -- the lock may have waited for another producer
 				v_now := pgqueue._now();
 				v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
 				perform pgqueue._update_key_rows(p_namespace, r, v_id, v_now);
@@ -107,7 +110,8 @@ begin
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
 			r.run_after := coalesce(r.run_after, r.batch_time);
-			-- Claims find new tasks by the time in their IDs, but a batch chose this ID earlier.
+			-- Claims find new tasks by the time in their IDs or by requeued_at. A preassigned ID, as in a batch, has an earlier time, so
+			-- set requeued_at.
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);

@@ -1,4 +1,6 @@
--- For _enqueue: enqueues a request that joins a group, and adds the new or existing task to it.
+-- For _enqueue: enqueues a request that has a group_id, and adds the new or existing task to that group. Returns the task's receipt, or an
+-- error receipt if the request is rejected, the group is not open, or the task would come after the group's own task in a sequence. The
+-- other parameters are passed on to _enqueue.
 create or replace function pgqueue._enqueue_into_group(
 	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean, p_fixed_snapshot boolean)
 returns pgqueue.receipt
@@ -20,7 +22,9 @@ begin
 	if not found then
 		v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 	else
-		begin -- which task joins is known only after the enqueue, so roll that back if the task cannot join
+		-- The group's task is in a sequence, so it cannot wait for a member that comes later in that sequence. The member is known only
+		-- after the enqueue, so the private error code PQP02 rolls the enqueue back in that case.
+		begin
 			v_receipt := pgqueue._enqueue(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);
 			v_error_receipt := pgqueue._sequence_cycle_error(p_namespace, v_group, array[v_receipt]);
 			if v_error_receipt.error_code is not null then

@@ -1,9 +1,9 @@
 -- Reads the holder of an active key through a second connection, because a transaction at REPEATABLE READ or SERIALIZABLE cannot see
 -- commits after its snapshot. It uses dblink for one read-only transaction, if an administrator has created the foreign server
--- pgqueue_loopback (see docs/isolation.md).
+-- pgqueue_loopback with a connect_timeout of 1 or 2 seconds (see docs/isolation.md).
 --
--- Returns the holder as a receipt. Returns null if the key is no longer held, the server does not exist, or the read fails. The caller then
--- reports the race.
+-- Returns the holder as a receipt. Returns null if the key is no longer held, there is no such foreign server, or the read fails. The
+-- caller then returns its race error (see _race_error).
 create or replace function pgqueue._fresh_read(p_namespace text, p_task_name text, p_active_key text)
 returns pgqueue.receipt
 language plpgsql

@@ -1,6 +1,7 @@
--- Calls _enqueue in an exception block, for the cases in which a concurrent transaction can make it fail: a key that changed after the
--- snapshot at REPEATABLE READ or SERIALIZABLE, and a lock wait that exceeds lock_timeout or wait => false. The block rolls back the call's
--- writes and the error is returned in the receipt, so the caller's transaction stays usable.
+-- Calls _enqueue in an exception block and returns its receipt. It is used where a concurrent transaction can make _enqueue fail: a key
+-- that changed after the snapshot at REPEATABLE READ or SERIALIZABLE, and a lock wait that exceeds lock_timeout or that p_wait forbids. The
+-- block rolls back the call's writes and the error is returned in the receipt, so the caller's transaction stays usable. If the key's
+-- holder has changed but _fresh_read finds that it still holds the key, the holder's receipt is returned instead of the error.
 create or replace function pgqueue._guarded_enqueue(p_namespace text, p_request pgqueue._request, p_wait boolean)
 returns pgqueue.receipt
 language plpgsql
@@ -9,8 +10,8 @@ as $$
 declare
 	v_fixed_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_lock_timeout text := current_setting('lock_timeout');
-	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so it starts with the shortest timeout possible. That can
-	-- also abort a wait for an unrelated lock, in which case the call is repeated with a longer timeout.
+	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so the shortest possible timeout takes its place. This can
+	-- also abort a wait for a lock other than a key's, such as a table lock. The enqueue is then repeated with a longer timeout.
 	v_timeout_ms integer := 1;
 	v_receipt pgqueue.receipt;
 	v_fresh pgqueue.receipt;

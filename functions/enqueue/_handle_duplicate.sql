@@ -1,6 +1,10 @@
--- For _enqueue: handles a request whose active key is held by a pending task. p_holder: that task, as a receipt. If the request has a
--- window key, the caller has taken it for p_id, and it is linked here to the task that is returned.
--- CREATED means that the key went to p_id, and that the caller inserts this task as a follower. Null means that the holder has changed.
+-- For _enqueue: handles a request whose active key is held by a pending task. p_holder: that task, as a receipt. p_id: the ID for a new
+-- task. p_fixed_snapshot: see _enqueue. It returns one of these:
+-- - The holder's receipt: REUSED, or REPLACED if _supersede gave it the payload of a LATEST request. If the request has a window key, the
+--   caller has opened the window for p_id, and this function points it to the holder instead.
+-- - CREATED: the active key went to p_id, and the caller must insert that task as the holder's follower.
+-- - A race error, if the holder was changed after this transaction's snapshot.
+-- - Null, if the holder has changed or was deleted meanwhile. The caller must read the key again.
 create or replace function pgqueue._handle_duplicate(
 	p_namespace text, p_request pgqueue._request, p_holder pgqueue.receipt, p_id uuid, p_fixed_snapshot boolean)
 returns pgqueue.receipt

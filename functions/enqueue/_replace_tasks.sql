@@ -1,8 +1,10 @@
 {{- $start := `case when i.start is null then i.kept_start
 				else greatest(least(i.start, pgqueue._add_delay(t.created_at, i.at_most)), i.earliest) end` -}}
--- Applies LATEST requests to the READY tasks that hold their active keys, and returns the receipts of the replaced tasks. It skips a holder
--- that has started, has expired or is locked. The keys are distinct, and the caller has locked their rows.
--- p_generations: a new ID for each request, which keeps the signals for the old payload from reaching the new one.
+-- Applies LATEST requests to the READY tasks that hold their active keys: overwrites their payloads and options, and deletes their saved
+-- steps. Returns the receipts of the replaced tasks, or null if there are none. It skips a holder that is not READY, has expired or is
+-- locked. The keys are distinct, and the caller has locked their rows.
+-- p_generations: a new value of task.generation for each request. A task receives only the signals of its current generation, so those sent
+-- for the old payload do not reach the new one.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
 returns pgqueue.receipt[]
 language plpgsql
@@ -22,7 +24,8 @@ begin
 	for v_row in
 		with locked as materialized (
 			select r.*, h.*, coalesce(r.run_after, pgqueue._add_delay(v_now, r.delay)) as start,
-				-- A sleep or signal wait of the old payload does not delay the new one.
+				-- The start time to keep if the request gives none. If the old payload's handler is suspended in a sleep or a wait, the
+				-- task becomes due now, so that the new payload is not delayed.
 				case when h.suspended then least(h.old_start, v_now) else h.old_start end as kept_start,
 				case when r.delay_at_most is not null then least(r.delay_at_most, interval '10000 years') end as at_most
 			from rows from (unnest(p_generations), unnest(p_requests)) r (generation)
@@ -51,8 +54,9 @@ begin
 			queue = coalesce(i.queue, t.queue), priority = coalesce(i.priority, t.priority), grouped = t.grouped or i.grouped,
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
-			-- Keep requeued_at if the index entry does not move, so that the update is HOT. A task with an expiry always sets it, because
-			-- claims may skip the task as expired before this transaction commits.
+			-- requeued_at tells claims that the task's entry in the claim index has moved. Keep it if the queue, priority, lane and due
+			-- time stay the same, so that the update is HOT. A task with an expiry always sets it, because claims may skip the task as
+			-- expired before this transaction commits.
 			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
@@ -71,7 +75,9 @@ begin
 			perform pgqueue._notify(p_namespace, q) from pgqueue._queues_to_notify(p_namespace, v_row.queue, v_now, v_row.run_after) q;
 		end if;
 		if v_row.awaits is not null or pgqueue._is_wait(v_row.waits_for, 'key') then
-			-- The group changes, so a retried task no longer waits for one failed member: the group is decided again.
+			-- If the request gives the task a group (awaits), the task now waits for that group. This replaces any 'member' reason, with
+			-- which a retried task waits for one failed member. _set_waits also drops a wait for a resource key, because the task's
+			-- resource keys were just replaced.
 			v_waits := pgqueue._waits(v_row.waits_for, v_row.also_waits_for);
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, v_row.id, v_waits || pgqueue._group_wait(v_row.id, v_row.awaits));

@@ -1,8 +1,10 @@
--- Handles a LATEST request whose active key is held by the pending task p_holder_id. A READY holder takes the request over (REPLACED).
--- Otherwise the key goes to p_id, and the caller inserts that task as a follower (CREATED). Null means that the holder has changed.
+-- Handles a LATEST request whose active key is held by the pending task p_holder_id, and returns a receipt. A READY holder gets the
+-- request's payload and options (REPLACED). If the holder has started, the key goes to the new ID p_id, and the caller must insert that
+-- task as the holder's follower (CREATED). Null means that the holder may have changed, and the caller must read the key again.
 --
 -- Claims and outcomes must not wait for producers, nor producers for them, so a locked holder counts as started. The exception is a holder
--- with dependencies. It cannot have started, and a follower would bypass them, so the enqueue waits for its row.
+-- that waits for a predecessor, a group or its sequence. It cannot have started, and a follower would bypass those dependencies, so this
+-- function waits for the holder's row lock and then returns null.
 create or replace function pgqueue._supersede(p_namespace text, p_request pgqueue._request, p_holder_id uuid, p_id uuid)
 returns pgqueue.receipt
 language plpgsql

@@ -2,7 +2,7 @@
 -- given: run_after as an instant, and delay as a duration. Windows store the result, so it must not change for existing requests.
 --
 -- The policy (attempts, backoff, timeout, lease, expiry) is left out, because a difference there is reported as policy_drift and is not a
--- conflict. So is the trace context in the metadata, which differs each time a request is repeated.
+-- conflict. The trace context in the metadata is left out too, because it differs each time a request is repeated.
 create or replace function pgqueue._fingerprint(p_request pgqueue._request)
 returns bytea
 language sql

@@ -1,4 +1,5 @@
--- Reads pairs of an active key and a window key under one snapshot: one row per pair, in order. Either key may be null.
+-- Reads the state of active keys and window keys under one snapshot. p_lock_keys and p_windows are parallel arrays of their hashes, and
+-- either hash may be null. Returns one row per position, in order, with the active key's holder, and with the window and its task.
 -- A holder that is past its expiry at p_now does not count as pending.
 -- LIMIT 1 makes each lookup an index probe, whatever the planner knows about the tables.
 create or replace function pgqueue._key_states(p_namespace text, p_lock_keys uuid[], p_windows uuid[], p_now timestamptz)

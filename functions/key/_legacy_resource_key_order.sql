@@ -1,6 +1,6 @@
--- For _matches_legacy_fingerprint: returns a request's resource keys in the order that schemas up to 13 produced for a type that declares
--- resource keys.
--- Do not change the query: the order comes from its hash table, whose size depends on the row estimates.
+-- For _matches_legacy_fingerprint: returns a request's resource keys, with those from its type's templates (p_declared), in the order that
+-- schema versions up to 13 produced.
+-- Do not change the query: the order comes from the hash table of its UNION, whose size depends on the row estimates.
 create or replace function pgqueue._legacy_resource_key_order(p_declared text[], p_request pgqueue._request)
 returns text[]
 language sql

@@ -1,6 +1,6 @@
--- Whether a window whose fingerprint differs from the request's was opened by the same request under schema 13 or earlier. Those schemas
--- did not sort the resource keys of a type that declares some. So the fingerprint is compared again with the old order, first as recomputed
--- and then as stored in the window's task.
+-- Whether a window whose fingerprint (p_fingerprint) differs from the request's was in fact opened by the same request, under schema
+-- version 13 or earlier. Those versions did not sort the resource keys if the type declared any. So the request is hashed again with its
+-- keys in the old order: first as _legacy_resource_key_order computes it, then as stored in the window's task (p_task_id).
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
 	p_task_id uuid)
 returns boolean

@@ -12,8 +12,8 @@ declare
 	v_expires_at timestamptz;
 begin
 	loop
-		-- A no-op update instead of a plain lock: the new row version makes a release_stale at REPEATABLE READ that cannot see the retry
-		-- skip the row or fail, instead of deleting it.
+		-- Lock the row with a no-op update, which creates a new row version. A concurrent release_stale at REPEATABLE READ cannot see the
+		-- retry and considers the key stale. The new version makes it skip the row or fail, instead of deleting the row.
 		update pgqueue.unique_lock l
 		set task_id = l.task_id
 		where l.namespace = p_namespace and l.key = p_key

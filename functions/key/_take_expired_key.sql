@@ -1,10 +1,12 @@
--- Takes an active key from a pending holder that is past its expiry, without waiting for maintenance to discard that task.
--- taken: p_task_id has the key. Otherwise the key has changed or has passed to a task in unique_lock.beside, and the caller must read it
--- again.
--- running: an expired task with this key whose attempt may still be running. The new task follows it, so that the two do not overlap.
+-- Transfers an active key to p_task_id from a pending holder that is past its expiry, without waiting for maintenance to discard the
+-- holder.
+-- taken: true if p_task_id got the key. Otherwise the caller must read the key again: it has changed concurrently, or it belongs to an
+-- unexpired task, which is either the holder or one of the key's other pending tasks (unique_lock.beside).
+-- running: an expired task with this key whose attempt may still be running, or null. The new task follows it, so that the two do not
+-- overlap.
 --
--- An expired READY task gives up the key permanently. Its due time moves to its expiry, so that a claim which read the clock earlier cannot
--- take it either. As in _supersede, a locked task counts as running.
+-- An expired READY task gives up the key permanently. Its due time moves to its expiry, so that even a claim which read the clock before
+-- the expiry cannot start it. As in _supersede, a locked task counts as running.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
 returns record

@@ -1,5 +1,5 @@
--- Acquires active keys for the given task IDs, and returns the IDs that got theirs. If several IDs have the same key, the lowest gets it.
--- p_wanted: which IDs need their key; null for all.
+-- Acquires active keys for the given task IDs, and returns the IDs that got theirs. An ID gets a key that is new or whose holder is settled
+-- or deleted. If several IDs have the same key, the lowest gets it. p_wanted: for each ID, whether it needs its key; null for all.
 --
 -- One statement inserts or locks the row of every wanted key, in byte order. So callers cannot deadlock, even if rows are inserted and
 -- deleted concurrently, and the caller never has to wait for one of these keys again.
@@ -35,7 +35,7 @@ begin
 	if cardinality(v_taken) is distinct from cardinality(v_ids) then
 		for v_stale in
 			select v_keys[k.ordinal] as key, v_ids[k.ordinal] as id, k.holder_id
-			-- At -infinity no holder has expired; _enqueue handles those that have.
+			-- Passing -infinity as the time makes expired holders count as pending, so they keep their keys here. _enqueue handles them.
 			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k
 			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop

@@ -1,10 +1,11 @@
--- Transfers an active key from a holder that is settled or deleted. The first pending task in unique_lock.beside inherits it (see retry).
--- If there is none, p_task_id gets it, and if that is null, the row keeps its holder.
+-- Transfers an active key from a holder that is settled or deleted. unique_lock.beside lists other tasks with this key, such as a running
+-- task whose LATEST follower took the key. The first of them that is pending inherits it. If there is none, p_task_id gets the key, and if
+-- p_task_id is null, the row keeps its holder.
 -- Returns true if p_task_id has the key. False means that another task inherited it, or that the key or its holder changed concurrently.
 -- The caller must then read the key again.
 --
--- It locks the key's row, then the holder's. retry also locks the key's row before it makes a task READY, so the first status check sees a
--- retried holder. The second check, in the update, covers any other write to the status in between.
+-- It locks the key's row, then the holder's. The function retry also locks the key's row before it makes a task READY, so the first status
+-- check below sees a holder that was retried. The second check, in the update, covers any other write to the status in between.
 create or replace function pgqueue._transfer_key(p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid)
 returns boolean
 language plpgsql

@@ -1,4 +1,5 @@
--- The resolved request for a copy of a task; the arguments are those of copy_task. It raises an error if the request is invalid.
+-- Builds the request for a copy of a task, and returns it resolved (see _resolve). p_payload, p_patch and p_options are the arguments of
+-- copy_task. It raises an error if the request is invalid or the copy would already have expired.
 create or replace function pgqueue._copy_request(
 	p_namespace text, p_task_id uuid, p_payload jsonb, p_patch jsonb, p_options jsonb, p_now timestamptz)
 returns pgqueue._request
@@ -16,7 +17,8 @@ begin
 		raise exception using errcode = '22023',
 			message = format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(v_old));
 	end if;
-	-- Remove the keys that the type derived from the old payload, so that it derives them again from the new one.
+	-- Remove the keys that the type derived from the old payload, so that it derives them again from the new one. Also remove the
+	-- original's start or expiry if p_options gives it in the other form, such as delay for run_after.
 	select o.* into y from pgqueue.task_type o where o.namespace = p_namespace and o.name = v_name;
 	v_item := v_item - array[
 		case when y.active_selector is not null then 'active_key' end,

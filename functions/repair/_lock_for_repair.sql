@@ -1,5 +1,6 @@
--- Locks a task, or raises PQ008 if it does not exist and PQ009 if it has none of these statuses. p_what and p_allowed are for that error's
--- message. Returns the task's generation, which identifies its signals.
+-- Locks a task, and returns its generation: the ID under which its signals are stored, which changes when LATEST replaces the payload. A
+-- READY task's row is also updated. Raises PQ008 if the task does not exist, and PQ009 if its status is not in p_statuses. p_what,
+-- p_allowed: the action and the allowed statuses, as text for the error message.
 create or replace function pgqueue._lock_for_repair(
 	p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[], p_what text, p_allowed text)
 returns uuid
@@ -15,14 +16,14 @@ begin
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
 		for no key update;
 		exit when found;
-		-- A task that moved to the other partition meanwhile looks deleted to that statement.
+		-- The locking query also finds nothing if the task moved between task_live and task_history meanwhile. Try again in that case.
 		perform from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses);
 		if not found then
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
-	-- A new row version keeps transactions whose snapshot lacks the repair from claiming the task. The generation tells
-	-- _complete_and_delete that the task has dependent rows.
+	-- Write a new row version, so that a transaction whose snapshot predates the repair cannot claim the task. A non-null generation also
+	-- tells _complete_and_delete that the task may have rows in other tables to delete.
 	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end

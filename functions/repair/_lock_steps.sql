@@ -1,4 +1,5 @@
--- Validates the name of a step or signal, and locks its task for a change to it. Returns the task's generation.
+-- Validates p_name, the name of a step or signal, and locks the task so that the caller can change that step or signal. Raises an error if
+-- the task is unknown, RUNNING or SUCCESSFUL; p_what names the action in its message. Returns the task's generation (see _lock_for_repair).
 create or replace function pgqueue._lock_steps(p_namespace text, p_task_id uuid, p_name text, p_what text)
 returns uuid
 language plpgsql

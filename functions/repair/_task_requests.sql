@@ -1,4 +1,5 @@
--- Rebuilds the requests of tasks as items of enqueue_many, in input order.
+-- Returns each task's ID with an item of enqueue_many that would enqueue the task again, in input order. Unknown IDs are skipped. The item
+-- has run_after only if the task has never been claimed and is due after p_now.
 create or replace function pgqueue._task_requests(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns setof pgqueue.exported_task
 language plpgsql
@@ -19,7 +20,7 @@ begin
 			'timeout', pgqueue._policy_interval(t.policy, 'timeout'), 'lease', pgqueue._policy_interval(t.policy, 'lease'),
 			'expires_after', pgqueue._policy_interval(t.policy, 'expires_after'),
 			'expires_at', case when t.policy ? 'expires_at' then t.expires_at end))
-		-- Added after jsonb_strip_nulls, which would also remove the nulls inside them.
+		-- The payload and metadata are added after jsonb_strip_nulls, which would also remove the nulls inside them.
 		|| jsonb_build_object('payload', t.payload)
 		|| case when t.metadata is null then '{}' else jsonb_build_object('metadata', t.metadata) end
 	from unnest(p_task_ids) with ordinality i (id, ordinal)

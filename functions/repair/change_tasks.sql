@@ -1,4 +1,4 @@
-{{- /* Why the task o stays as it is: unchanged, or the reason to skip it. Null if it is to be changed. */ -}}
+{{- /* The reason to skip the task row o, which is 'unchanged' if it already has the new values. Null if it is to be changed. */ -}}
 {{- $obstacle := `case
 				when o.status = 'RUNNING' then 'running'
 				when o.status = 'SUCCESSFUL' or o.status <> 'READY' and v_due is not null then 'finished'
@@ -51,7 +51,8 @@ begin
 		raise exception using errcode = '22023', message = 'nothing to change: pass queue, priority, run_after, delay or max_attempts';
 	end if;
 	v_due := coalesce(change_tasks.run_after, pgqueue._add_delay(v_now, change_tasks.delay));
-	-- Reopen finished tasks first. That counts each outcome under the queue in which it happened, and removes the task from that queue's
+	-- First pass the finished tasks to _reopen, which moves archived ones back to task_live and updates the statistics. This must precede a
+	-- change of queue, so that each outcome is counted under the queue in which it happened, and the task is subtracted from that queue's
 	-- count of archived tasks.
 	v_settled := array(
 		select t.id
@@ -71,8 +72,8 @@ begin
 		select l.row_id, l.waits_for
 		from unnest(v_ids) i (id)
 		cross join lateral (
-			-- Drop a wait for a resource key: only due tasks have one, and their order depends on the changed columns. The next claim
-			-- checks the key again.
+			-- Drop a wait for a resource key, because only due tasks may have one, and the order of the waiting tasks depends on the
+			-- columns that change here. The next claim checks the key again.
 			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
 			from pgqueue.task_live o
 			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}

@@ -75,7 +75,8 @@ begin
 			detail = jsonb_build_object('task_id', copy_task.task_id)::text;
 	end if;
 
-	-- The original is locked before the keys, against the lock order, so the enqueue must not wait for them.
+	-- The lock order puts keys before tasks, but the original task is already locked. So the enqueue must not wait for the copy's keys,
+	-- which could deadlock.
 	v_request := pgqueue._copy_request(v_namespace, copy_task.task_id, copy_task.payload, copy_task.patch, copy_task.options, v_now);
 	if copy_task.discard_original then
 		v_replaced := pgqueue._replace_original(v_namespace, copy_task.task_id, v_request, v_now);

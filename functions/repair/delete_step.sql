@@ -34,7 +34,8 @@ begin
 		v_deleted := pgqueue._delete_signal(v_namespace, delete_step.task_id, v_generation, coalesce(v_step.signals[1], delete_step.name))
 			or v_deleted;
 	end if;
-	if v_step.state = 'WAITING' then -- no wait is left to resume the task, so make it due; its handler starts the wait again
+	-- If the task is suspended at the deleted step, nothing is left to resume it. Make it due, so that its handler starts the wait again.
+	if v_step.state = 'WAITING' then
 		update pgqueue.task_live t
 		set run_after = least(t.run_after, v_now), requeued_at = v_now
 		where t.namespace = v_namespace and t.id = delete_step.task_id and t.status = 'READY' and t.suspended_in = t.lease_number

@@ -34,7 +34,7 @@ begin
 	if found then
 		return false;
 	end if;
-	loop -- repeats if a sender commits the signal in between
+	loop -- repeats if another transaction sends this signal between the delete and the insert
 		perform pgqueue._delete_signal(v_namespace, replace_signal.task_id, v_generation, replace_signal.name);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
 		values (v_namespace, replace_signal.task_id, v_generation, replace_signal.name, v_bytes, v_now, v_value)

@@ -37,7 +37,8 @@ begin
 			limit 1
 			for no key update skip locked
 		) l);
-	-- The handler decides the wait when it runs, as after any deadline, so a signal that is being committed still wins.
+	-- Only move the deadline. As after any deadline, the timeout is recorded when the handler next runs, so a signal that is being
+	-- committed now is still received.
 	with ended as (
 		update pgqueue.step e
 		set deadline = v_now

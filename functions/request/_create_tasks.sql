@@ -1,5 +1,6 @@
--- Inserts the tasks of resolved requests, and returns p_receipts with theirs filled in. p_creates: which requests create one; null for all.
--- p_reasons: for each request, its reason to wait for its sequence.
+-- Inserts the tasks of resolved requests (see _resolve), and returns p_receipts with their CREATED receipts filled in. The arrays have one
+-- element per request. p_ids: the task IDs. p_creates: whether to create the task; a null array means all.
+-- p_reasons: the wait reason of a task that must wait for its turn in a sequence, as returned by _append_to_sequences.
 create or replace function pgqueue._create_tasks(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_creates boolean[], p_receipts pgqueue.receipt[], p_now timestamptz,
 	p_reasons text[] default null)
@@ -8,7 +9,8 @@ language plpgsql
 volatile
 as $$
 declare
-	-- Claims find new tasks by the time in their IDs. That is out of date if the batch has waited for a key, so requeued_at is set then.
+	-- Claims find new tasks by the time in their IDs or by requeued_at. If the batch has waited for a key, the time in its IDs is too old,
+	-- so set requeued_at.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,

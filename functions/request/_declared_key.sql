@@ -1,5 +1,7 @@
--- An active or window key that a type requires: selected from the payload or, without a selector, given by the caller. A selected string
--- is the key itself, a number or boolean gives its JSON text, and an object or array the SHA-256 of its canonical JSON.
+-- Returns the active or window key that a type requires, or an error receipt in refusal. p_what: 'active_key' or 'window_key'.
+-- p_selector selects the key from the payload. A selected string is the key itself, a number or boolean gives its JSON text, and an object
+-- or array the SHA-256 of its canonical JSON. p_given is the key that the caller passed, if any, and must equal the selected key. Without a
+-- selector, p_given is required and is the key.
 create or replace function pgqueue._declared_key(
 	p_task_name text, p_what text, p_selector jsonpath, p_payload jsonb, p_given text, out key text, out refusal pgqueue.receipt)
 returns record
@@ -18,7 +20,8 @@ begin
 		end if;
 		return;
 	elsif p_selector::text ~ E'^[$]([.]"[^"\\\\]*")*$' then
-		-- A lax path of member names cannot fail. It needs no subtransaction, which costs two round trips on Citus.
+		-- A path of plain member names, such as $.a.b, cannot fail in lax mode. So skip the exception block, whose subtransaction costs two
+		-- round trips on Citus.
 		v_found := jsonb_path_query_array(coalesce(p_payload, 'null'), p_selector);
 	else
 		begin

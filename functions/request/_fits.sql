@@ -1,4 +1,5 @@
--- Whether the text form of a JSON value is within a size limit; null for a null value. Small values avoid the cost of calling _size_error.
+-- Whether the text form of a JSON value has at most p_max_bytes; null for a null value. A value of up to 4000 bytes is measured directly,
+-- which is cheaper than calling _size_error. A larger one needs that function's protection against numbers with a huge text form.
 create or replace function pgqueue._fits(p_value jsonb, p_max_bytes integer)
 returns boolean
 language sql

@@ -1,4 +1,4 @@
-{{- /* Apart from enqueue_arrays, only this file lists a request's fields: as the parameters of the four enqueue functions, ... */ -}}
+{{- /* A request's fields, as the parameters of the four enqueue functions. Only this file and enqueue_arrays list the fields. */ -}}
 {{- define "enqueue parameters" }}
 	task_name text,
 	payload jsonb default null,
@@ -30,7 +30,7 @@
 	window_key_only boolean default null
 {{- end }}
 
-{{- /* ... as the arguments that those pass to _new_request, ... */ -}}
+{{- /* The fields of a request, as the arguments that the four enqueue functions pass to _new_request. */ -}}
 {{- define "request arguments" -}}
 task_name, payload, queue, priority, run_after, delay, active_key, window_key, window_length, max_attempts, backoff,
 		max_backoff, timeout, lease, resource_keys, metadata, scheduled_at, on_duplicate, delay_at_most, group_id, fairness_key,
@@ -38,7 +38,7 @@ task_name, payload, queue, priority, run_after, delay, active_key, window_key, w
 		expires_at, expires_after, window_key_only
 {{- end }}
 
-{{- /* ... and as the members of a JSON item, with their types. */ -}}
+{{- /* The fields of a request, as the members of an item of enqueue_many, with their JSON types. "value" allows any type. */ -}}
 {{- define "item members" -}}
 "task_name": "string", "payload": "value", "queue": "string", "priority": "number",
 		"run_after": "string", "delay": "string", "active_key": "string", "window_key": "string", "window_length": "string",
@@ -48,7 +48,10 @@ task_name, payload, queue, priority, run_after, delay, active_key, window_key, w
 		"expires_at": "string", "expires_after": "string", "window_key_only": "boolean"
 {{- end -}}
 
--- Builds an unresolved request. The planner inlines it, so it costs no more than a row constructor.
+-- Packs the arguments of an enqueue into a request, which _resolve has yet to validate and complete. The planner inlines this function, so
+-- it costs no more than a row constructor.
+-- p_unique: derive an active key if no key is given. p_grouped: the task joins a group. p_ordinal: the request's position in its batch.
+-- p_error_receipt: an error that the caller has already found, which rejects the request.
 create or replace function pgqueue._new_request(
 	p_task_name text, p_payload jsonb default null, p_queue text default null, p_priority integer default null,
 	p_run_after timestamptz default null, p_delay interval default null, p_active_key text default null, p_window_key text default null,

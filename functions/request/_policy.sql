@@ -1,5 +1,6 @@
--- Builds the value of task.policy, in milliseconds. The defaults (backoff 5 seconds, max_backoff 1 hour) are omitted, so that equal
--- policies have the same representation. Returns null if nothing else is set. An invalid setting appears as 0.
+-- Builds the JSON object for task.policy, with each duration in milliseconds. The defaults (backoff 5 seconds, max_backoff 1 hour) are
+-- omitted, so that equal policies have the same representation. Returns null if the object would be empty. An invalid duration appears as
+-- 0.
 create or replace function pgqueue._policy(p_backoff interval, p_max_backoff interval, p_timeout interval, p_lease interval)
 returns jsonb
 language sql

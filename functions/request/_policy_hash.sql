@@ -1,4 +1,5 @@
--- Hashes the policy of a request or task, to detect policy_drift. 10 is the default of max_attempts.
+-- Hashes the max_attempts (default 10) and the policy of a request or task. If a repeated request has another hash than its window, the
+-- receipt reports policy_drift.
 create or replace function pgqueue._policy_hash(p_max_attempts integer, p_policy jsonb)
 returns bytea
 language sql

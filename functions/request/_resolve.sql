@@ -1,5 +1,6 @@
-{{- /* The block that resolves the request r of the type y. _enqueue includes it too, because a call would copy both records.
-For a valid request without a window key, it may exit the block that its argument names.
+{{- /* The body of _resolve, which updates the request r using its task type y. _enqueue includes this template too, because calling
+_resolve would copy both records. The template's argument is the label of an enclosing block. For a valid request without a window key,
+the code may exit that block, which lets _enqueue skip its checks for an error and for a window.
 
 PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
 is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts. */ -}}
@@ -84,14 +85,15 @@ begin
 	elsif v_valid is not true then
 		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
 	end if;
-	if (r.refusal).error_code is null then -- keys are made only from a payload of a valid size
+	if (r.refusal).error_code is null then -- checked first, so that no key is computed from an oversized payload
 		r := pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
 end;
 {{- end -}}
 
--- Applies a request's type, validates it, and computes its policy and key hashes. Every enqueue, single or batched, is resolved once.
--- If the request is invalid, the field refusal reports the first violated rule. p_type is null for a type that is not declared.
+-- Resolves a request: returns it validated, with its type's defaults and keys applied, and with its policy and key hashes computed. It
+-- writes nothing. Every request, single or batched, is resolved once. If the request is invalid, its field refusal has an error receipt for
+-- the first violated rule. p_type is null for a type that is not declared.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

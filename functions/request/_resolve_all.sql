@@ -1,4 +1,4 @@
--- Resolves the requests of a batch, reading their types in one statement.
+-- Returns the requests of a batch, each passed through _resolve. It reads all their task types in one statement.
 create or replace function pgqueue._resolve_all(p_namespace text, p_requests pgqueue._request[])
 returns pgqueue._request[]
 language plpgsql

@@ -1,5 +1,7 @@
--- For _resolve: selects, derives, validates and hashes the active key and the window key. p_given_on_duplicate: on_duplicate as the caller
--- passed it. A derived active key is not stored, so it leaves active_key null and sets only lock_key.
+-- For _resolve: determines and validates a request's active key and window key. Returns the request with their hashes (lock_key,
+-- window_hash) and, for a window key, its fingerprint and policy_hash, or with an error in the field refusal. An active key from
+-- _derived_key is not stored, so it leaves active_key null and sets only lock_key.
+-- p_given_on_duplicate: on_duplicate as the caller passed it, before the type's default was applied.
 create or replace function pgqueue._resolve_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type,
 	p_given_on_duplicate text)
 returns pgqueue._request
@@ -33,7 +35,8 @@ begin
 		r.window_length := y.window_length;
 		r.window_key_only := coalesce(r.window_key_only, y.window_key_only);
 	end if;
-	-- A window key replaces the derived key, unless on_duplicate asks for an active key.
+	-- Derive the active key from the whole payload if the type's selector is '$'. If there is no active key, also derive one for BY_PAYLOAD
+	-- and for a unique enqueue. A unique enqueue with a window key needs none, unless the caller passed LATEST.
 	if v_derive or r.active_key is null
 		and (p_given_on_duplicate = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_given_on_duplicate = 'LATEST')) then
 		v_derived := pgqueue._derived_key(p_namespace, r.task_name, r.queue, r.payload);

@@ -1,4 +1,5 @@
--- For _resolve: adds the sequence key that a type declares, validates the key, and stores continue_sequence in the policy.
+-- For _resolve: returns the request with its sequence key, which defaults to the type's template, and with continue_sequence stored in its
+-- policy. If either is invalid, the field refusal has the error.
 create or replace function pgqueue._resolve_sequence(p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

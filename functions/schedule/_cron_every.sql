@@ -1,4 +1,5 @@
--- Parses the argument of @every, in Go's or PostgreSQL's duration syntax.
+-- Parses the argument of @every, in Go's or PostgreSQL's duration syntax, and returns the interval. Raises an error if it is invalid,
+-- ambiguous or shorter than a second.
 create or replace function pgqueue._cron_every(p_text text)
 returns interval
 language plpgsql
@@ -10,11 +11,11 @@ declare
 		when p_text ~ '^[^:]*[0-9.]$' then 'its last number has no unit'
 		when p_text ~ '^[^:]*:[^:]*$' then 'it could be hours and minutes, or minutes and seconds'
 		when p_text ~ '^[^PpHh]*[0-9.] ?M(?![A-Za-z])(?! ?[0-9.]+ ?[Ss])' then 'M could mean minutes or months'
-		when p_text ~ '-' then 'it must not have a minus sign' -- which fields it applies to depends on IntervalStyle
+		when p_text ~ '-' then 'it must not have a minus sign' -- IntervalStyle decides which fields a leading minus applies to
 	end;
 begin
 	begin
-		-- The server needs spaces between the parts of 1h0m0.5s, and none in ISO 8601.
+		-- PostgreSQL needs spaces between the parts of a Go duration such as 1h0m0.5s, but allows none in ISO 8601 (PT1H).
 		v_every := (case when p_text ~* '^p' then upper(p_text)
 			else regexp_replace(p_text, '([A-Za-z])([0-9.])', '\1 \2', 'g') end)::interval;
 	exception when data_exception then

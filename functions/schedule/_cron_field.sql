@@ -1,5 +1,7 @@
--- Expands a field of a cron expression to its sorted values. p_names: names for the values, starting with that of p_min.
--- L is encoded as a negative value: -1 for the last day of the month, and -1 to -7 for the month's last Monday to Sunday.
+-- Expands p_field, one field of a cron expression, to its sorted values, or raises an error if it is invalid. p_name: which field it is,
+-- such as 'day of week'. p_min, p_max: its range. p_names: names for the values, starting with that of p_min.
+-- Cron's L (last) is returned as a negative value: -1 for the last day of the month or, in the day of week, -1 to -7 for the month's last
+-- Monday to Sunday.
 create or replace function pgqueue._cron_field(p_name text, p_field text, p_min integer, p_max integer, p_names text[] default '{}')
 returns integer[]
 language plpgsql
@@ -9,7 +11,7 @@ as $$
 declare
 	v_weekdays boolean := p_name = 'day of week';
 	v_item text;
-	v_part text[]; -- from, to, step
+	v_part text[]; -- the item's first value, last value and step, as in 8-18/2
 	v_from integer;
 	v_to integer;
 	v_values integer[] := array[]::integer[];
@@ -25,7 +27,8 @@ begin
 		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
 		v_from := case when v_part[1] is null then p_min else pgqueue._cron_value(v_part[1], p_min, p_names) end;
 		v_to := case
-			-- Sunday is 7 at the end of a range, as in fri-sun. Stored expressions may use "sun" in any field.
+			-- Sunday is 7 at the end of a range, as in fri-sun. "sun" is accepted there in every field, not only in the day of week,
+			-- because schedules that are already stored may rely on it.
 			when v_part[2] = 'sun' or v_weekdays and v_part[2] in ('sund', 'sunda', 'sunday') then 7
 			when v_part[2] is not null then pgqueue._cron_value(v_part[2], p_min, p_names)
 			when v_part[1] is null then p_max

@@ -1,4 +1,5 @@
--- The error for a cron expression that is too long to parse, or null. Listing every value of every field takes about 400 bytes.
+-- Returns the error message for a cron expression of more than 1000 bytes, or null. The limit is generous: listing every value of every
+-- field takes about 400 bytes.
 create or replace function pgqueue._cron_length_error(p_cron text)
 returns text
 language sql

@@ -1,5 +1,6 @@
--- Creates or updates a schedule, and returns its next tick. An update keeps the next tick unless it changes the cron expression, zone or
--- interval. changed: false if the schedule was already declared like this.
+-- Creates or updates a schedule, and returns its next run time as next_tick. An update keeps that time unless it changes the cron
+-- expression, zone or interval. changed: false if the schedule already had this definition. Raises an error if the schedule is invalid or
+-- belongs to another owner.
 create or replace function pgqueue._declare_schedule(
 	p_schedule pgqueue.schedule, p_now timestamptz, out next_tick timestamptz, out changed boolean)
 returns record

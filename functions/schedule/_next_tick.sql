@@ -1,4 +1,5 @@
--- next_tick without the length limit, so that a longer expression stored by an earlier release keeps running.
+-- Returns the first time after p_after (default now) that matches a cron expression in a time zone, or raises an error if either is
+-- invalid. It implements next_tick, but without the length limit, so that a longer expression stored by an earlier release keeps running.
 create or replace function pgqueue._next_tick(p_cron text, p_zone text, p_after timestamptz)
 returns timestamptz
 language plpgsql
@@ -39,7 +40,8 @@ begin
 			and lower(v_zone collate "C") <> all ('{
 			cuba, egypt, eire, gb, hongkong, iceland, iran, israel, jamaica, japan, libya, nz, poland, portugal, prc, roc, rok,
 			singapore, turkey}') then
-		-- An abbreviation means a fixed UTC offset, and PostgreSQL accepts almost any text with a digit as a POSIX time zone.
+		-- Check the zone's form here, because PostgreSQL is too lenient: it reads an abbreviation as a fixed UTC offset, and accepts almost
+		-- any text with a digit as a POSIX time zone.
 		raise exception using errcode = '22023',
 			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
 			hint = 'An abbreviation or offset does not say whether to follow daylight saving time.';
@@ -52,7 +54,7 @@ begin
 	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sunday,monday,tuesday,wednesday,thursday,friday,saturday}');
 
 	v_day := (v_after at time zone v_zone)::date;
-	v_last := v_day + 15000; -- 29 February falls on each weekday within 40 years
+	v_last := v_day + 15000; -- search 41 years: the rarest match, 29 February on a given weekday, recurs within 40
 	while v_tick is null loop
 		v_by_date := extract(day from v_day) = any (v_days) or v_days[1] = -1 and extract(day from v_day + 1) = 1;
 		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays)

@@ -1,6 +1,7 @@
--- Enqueues the task of a due schedule, and records the result and the next due time. Both are written in one transaction, so a tick is
--- neither duplicated nor lost. If the enqueue fails, the same tick is retried after a delay that grows to 60 seconds. Returns the queue to
--- notify, or null.
+-- Enqueues the task for one tick (scheduled time) of a due schedule, and updates the schedule's row with the result and the next due time.
+-- Both are written in one transaction, so a tick is neither duplicated nor lost. Of several missed ticks, it takes the latest or, with
+-- catch_up, the oldest within that interval. If the enqueue fails, the schedule is tried again after a delay that grows to 60 seconds.
+-- Returns the queue to notify, or null.
 create or replace function pgqueue._run_schedule(p_schedule pgqueue.schedule, p_now timestamptz)
 returns text
 language plpgsql

@@ -1,4 +1,5 @@
--- Returns a schedule's first tick after p_after. An interval is counted from the schedule's own ticks, so late runs cause no drift.
+-- Returns a schedule's first tick (scheduled time) after p_after. For a schedule with an interval, that is next_at plus a whole number of
+-- intervals, so late runs cause no drift.
 create or replace function pgqueue._schedule_next_tick(p_schedule pgqueue.schedule, p_after timestamptz)
 returns timestamptz
 language plpgsql

@@ -1,4 +1,5 @@
--- Returns the first tick of a day after p_after, or null.
+-- Returns the first tick after p_after on the date p_day in the zone p_zone, or null. The day's ticks are all combinations of p_hours,
+-- which is sorted, and p_minutes.
 --
 -- When daylight saving time starts or ends, a tick at a fixed hour still occurs once: a skipped time is shifted forward by the length of
 -- the gap, and a repeated time counts once. With p_every_hour (the hour field starts with *, 0/ or 00/), ticks follow the wall clock
@@ -13,7 +14,8 @@ as $$
 declare
 	v_now timestamp := p_after at time zone p_zone;
 	v_hour integer := case when v_now >= p_day then extract(hour from v_now)::integer else -1 end;
-	-- The tick is in this hour or the next listed one. On a day that does not have 24 hours, it can also come from up to two hours away.
+	-- Only the hours from that of p_after (v_hour, or -1 if it is before this day) to the next one in p_hours need to be searched. On a day
+	-- that does not have 24 hours, the search extends two more hours in both directions.
 	v_next integer := coalesce(p_hours[width_bucket(v_hour, p_hours) + 1], 23);
 	v_dst_margin integer := case when (p_day + 1)::timestamp at time zone p_zone - p_day::timestamp at time zone p_zone
 		= interval '24 hours'
@@ -27,7 +29,7 @@ begin
 		cross join lateral (
 			select c.local_time at time zone p_zone as tick
 			union all
-			-- The first occurrence of a repeated time.
+			-- When clocks go back, AT TIME ZONE gives the second occurrence of a repeated time. The previous day's offset gives the first.
 			select (c.local_time - interval '24 hours') at time zone p_zone + interval '24 hours' where p_every_hour
 		) t
 		where h between v_hour - v_dst_margin and v_next + v_dst_margin and t.tick > p_after

@@ -21,8 +21,8 @@ begin
 	if v_max not between 1 and 1000 then
 		raise exception using errcode = '22023', message = format('max_ticks is %s, it must be from 1 to 1000', v_max);
 	end if;
-	-- The session that locks a row enqueues its tick. Other sessions skip the row, and see its new due time after the commit. The loop
-	-- copies columns because, on a Citus node, a whole-row value has the shard's type.
+	-- The session that locks a schedule's row enqueues its task. Other sessions skip the row, and see its new due time after the commit.
+	-- The rows are collected by a loop over s.* and not as whole-row values, because on a Citus node those have the shard's type.
 	for v_schedule in
 		select s.*
 		from pgqueue.schedule s

@@ -1,8 +1,8 @@
--- Appends tasks, in input order, to sequences that the caller has locked. A task with a null key is skipped. Returns each task's wait
--- reason, which is null if its sequence was empty.
+-- Appends tasks, in input order, to sequences that the caller has locked, by inserting their rows in sequence_entry. A task with a null key
+-- is skipped. Returns each task's wait reason, which is null if it was skipped or is the first task of an empty sequence.
 --
--- A task can be appended behind one whose outcome has not committed yet. That outcome cannot see the new entry, so it leaves a check for
--- maintenance (see _leave_sequences).
+-- A task can be appended behind a task whose outcome has not committed yet. That outcome cannot see the new entry, so it sets check_at on
+-- its own entry, and maintenance unblocks the new task (see _leave_sequences).
 create or replace function pgqueue._append_to_sequences(p_namespace text, p_sequence_keys text[], p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -35,7 +35,7 @@ begin
 		order by o.number desc
 		limit 1
 	) l;
-	-- A statement of its own, because Citus rejects an insert in a CTE that reads a table.
+	-- The insert is a separate statement, because Citus rejects an insert in a CTE that reads a table.
 	insert into pgqueue.sequence_entry (namespace, key, number, task_id, has_turn)
 	select p_namespace, i.key, i.number, i.id, i.has_turn from unnest(v_keys, v_numbers, v_ids, v_turns) i (key, number, id, has_turn)
 	on conflict do nothing; -- turns a conflict with an entry newer than the snapshot into a serialization failure

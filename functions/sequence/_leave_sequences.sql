@@ -1,10 +1,11 @@
--- For _on_ended: removes ended tasks from their sequences, or marks their entries as halting. Returns the queues to notify.
+-- For _on_ended: removes ended tasks from their sequences and unblocks the next task of each. A task that halts its sequence keeps its
+-- entry instead, with halts set. Returns the queues to notify.
 --
 -- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a group member, unless it has
 -- continue_sequence. Any other discard is deliberate and lets the sequence continue, as does discarding a task that already halts it.
 --
--- It never waits for a producer, whose entry is invisible here. An entry whose turn cannot be passed stays, with check_at set for
--- maintenance.
+-- It never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot pass the turn to a next task,
+-- the ended task's entry stays without a task, and with check_at set so that maintenance tries again (_check_sequences).
 create or replace function pgqueue._leave_sequences(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql

@@ -1,8 +1,8 @@
--- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. As in _take_keys, one statement inserts or
--- locks all rows in byte order.
+-- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. p_keys: hashes from _sequence_id; nulls are
+-- ignored. One statement inserts or locks all their rows in sequence_lock in byte order, so that callers cannot deadlock.
 --
--- A new sequence starts with a vacant entry. Its number is the time in microseconds, so that it sorts after the dead index entries of an
--- earlier sequence with the same key.
+-- For a new sequence, it also inserts a first entry that has no task. That entry's number is the time in microseconds, so that it sorts
+-- after the dead index entries of an earlier sequence with the same key.
 create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
 returns void
 language plpgsql

@@ -1,5 +1,6 @@
--- Passes the turn from entries whose tasks have left to the next task of each sequence, and deletes the entries before that task. It never
--- waits: it skips a sequence whose next task is uncommitted, is locked, or follows more than 100 vacant entries.
+-- Lets the next task of each sequence run: gives its entry the turn (has_turn), removes the task's sequence wait reason, and deletes the
+-- entries before it. p_keys, p_numbers and p_ctids identify the entries that have the turn now, whose tasks have left the sequence.
+-- It never waits: it skips a sequence whose next task is uncommitted, is locked, or follows more than 100 entries without a task.
 -- passed: the keys of the sequences that advanced. woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
 	p_namespace text, p_keys uuid[], p_numbers bigint[], p_ctids tid[], p_now timestamptz, out passed uuid[], out woken text[])

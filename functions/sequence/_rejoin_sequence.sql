@@ -1,5 +1,6 @@
--- For _revive: returns the wait reasons of a task that becomes READY again. It keeps its entry if it still has one, and is otherwise
--- appended to its sequence. The caller has locked the sequence and the task.
+-- For _revive: puts a task that becomes READY again back into its sequence. If the task still has its entry, it keeps its position and no
+-- longer halts the sequence. Otherwise it is appended. Returns the task's wait reasons p_waits, with the sequence's reason included only if
+-- the task must wait for its turn. The caller has locked the sequence and the task.
 create or replace function pgqueue._rejoin_sequence(p_namespace text, p_task_id uuid, p_sequence_key text, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,4 +1,5 @@
--- Raises an error unless p_on_failure is a declared type whose own failure tasks never lead back to p_task_name.
+-- Validates the on_failure argument of declare_task. Raises an error unless p_on_failure is a declared type, and following on_failure from
+-- type to type never leads back to p_task_name. If the value changes, it locks all of the namespace's task types.
 create or replace function pgqueue._check_on_failure(p_namespace text, p_task_name text, p_on_failure text)
 returns void
 language plpgsql
@@ -14,7 +15,8 @@ begin
 	if found then
 		return;
 	end if;
-	-- Serialize changes, because two declarations could each add half of a loop. Above READ COMMITTED, the second fails with 40001.
+	-- Serialize changes, because two concurrent declarations could each add half of a loop. Above READ COMMITTED, the later declaration
+	-- fails with 40001.
 	perform from pgqueue.task_type y where y.namespace = p_namespace order by y.name for no key update;
 	while v_next is not null loop
 		if v_next = any (v_chain) then

@@ -7,7 +7,7 @@ as $$
 declare
 	v_error_receipt pgqueue.receipt := pgqueue._key_error(p_what, substring(p_template from '^[^{]+'));
 begin
-	-- A path without its braces would put all tenants under one key.
+	-- The second test rejects a path without braces, such as tenant:$.id. It would be taken literally, and give all tenants one key.
 	if p_template !~ '^[^{}]+$|^[^{}]*\{.+\}$' or p_template ~ '^[^{]*[$][.]' then
 		raise exception using errcode = '22023', message = format(
 			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what,

@@ -56,7 +56,7 @@ begin
 	)
 	select coalesce(array_agg(a.id order by a.id), '{}') into v_adopted from adopted a;
 	perform pgqueue._audit(v_namespace, 'adopt_pending', jsonb_build_object('task_name', v_type.name), v_adopted);
-	-- A task that was settled meanwhile does not need its key.
+	-- Release the keys that were taken above for tasks that the update then skipped, because they had settled meanwhile.
 	delete from pgqueue.unique_lock l
 	where l.namespace = v_namespace and l.key = any (v_lock_keys) and l.task_id = any (v_taken)
 		and not exists (select from pgqueue.task t where t.namespace = v_namespace and t.id = l.task_id and t.lock_key = l.key);

@@ -96,7 +96,7 @@ begin
 		active_required = excluded.active_required, active_selector = excluded.active_selector,
 		window_required = excluded.window_required, window_selector = excluded.window_selector,
 		window_length = excluded.window_length, on_duplicate = excluded.on_duplicate,
-		-- A client that does not know on_failure must not remove it.
+		-- Keep on_failure if the call omits it, so that a client that predates this argument does not remove it.
 		on_failure = case when declare_task.on_failure is null then y.on_failure else excluded.on_failure end,
 		on_failure_discarded = case when declare_task.on_failure is null then y.on_failure_discarded else excluded.on_failure_discarded end,
 		expires_after = excluded.expires_after, window_key_only = excluded.window_key_only,
