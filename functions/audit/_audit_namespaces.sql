@@ -1,4 +1,5 @@
--- Like _namespaces, but for those that have audit entries. They include deleted namespaces, and '', which has the database-wide entries.
+-- Returns p_namespace or, if that is null, all namespaces that have audit entries. Those can include deleted namespaces, and '', which
+-- holds the entries for the whole database.
 create or replace function pgqueue._audit_namespaces(p_namespace text)
 returns setof text
 language plpgsql

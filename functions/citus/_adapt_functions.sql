@@ -10,10 +10,11 @@ declare
 	v_routine record;
 	v_text text;
 begin
-	-- Citus does not copy a function that is older than the extension, or that uses the row type of a table that was still local.
+	-- Find the functions that Citus has copied to the nodes; the loop below recreates the rest, which makes Citus copy them. Citus has not
+	-- copied a function that is older than the extension, or that uses the row type of a table that was still local.
 	execute 'select array(select o.objid from pg_dist_object o where o.classid = ''pg_proc''::regclass)' into v_copied;
-	-- A shard move locks shards in ID order, so pinning the first one cannot deadlock with it. After an upgrade from schema 4, the first
-	-- one belongs to task_live.
+	-- Choose the table whose shard _pin_shard locks. A shard move locks shards in ID order, so locking the shard with the lowest ID cannot
+	-- deadlock with a move. That shard belongs to task or, after an upgrade from schema 4, to task_live.
 	execute 'select s.logicalrelid from pg_dist_shard s where s.logicalrelid = any ($1) order by s.shardid limit 1'
 	into v_first using '{pgqueue.task,pgqueue.task_live}'::regclass[];
 	for v_routine in
@@ -23,19 +24,21 @@ begin
 		where p.pronamespace = 'pgqueue'::regnamespace and p.prokind in ('f', 'p') and p.proname <> '_adapt_functions'
 		order by p.oid
 	loop
-		-- Citus plans each statement for its shard.
+		-- Do not force generic plans, because Citus needs the namespace's value to plan a statement for its shard.
 		v_text := replace(v_routine.definition, 'plan_cache_mode TO ''force_generic_plan''', 'plan_cache_mode TO ''auto''');
 		if v_routine.lanname = 'sql' and v_routine.prosrc ~ '\m(from|join) pgqueue\.\w+ ' then
-			-- Citus inlines no SQL function, and rejects its tables within a query. In PL/pgSQL the same query runs by itself.
+			-- Convert SQL functions that read tables to PL/pgSQL. Citus does not inline a SQL function, and rejects one that reads
+			-- distributed tables as part of another query. In PL/pgSQL, the function's query runs as a statement of its own.
 			v_text := replace(replace(v_text, 'LANGUAGE sql', 'LANGUAGE plpgsql'), v_routine.prosrc,
 				format(E'\n#variable_conflict use_column\nbegin\n\treturn %s;\nend\n',
 					case when v_routine.proretset then 'query ' || v_routine.prosrc else '(' || v_routine.prosrc || ')' end));
 		elsif v_routine.proname = '_authorized' then
-			-- Citus does not copy privileges on types, and a new node opens every function to PUBLIC. So other nodes always check the
-			-- caller.
+			-- Make every node but the coordinator always check the caller's grants. The flag that _authorized tests is a privilege on a
+			-- type, which Citus does not copy, and a new node lets PUBLIC execute every function.
 			v_text := replace(v_text, 'when has_type_privilege', 'when not pg_catalog.citus_is_coordinator() or has_type_privilege');
 		elsif v_routine.proname in ('_mark_claim', '_lockable') and v_routine.provolatile <> 'i' then
-			-- In a statement that writes, Citus passes columns only to immutable functions. It runs those on the node that has the row.
+			-- Declare these functions immutable. In a statement that writes, Citus allows columns as arguments only for immutable
+			-- functions, which it runs on the node that has the row.
 			v_text := replace(replace(v_text, E'\n STABLE', ''), 'LANGUAGE sql', 'LANGUAGE sql IMMUTABLE');
 		elsif v_routine.proname = '_claim_reads' then
 			v_text := replace(v_text, v_routine.prosrc, ' select pgqueue._shard_reads(p_namespace) ');

@@ -1,11 +1,13 @@
--- Inserts a part of an audit entry, and returns its ID and ctid. Without a key, it is an entry of its own.
+-- Inserts p_part into audit_part under a new ID, and returns that ID and the row's ctid. An audit entry is all parts with one key. If
+-- p_part.key is null, the new ID becomes the key, so the part starts an entry of its own.
 create or replace function pgqueue._add_audit_part(p_part pgqueue.audit_part, out id uuid, out row_id tid)
 returns record
 language plpgsql
 volatile
 as $$
 declare
-	-- The 12 bits after the UUID's version (7, so 7 * 4096) hold the microseconds. Actions within one millisecond are then listed in order.
+	-- A version 7 UUID has only milliseconds. To list the actions within one millisecond in order, overwrite its bytes 7 and 8 with the
+	-- 4-bit version (7 * 4096) plus the remaining microseconds.
 	v_id constant uuid := encode(overlay(uuid_send(pgqueue._new_id(date_trunc('milliseconds', p_part.started_at)))
 		placing int2send((7 * 4096 + extract(microseconds from p_part.started_at)::integer % 1000)::smallint) from 7), 'hex')::uuid;
 begin

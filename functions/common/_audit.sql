@@ -1,6 +1,7 @@
--- Records an operator's action in the audit log. Call it once per call that changed something, with the public function's name.
--- p_arguments: an object without task IDs, payloads or signal values. p_task_ids: the changed tasks; an empty array records nothing, and
--- null means that the action lists no tasks. p_count: how many tasks such an action has affected.
+-- Records an operator's action in the audit log. A public function calls it once, if it changed something, with its own name as p_action.
+-- p_arguments: the call's arguments as a JSON object, without task IDs, payloads or signal values.
+-- p_task_ids: the changed tasks. If it is empty, nothing is recorded. If it is null, the action is recorded without a list of tasks.
+-- p_count: the number of affected tasks, for an action without such a list.
 create or replace function pgqueue._audit(
 	p_namespace text, p_action text, p_arguments jsonb default null, p_task_ids uuid[] default null, p_count bigint default null)
 returns void
@@ -20,7 +21,8 @@ begin
 	if p_task_ids is not null then
 		perform pgqueue._audit_tasks(v_call, p_task_ids);
 		return;
-	elsif p_count is not null and pgqueue._audit_setting('bulk_id', 100) is not null then -- equal calls of a bulk action share an entry
+	elsif p_count is not null and pgqueue._audit_setting('bulk_id', 100) is not null then
+		-- Calls with the same bulk_id and the same arguments share one entry.
 		v_call.key := pgqueue._open_audit_key(p_namespace,
 			pgqueue._audit_key(v_call, pgqueue._audit_setting('bulk_id', 100) || v_call.arguments::text), v_call.started_at);
 	end if;

@@ -1,5 +1,6 @@
--- Computes the key of the audit entry that a call belongs to. p_bulk identifies the bulk action, and comes from the caller. The hash also
--- covers the caller's roles and the entry's texts, so a caller cannot add to another role's entry or change what an entry says.
+-- Computes the key of the audit entry that the call described by p_part belongs to. p_bulk identifies the bulk action or the transaction,
+-- and users can choose it freely. So the hash also covers the role names, actor, action, reason and selection, which keeps a user from
+-- adding to another role's entry or changing what an entry says.
 create or replace function pgqueue._audit_key(p_part pgqueue.audit_part, p_bulk text)
 returns uuid
 language sql

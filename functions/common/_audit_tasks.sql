@@ -1,9 +1,10 @@
--- Appends tasks to the audit entry that p_call describes; see "Audit log" in README.md. It waits for no lock and updates no row.
+-- Adds p_task_ids to the audit entry that p_call describes: it finds or inserts a row in audit_part (a part), and inserts a row in
+-- audit_task for each task. It waits for no lock and updates no row. See "Audit log" in README.md.
 --
--- The setting pgqueue.audit_ACTION carries three values from one call to the next in a transaction: a random ID that stands in for a
--- missing bulk_id, and the ctids of the part and of its last task. Reading its own rows by ctid takes no predicate lock, so SERIALIZABLE
--- transactions do not conflict over the log. The caller can change the setting, so the rows are checked. If they belong to the entry but
--- the task is not the last, the insert violates the primary key.
+-- The setting pgqueue.audit_<action> carries three values from one call to the next in a transaction: a random ID that stands in for a
+-- missing bulk_id, and the ctids of the part and of its last audit_task row. A transaction that reads its own rows by ctid takes no
+-- predicate lock, so SERIALIZABLE transactions do not conflict over the log. Users can change the setting, so the function checks that both
+-- rows belong to the entry. If they do, but the audit_task row is not the part's last, the insert violates the primary key.
 create or replace function pgqueue._audit_tasks(p_call pgqueue.audit_part, p_task_ids uuid[])
 returns void
 language plpgsql

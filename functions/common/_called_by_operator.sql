@@ -1,5 +1,5 @@
--- Whether the caller looks like an operator: psql, the CLI, or a session with an audit context. Functions that applications call often use
--- it to keep those calls out of the audit log.
+-- Whether the caller looks like an operator: psql, the CLI, or a session that has set an actor, reason or bulk ID for the audit log.
+-- Functions that applications also call frequently use this test to record only the operators' calls in the audit log.
 create or replace function pgqueue._called_by_operator()
 returns boolean
 language sql

@@ -1,4 +1,4 @@
--- Validates a duration that is stored in milliseconds. Returns the error message, or null if it is valid.
+-- Validates a duration that is stored in milliseconds. Returns the error message, which calls the duration p_what, or null if it is valid.
 create or replace function pgqueue._duration_error(p_what text, p_value interval)
 returns text
 language sql

@@ -1,6 +1,6 @@
--- The slow path of _lockable. Returns false if an uncommitted claim holds this row version (see _mark_claim), or if a newer version has
--- been committed. Above READ COMMITTED it always returns true, because locking a changed row fails there. It is declared stable, because a
--- volatile condition would change the plans of its callers.
+-- Whether the row version at p_ctid in p_table is still the latest; this is the slow path of _lockable. Returns false if its xmax, p_xmax,
+-- is an uncommitted claim (see _mark_claim), or if a newer version has been committed. Above READ COMMITTED it always returns true, because
+-- locking a changed row raises an error there. It is declared stable, because a volatile condition would change its callers' plans.
 create or replace function pgqueue._is_latest_version(p_xmax xid, p_table oid, p_ctid tid)
 returns boolean
 language plpgsql
@@ -14,8 +14,8 @@ begin
 	elsif not pg_try_advisory_lock_shared(v_mark) then
 		return false;
 	end if;
-	-- The order matters: a claim releases its advisory lock only after its commit is visible. currtid2 returns the ctid of the latest
-	-- version.
+	-- currtid2 returns the ctid of the row's latest committed version. It must run after the advisory lock was tested: a claim releases
+	-- that lock only after its commit is visible, so one of the two tests always detects the claim.
 	return pg_advisory_unlock_shared(v_mark) and currtid2(p_table::regclass::text, p_ctid) = p_ctid;
 end
 $$;

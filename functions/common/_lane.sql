@@ -8,7 +8,8 @@
 --   t       the timer lane: tasks with a fairness key that may not be due yet
 --   u       tasks without a fairness key
 --
--- The timer lane is correct for any task with a key. Passing p_due only saves a claim from moving the task (_promote_timers).
+-- p_due: the task is known to be due. Passing false is always correct, but a claim must then move the task from the timer lane to its key's
+-- lane (_promote_timers).
 create or replace function pgqueue._lane(p_fairness_key text, p_due boolean)
 returns text
 language sql

@@ -1,5 +1,6 @@
--- Normalizes an interval to the length that comparisons assign to it, with 30 days per month and 24 hours per day. Limits are checked by
--- comparison, so only this length is known to be in range: the separate fields of '100000 years -36000000 days' overflow a timestamp.
+-- Converts an interval to a plain number of seconds, counting 30 days per month and 24 hours per day, as interval comparisons do. Arguments
+-- are validated by comparison, so only this total is known to be in range. For example, '100000 years -36000000 days' compares as zero, but
+-- adding its fields to a timestamp one by one overflows.
 create or replace function pgqueue._normalize_interval(p_value interval)
 returns interval
 language plpgsql

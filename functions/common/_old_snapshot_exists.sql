@@ -1,6 +1,6 @@
 -- Whether another session, a prepared transaction or a standby may still see rows that transaction p_xid deleted. If so, neither vacuum nor
--- an index scan can remove them. p_xid is a value of pg_current_xact_id(). One that lies in the future, as after a restore, gives false. On
--- Citus, only this node is checked.
+-- an index scan can remove those rows. p_xid is a value of pg_current_xact_id(). If it lies in the future, as it can after a restore, the
+-- result is false. On Citus, only this node is checked.
 create or replace function pgqueue._old_snapshot_exists(p_xid bigint)
 returns boolean
 language plpgsql

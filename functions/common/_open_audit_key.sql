@@ -1,5 +1,6 @@
--- Returns p_key, unless that entry is too old to accept more calls (_audit_max_duration). The bulk action then continues in a new entry,
--- whose key is a hash of the old one.
+-- Returns the key of the audit entry that a call should be added to. This is p_key, unless the entry with that key is too old to accept
+-- more calls (_audit_max_duration). The key is then hashed repeatedly, until it belongs to an entry that is recent enough or does not exist
+-- yet.
 create or replace function pgqueue._open_audit_key(p_namespace text, p_key uuid, p_now timestamptz)
 returns uuid
 language plpgsql

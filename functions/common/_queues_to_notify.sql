@@ -1,6 +1,7 @@
--- The queues to notify about a task in p_queue that is due at p_run_after: p_queue and '*', if they are not paused and a worker will still
--- be waiting on them at that time. Other notifications are omitted because all notifying commits on the server serialize on one lock.
--- _register_waiter notifies workers of later tasks as their due time approaches.
+-- Returns the queues to notify about a task in p_queue that is due at p_run_after. The candidates are p_queue and '*' (all queues). Each is
+-- returned only if it is not paused and a worker will still be waiting on it when the task is due. Notifications are kept this rare because
+-- all notifying commits on the server serialize on one lock. For a task that is due later, _register_waiter notifies the workers as the due
+-- time approaches.
 --
 -- The subquery forces two index lookups. An IN list could be planned as a scan of all queues.
 create or replace function pgqueue._queues_to_notify(p_namespace text, p_queue text, p_now timestamptz, p_run_after timestamptz)

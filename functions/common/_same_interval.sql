@@ -1,4 +1,5 @@
--- Whether two intervals are identical, or both null. The operator = takes a month for 30 days, although they give different times.
+-- Whether two intervals are identical, or both null. The operator = does not suffice: it treats '1 month' and '30 days' as equal, although
+-- adding them to a timestamp can give different results.
 create or replace function pgqueue._same_interval(p_first interval, p_second interval)
 returns boolean
 language sql

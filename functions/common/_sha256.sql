@@ -1,5 +1,5 @@
--- SHA-256 over the canonical JSON: the text form of jsonb, whose object keys are unique and sorted (by length, then by bytes)
--- and whose numbers keep their digits.
+-- Returns the SHA-256 of a jsonb value's text form. That form is canonical: object keys are unique and sorted (by length, then by bytes).
+-- Numbers keep their digits, so 1.0 and 1.00 have different hashes.
 create or replace function pgqueue._sha256(p_value jsonb)
 returns bytea
 language sql

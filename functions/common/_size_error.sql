@@ -1,4 +1,5 @@
--- Checks the size of a JSON value's text form. Returns the error message, or null if it is within the limit.
+-- Checks that a JSON value's text form has at most p_max_bytes. Returns the error message, which calls the value p_what, or null if it
+-- fits.
 --
 -- Converting to text is usually fast, but numbers such as 1e131000 and 0e-16383 take 16 bytes as jsonb and thousands as text. So in a value
 -- of more than 4000 bytes, such numbers are measured first. In a smaller value they do little harm, and searching for them would cost more
@@ -15,7 +16,8 @@ declare
 	v_extreme jsonb;
 	v_number jsonb;
 begin
-	-- This predicate is a fast filter that also matches negative numbers. The query in the branch is exact.
+	-- The JSON path here is a fast test for very large or very small numbers, but it also matches every negative number. The path in the
+	-- next statement compares absolute values, and so is exact.
 	if pg_column_size(p_value #> '{}') > 4000 and p_value @@ '$.**{last} > 1e100 || $.**{last} < 1e-100' then
 		v_extreme := jsonb_path_query_array(p_value, '$.**{last} ? (@.abs() > 1e100 || @.abs() < 1e-100)');
 		-- Zeros are common, so their length is taken from their scale without converting each one.

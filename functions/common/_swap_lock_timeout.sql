@@ -1,4 +1,5 @@
--- Sets lock_timeout like _set_lock_timeout, but faster, and returns the previous value.
+-- Sets lock_timeout until the transaction ends, and returns the previous value. Without Citus it uses set_config, which is faster than the
+-- SET LOCAL of _set_lock_timeout.
 create or replace function pgqueue._swap_lock_timeout(p_limit text)
 returns text
 language plpgsql

@@ -1,5 +1,6 @@
--- Reports tables that autovacuum is not processing although they have ten times its threshold of dead rows, and at least 100,000. A burst
--- of tasks briefly causes as many. So a table is reported only if autovacuum is off or has no free worker, or the last vacuum is a day old.
+-- Reports tables whose dead rows number at least 100,000 and ten times the autovacuum threshold, and that have not been vacuumed for ten
+-- minutes. A burst of tasks can briefly cause that many dead rows. So a table is reported only if, in addition, autovacuum is off or has no
+-- free worker, or the last vacuum is a day old.
 create or replace function pgqueue._diagnose_dead_rows(p_now timestamptz)
 returns setof pgqueue.finding
 language sql

@@ -1,5 +1,6 @@
--- Reports types with a LATEST key that has failed at least five times in a row, most recently within the last hour. New requests give such
--- a task more attempts or a follower, so it may never become FAILED, and its backoff keeps it below the threshold of _diagnose_failures.
+-- Reports task types for which the tasks of one LATEST key have failed at least five times in a row, most recently within the last hour.
+-- Other checks miss this case. Each new request gives the task more attempts or a follower, so it may never become FAILED. And its backoff
+-- makes the failures too rare for the threshold of _diagnose_failures.
 create or replace function pgqueue._diagnose_failing_keys(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql

@@ -1,5 +1,5 @@
--- Reports types that are declared as on_failure and have FAILED or LOST tasks. Each of those is a compensation that has not happened, so
--- there is no threshold.
+-- Reports the types of failure tasks (those that another type names in on_failure) that have FAILED or LOST tasks themselves. A single such
+-- task is reported, because it means that another task's failure was never handled.
 create or replace function pgqueue._diagnose_failure_tasks(p_namespace text)
 returns setof pgqueue.finding
 language plpgsql

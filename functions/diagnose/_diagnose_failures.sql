@@ -1,5 +1,6 @@
--- Task types with at least five failures and a 10% failure rate in a sample of the last hour. No index finds the latest attempts, so the
--- sample is the newest tasks and, because those may all be waiting, the tasks around the newest failure.
+-- Reports task types with at least five failures and a failure rate of at least 10% in a sample of the last hour. No index finds the latest
+-- attempts, so the sample is the 2,000 newest tasks. Those may all still be waiting, so it also includes the 1,000 tasks on each side of
+-- the newest task that has a failed attempt.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
@@ -23,7 +24,7 @@ with recent as not materialized (
 		greatest(l.started_at, l.finished_at) as at
 	from sampled l
 	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
-		-- After a failure a READY task waits for its next attempt.
+		-- A READY task counts as failed if it has used an attempt and is waiting for the next, unless it is merely suspended.
 		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.unretried
 			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
 )
@@ -48,8 +49,9 @@ from (
 	group by t.name
 ) n
 cross join lateral (
-	-- With a short retention, the sample has only failures. So count the successes that were deleted during the sample's period, and
-	-- earlier ones up to the sample size of 2000.
+	-- If successful tasks have a short retention, the sample has only failures. So add the successes that were already deleted: those in
+	-- the statistics and count_log, minus those still archived. Count all since the sample began, and earlier ones of the last hour until
+	-- the total reaches the sample size of 2,000.
 	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
 	from (
 		select s.at, s.successful as tasks

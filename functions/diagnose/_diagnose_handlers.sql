@@ -1,4 +1,4 @@
--- One finding for each task type with stuck handlers. It names the oldest.
+-- Reports each task type that has stuck handlers, naming the task that has been stuck longest. p_thorough: see _stuck_handlers.
 create or replace function pgqueue._diagnose_handlers(p_namespace text, p_now timestamptz, p_thorough boolean)
 returns setof pgqueue.finding
 language sql

@@ -1,4 +1,5 @@
 -- Reports overdue maintenance in a namespace. Each query reads a bounded number of rows, so it detects a backlog but does not measure it.
+-- p_retention: if not null, it replaces the configured retention of SUCCESSFUL tasks.
 create or replace function pgqueue._diagnose_maintenance(p_namespace text, p_now timestamptz, p_retention interval)
 returns setof pgqueue.finding
 language plpgsql
@@ -48,7 +49,7 @@ begin
 		'`call pgqueue.maintain_all()`. Go workers archive automatically. Without them, schedule it every minute, '
 		'for example with pg_cron. '
 			|| 'If it does run, look for an old snapshot or a stalled session, or for skipped rows in the server log.'
-	-- The hour starts no earlier than the upgrade that introduced archiving.
+	-- Report nothing in the first hour after the upgrade that introduced archiving. The row 'upgrade' has the time of that upgrade.
 	where not exists (select from pgqueue.chore c where c.namespace = p_namespace and c.name = 'upgrade' and c.due_at >= v_an_hour_ago)
 		and 1000 <= (
 		select count(*)

@@ -1,4 +1,4 @@
--- Reports the ten oldest pauses of task types and fairness keys that hold tasks.
+-- Reports the ten oldest pauses of task types or fairness keys, among those that are blocking at least one task.
 create or replace function pgqueue._diagnose_pauses(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

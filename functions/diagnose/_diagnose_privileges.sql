@@ -1,8 +1,8 @@
 -- Reports privileges in the schema that role_grant does not account for: those of PUBLIC, and those that were granted manually. It also
 -- reports the reverse, rows of role_grant that were restored without their privileges.
 --
--- pending_holder is exempt, because it is the only function that the dblink role of _fresh_read needs. An old function definition that an
--- upgrade kept (_retired_*) is treated like its successor.
+-- EXECUTE on pending_holder is not reported, because it may be granted manually to the dblink role of _fresh_read, which needs no
+-- other function. An old function definition that an upgrade kept as _retired_<name>_<number> is treated like the function <name>.
 create or replace function pgqueue._diagnose_privileges()
 returns setof pgqueue.finding
 language sql

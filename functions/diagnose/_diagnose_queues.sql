@@ -31,7 +31,7 @@ begin
 				order by t.priority desc -- and then in the order of task_claim_idx
 				limit 100)
 				union all
-				-- The unkeyed lane sorts after all tasks with a fairness key, even those that are not due, so sample it separately.
+				-- Tasks without a fairness key sort after all tasks with one, even those that are not due, so sample them separately.
 				(select t.name, t.run_after
 				from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = q.name and t.claimable and t.lane = {{ template "unkeyed lane" }}

@@ -1,4 +1,5 @@
--- Reports problems with logical replication, on the publisher or the subscriber. Migrate calls it too.
+-- Reports problems with logical replication, on the publisher or the subscriber. Besides diagnose, the Go migrator (sql/migrator.go) calls
+-- it.
 create or replace function pgqueue._diagnose_replication()
 returns setof pgqueue.finding
 language plpgsql

@@ -1,5 +1,5 @@
--- Reports the three halted sequences with the oldest tasks, the total if there are more, and one sequence whose next task has waited two
--- minutes for maintenance to pass it the turn.
+-- Reports the three halted sequences with the oldest tasks and, if there are more than three, their total number. It also reports one task
+-- that is next in its sequence, but has waited over two minutes for maintenance to unblock it.
 create or replace function pgqueue._diagnose_sequences(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql

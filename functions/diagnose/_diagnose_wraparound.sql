@@ -1,6 +1,7 @@
--- Reports tables of this database that are within 20% of the age at which autovacuum is forced to freeze them, and any database that is
--- well on its way to running out of transaction IDs. By default, ordinary vacuums freeze a table at 75%, so these tables have had none
--- since. Shared catalogs are left out of the first check: they are small, and only a superuser can vacuum them.
+-- Reports any database whose oldest transaction ID is 1.5 billion transactions old, and the tables of this database that have reached 80%
+-- of the age at which autovacuum is forced to freeze them. By default, an ordinary vacuum freezes a table from 75% of that age, so these
+-- tables have not been vacuumed since then. The check of tables omits shared catalogs: they are small, and only a superuser can vacuum
+-- them.
 create or replace function pgqueue._diagnose_wraparound()
 returns setof pgqueue.finding
 language sql

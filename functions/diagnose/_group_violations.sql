@@ -1,4 +1,4 @@
--- The rules of check_invariants for groups, steps and signals.
+-- Returns a row for each violated invariant of groups, steps and signals, for check_invariants.
 create or replace function pgqueue._group_violations(p_namespace text)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,4 +1,4 @@
--- The rules of check_invariants for active keys, windows and resource keys.
+-- Returns a row for each violated invariant of active keys, windows and resource keys, for check_invariants.
 create or replace function pgqueue._key_violations(p_namespace text, p_now timestamptz)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,5 +1,6 @@
--- Finds missed wake-ups: for each resource key that has been unused for a minute although wake_step is running, one task that still waits
--- for it. A queue with due, claimable tasks is not reported, because one of those may have been woken and only lack a worker.
+-- Returns tasks that should have been woken: for each resource key that has been free for a minute, one task that still waits for it. It
+-- checks up to p_keys keys, and returns nothing unless wake_step is running. free_since: when the key's last holder finished.
+-- A task is omitted if its queue has due, claimable tasks, because one of those may have been woken for the key and only lack a worker.
 create or replace function pgqueue._missed_wakeups(p_namespace text, p_now timestamptz, p_keys integer default 1000000)
 returns table (task_id uuid, key text, free_since timestamptz)
 language plpgsql

@@ -1,4 +1,4 @@
--- The rules of check_invariants for sequences.
+-- Returns a row for each violated invariant of sequences, for check_invariants.
 create or replace function pgqueue._sequence_violations(p_namespace text)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,4 +1,4 @@
--- The rules of check_invariants for a task's own columns, its lease, the history and the counts.
+-- Returns a row for each violated invariant of a task's own columns, its lease, the history and the counts, for check_invariants.
 create or replace function pgqueue._task_violations(p_namespace text)
 returns setof pgqueue.violation
 language plpgsql

@@ -1,5 +1,6 @@
 -- Returns the tasks that wait for themselves through other tasks. They are the strongly connected components of _wait_graph, which Gabow's
 -- path-based algorithm finds in linear time. The depth-first search is iterative, because the graph can be deeper than the call stack.
+-- p_limit: see _wait_graph.
 create or replace function pgqueue._wait_cycles(p_namespace text, p_limit integer)
 returns table (task_id uuid, details text)
 language plpgsql
@@ -12,13 +13,13 @@ declare
 	v_numbers jsonb; -- maps each ID to its index in v_ids
 	v_from integer[];
 	v_to integer[];
-	v_next integer[]; -- each task's next edge
+	v_next integer[]; -- for each task, the index in v_from and v_to of its next unvisited edge
 	v_stack_index integer[]; -- each task's index in v_stack: 0 before its visit, -1 once its component is complete
 	v_stack integer[]; -- the visited tasks whose component is not complete
 	v_size integer := 0;
 	v_path integer[]; -- the current path of the search
 	v_depth integer := 0;
-	v_starts integer[]; -- where in v_stack the open components start
+	v_starts integer[]; -- the index in v_stack at which each incomplete component starts
 	v_open integer := 0;
 	v_node integer;
 begin
@@ -43,7 +44,7 @@ begin
 				v_depth := v_depth + 1;
 				v_path[v_depth] := v_node;
 			end if;
-			-- An edge back into the stack merges the open components from there on.
+			-- An edge to a task that is still on v_stack closes a cycle. Merge that task's component with all later incomplete ones.
 			while v_stack_index[v_node] > 0 and v_starts[v_open] > v_stack_index[v_node] loop
 				v_open := v_open - 1;
 			end loop;

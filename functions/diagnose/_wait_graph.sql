@@ -1,8 +1,8 @@
 -- Builds the graph of waiting tasks for _wait_cycles. ids: its nodes. sources, targets: its edges, from a task to one that it waits for.
 -- p_limit bounds the tasks and dependencies that it reads; null reads all.
 --
--- A sequence alone has no cycle. So a task that waits only for its turn is included only if another task waits for it, and each task has
--- an edge to the previous included task of its sequence.
+-- The tasks of a sequence cannot form a cycle by themselves. So a task that waits only for its turn in a sequence is a node only if another
+-- task waits for it. Each node in a sequence gets an edge to the nearest earlier node of that sequence.
 create or replace function pgqueue._wait_graph(p_namespace text, p_limit integer, out ids uuid[], out sources uuid[], out targets uuid[])
 returns record
 language plpgsql

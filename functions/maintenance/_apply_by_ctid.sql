@@ -1,5 +1,5 @@
--- Runs those operations of _run_operation that update or delete rows by ctid, and returns the number of changed rows. The caller has locked
--- the rows, unless its lock on the maintenance job already protects them.
+-- Updates or deletes the rows p_ctids for _run_operation, and returns the number of changed rows. p_operation selects the table and the
+-- change. The caller has locked the rows, unless its lock on the maintenance job already protects them.
 create or replace function pgqueue._apply_by_ctid(p_namespace text, p_operation text, p_ctids tid[])
 returns bigint
 language plpgsql
@@ -15,7 +15,8 @@ begin
 	elsif p_operation = 'delete windows' then
 		delete from pgqueue.unique_window w where w.namespace = p_namespace and w.ctid = any (p_ctids);
 	elsif p_operation = 'delete keys' then
-		-- A call that makes a settled task READY again locks its key's row first. These rows are now locked, so this second check is final.
+		-- Check again that none of the key's tasks is pending. A call that makes a settled task READY again first locks the task's row in
+		-- unique_lock. The caller now holds those locks, so the result of this check cannot change.
 		delete from pgqueue.unique_lock l
 		where l.namespace = p_namespace and l.ctid = any (p_ctids)
 			and (

@@ -1,5 +1,7 @@
--- Archives and counts up to p_max finished tasks, if the step is due by p_due_by and no other session is running it. Returns whether more
--- work is ready. Unless p_due_by is infinity, it waits for an old snapshot to end (_defer_cleanup). p_isolate: see _run_batch.
+-- Moves up to p_max finished tasks to task_history and adds them to the statistics. It also processes count_log and deletes expired
+-- statistics. Returns whether more work is ready. It does nothing unless the archive job is due by p_due_by and can be locked (_lock_job).
+-- While cleanup is deferred because of an old snapshot (_defer_cleanup), it only postpones the job, unless p_due_by is infinity.
+-- p_isolate: see _run_batch. After an error that a row's data may have caused, the function calls itself again with true.
 create or replace function pgqueue._archive_step(p_namespace text, p_due_by timestamptz, p_max integer, p_isolate boolean default false)
 returns boolean
 language plpgsql
@@ -43,7 +45,8 @@ begin
 			+ coalesce(pg_column_size(t.progress), 0) as bytes
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.lease_id is not null and t.status not in ('READY', 'RUNNING')
-			-- renew_lease reports a forced cancel for one lease length.
+			-- Leave a force-cancelled task in task_live for one lease length, so that renew_lease can still report the cancel to its
+			-- worker.
 			and (t.cancel_requested_at is null or (
 				select true
 				from pgqueue.lease l
@@ -63,12 +66,15 @@ begin
 	v_batch := pgqueue._run_batch(p_namespace, 'archive', v_ctids::text[], v_now, v_chore.name <> 'archive', p_isolate => p_isolate);
 	v_more := pgqueue._save_failure_offset(p_namespace, 'archive', v_skipped, v_more, cardinality(v_batch.failed));
 	v_more := v_more or v_search.marked and v_search.last_id is not null;
-	if v_chore.name = 'archive' then -- a substitute only logs its counts
+	if v_chore.name = 'archive' then
+		-- Only the job's regular holder may write the statistics. A substitute (see _lock_job) has appended its counts to count_log
+		-- instead.
 		v_more := true = any (array[v_more,
 			pgqueue._count_logged(p_namespace, v_now, p_max), pgqueue._expire_statistics(p_namespace, v_now, p_max)]);
 	end if;
 	v_chore.position := v_search.last_id::text;
-	-- With a backlog, the job must stay due for this caller. That may be wake_step, which runs it only when it is overdue.
+	-- If work is left, the job must be due again by the same p_due_by, which can lie in the past: wake_step runs the job only when it is 10
+	-- minutes overdue.
 	v_chore.due_at := case when v_more then least(p_due_by, v_now) else v_now + interval '1 second' end;
 	update pgqueue.chore c set position = v_chore.position, due_at = v_chore.due_at
 	where c.namespace = p_namespace and c.name = v_chore.name;

@@ -1,5 +1,5 @@
--- Counts and deletes the oldest rows of count_log, about p_max tallies in total. Returns whether more may be left. The caller holds the
--- archive job.
+-- Adds the oldest rows of count_log to the totals and statistics, and deletes them from the log. Each row has an array of tallies (changes
+-- to the counts), and one call takes about p_max tallies. Returns whether more may be left. The caller has locked the archive job.
 create or replace function pgqueue._count_logged(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql

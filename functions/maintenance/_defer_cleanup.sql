@@ -1,9 +1,11 @@
--- Whether routine archiving and pruning should wait for an old snapshot to end. While one exists, deleting frees no space, and every step
--- would read the index entries of all rows deleted so far. The caller holds the archive or the prune job.
+-- Returns whether routine archiving and pruning should wait for an old snapshot to end, and records the decision in chore. While such a
+-- snapshot exists, deleting frees no space, and every step would read the index entries of all rows deleted so far. The caller has locked
+-- the archive or the prune job.
 --
--- The row 'snapshot' in chore stores an allowance of deletions. When that is used up, the next allowance is granted as soon as the rows
--- that were deleted before the current one can be vacuumed. The allowance doubles if maintenance had to wait, so that continuously
--- overlapping snapshots, as on a busy standby, cannot starve it. Otherwise it halves.
+-- The row 'snapshot' in chore stores an allowance: the number of rows that maintenance may delete before it checks for old snapshots again.
+-- When the allowance is used up, maintenance waits until the rows that were deleted before the allowance began can be vacuumed, and then
+-- gets a new allowance. If it had to wait, the new allowance is twice as large, so that continuously overlapping snapshots, as on a busy
+-- standby, cannot starve it. Otherwise the allowance is halved, down to v_min_allowance.
 create or replace function pgqueue._defer_cleanup(p_namespace text)
 returns boolean
 language plpgsql
@@ -11,7 +13,9 @@ volatile
 as $$
 declare
 	v_min_allowance constant bigint := 5000::bigint;
-	v_state jsonb; -- allowance, waiting, and the values of xid and deleted at the start of the allowance
+	-- The stored state. allowance: its size. xid, deleted: the transaction ID and v_deleted when the allowance began. waiting: present
+	-- while cleanup is deferred.
+	v_state jsonb;
 	v_deleted bigint;
 	v_allowance bigint;
 	v_waiting boolean;

@@ -1,12 +1,14 @@
--- Deletes archived tasks that the caller has locked, and returns their IDs. A member of a pending group is kept instead, with that group's
--- task in kept_for. A task that halts a sequence is kept with its own ID there, until a retry or discard reopens it.
+-- Deletes the rows p_ctids of task_history, which the caller has locked, and their dependent rows. Returns the IDs of the deleted tasks.
+-- Two kinds of task are not deleted, but get kept_for set, which hides them from pruning. For a member of a group whose waiting task is
+-- still pending, kept_for is the waiting task's ID. For a task that halts a sequence, it is the task's own ID, until a retry or discard
+-- moves the task back to task_live.
 create or replace function pgqueue._delete_archived(p_namespace text, p_ctids tid[])
 returns uuid[]
 language plpgsql
 strict
 as $$
 declare
-	-- With the rows locked, no more joins can commit.
+	-- Whether the namespace has any group members. The tasks are locked, so none of them can join a group after this check.
 	v_groups constant boolean := exists (select from pgqueue.group_member m where m.namespace = p_namespace);
 	v_deleted pgqueue.member_result[];
 	v_ids uuid[];
@@ -39,7 +41,8 @@ begin
 		from pgqueue.task_history h
 		where h.namespace = p_namespace and h.ctid = any (p_ctids) and h.sequence_key is not null
 			and (select e.halts from {{ template "entry of" "h.id" }} e)));
-	-- The rows updated above have new ctids, so this skips them. Results can be large, so only those that a group needs are collected.
+	-- The rows updated above have new ctids, so this statement does not delete them. A task's result can be large, so it is passed to
+	-- _on_deleted only if the task is in a group whose waiting task has not succeeded and may still need it.
 	with deleted as (
 		delete from pgqueue.task_history t
 		where t.namespace = p_namespace and t.ctid = any (p_ctids)

@@ -1,7 +1,10 @@
--- Discards one batch of the READY tasks that are past their expiry, starting after p_time and p_id in task_cancel_expiry_idx, or at the
--- front if p_time is null. last_time, last_id: where to continue. last_id is null when no expired task is left after that position.
+-- Discards one batch of the READY tasks that are past their expiry. It reads task_cancel_expiry_idx after the expiry time p_time and the
+-- task ID p_id, or from the front if p_time is null.
+-- last_time, last_id: the p_time and p_id for the next call. If the batch was not full, they are p_now and null. woken: the queues to
+-- notify.
 --
--- Continuing from a position skips the rows that are locked or fail, and the dead index entries that an old snapshot keeps.
+-- By continuing from a position, a call avoids rereading rows that were locked or caused errors, and the dead index entries that an old
+-- snapshot keeps.
 create or replace function pgqueue._discard_expired(
 	p_namespace text, p_now timestamptz, p_time timestamptz, p_id uuid, out last_time timestamptz, out last_id uuid, out woken text[])
 returns record

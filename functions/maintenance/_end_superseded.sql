@@ -1,5 +1,6 @@
--- Handles the LATEST followers that their predecessor's outcome could not see or lock. It discards predecessors that are READY again, and
--- releases the followers of settled ones. freed: it found such a follower. woken: the queues to notify.
+-- Finishes LATEST handovers that an outcome missed, because it could not see or lock the follower (the newer task that waits for it). If a
+-- follower's predecessor is READY again, it discards the predecessor as superseded. If the predecessor is settled or deleted, it unblocks
+-- the follower. freed: it found either case. woken: the queues to notify.
 create or replace function pgqueue._end_superseded(p_namespace text, p_now timestamptz, out freed boolean, out woken text[])
 returns record
 language plpgsql

@@ -1,4 +1,5 @@
--- The OFFSET for a pass's next batch: how many rows failed in its earlier batches. See _save_failure_offset.
+-- Returns the OFFSET at which maintenance selects its next batch: the number of rows that failed in the earlier batches of the current pass
+-- over the work. p_pass names the kind of work, such as 'archive'. See _save_failure_offset.
 create or replace function pgqueue._failure_offset(p_namespace text, p_pass text)
 returns bigint
 language plpgsql

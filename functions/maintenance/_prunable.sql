@@ -1,4 +1,5 @@
--- Scans for tasks past their retention, in ID order after p_after. p_archived: include task_history. p_overrides: see _retention_override.
+-- Returns up to p_max tasks that are past their retention, in ID order after p_after. It omits tasks that halt a sequence, and members of
+-- pending groups. p_archived: also read task_history, not only task_live. p_overrides: see _retention_override.
 create or replace function pgqueue._prunable(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_archived boolean, p_after uuid, p_max bigint default null)
 returns table (id uuid, name text, status pgqueue.task_status)
@@ -20,7 +21,7 @@ begin
 	select t.id, t.name, t.status
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id > p_after and t.id <= v_until and (p_archived or t.claimable = false)
-		-- Most tasks that are kept fail this first test, which avoids the lookup of their retention.
+		-- Compare with the namespace's shortest retention first. That rules out most tasks without looking up their own retention.
 		and p_now - t.finished_at >= case when t.status = 'SUCCESSFUL' then v_shortest else v_failed_shortest end
 		and p_now - t.finished_at >= coalesce(pgqueue._retention_override(p_overrides, t.status), (
 				-- The retention of the task's type takes precedence over that of its queue, as in _retention.

@@ -1,7 +1,8 @@
 -- Deletes up to p_max expired rows from each table of the audit log, and returns whether more may be left.
 --
--- A pass runs every hour. It deletes tasks before their parts, and saves the last row that it read, so it reads each row only once even if
--- the row cannot be deleted or an old snapshot keeps it. The job's row in chore is created when the first entry expires.
+-- A pass over the log starts every hour, and can take several calls. It deletes from audit_task first, and then from audit_part. Each call
+-- saves its position in the job's row in chore, so a pass reads each row only once, even if the row cannot be deleted or an old snapshot
+-- keeps it. The job's row is created only when the namespace's first audit entry expires.
 create or replace function pgqueue._prune_audit(p_namespace text, p_now timestamptz, p_max integer)
 returns boolean
 language plpgsql
@@ -12,7 +13,8 @@ declare
 	-- An entry's last call can be _audit_max_duration after its start.
 	v_before constant uuid := pgqueue._min_id_at(p_now - pgqueue._audit_retention(p_namespace) - pgqueue._audit_max_duration());
 	v_chore pgqueue.chore;
-	v_after jsonb; -- task_part and number: the last row of audit_task; part: that of audit_part
+	-- The saved position. task_part, number: the key of the last row read in audit_task. part: the last ID read in audit_part.
+	v_after jsonb;
 	v_task_part uuid;
 	v_number bigint;
 	v_part uuid;

@@ -1,6 +1,7 @@
--- Deletes up to p_max archived tasks that are past their retention, shortest retention first. p_overrides: see _retention_override.
--- p_exhaustive: tasks that are set aside for a group do not count towards p_max. unfinished: it stopped at the limit.
--- p_isolate: see _run_batch.
+-- Deletes up to p_max archived tasks that are past their retention, shortest retention first, and logs the changed counts in count_log.
+-- p_exhaustive: tasks that _delete_archived keeps do not count towards p_max, and it continues after a batch in which rows failed.
+-- p_overrides: see _retention_override. p_isolate: see _run_batch.
+-- tasks: how many it deleted. last_id: the last deleted task. unfinished: it stopped early, so more may be left.
 create or replace function pgqueue._prune_history(
 	p_namespace text, p_now timestamptz, p_overrides interval[], p_max bigint, p_exhaustive boolean, p_isolate boolean default false,
 	out tasks bigint, out last_id uuid, out unfinished boolean)
@@ -53,7 +54,8 @@ begin
 			v_remaining := v_remaining - case when p_exhaustive then cardinality(v_ids)
 				else cardinality(v_ctids) - cardinality(v_batch.failed) end;
 			exit when not v_more;
-			if not p_exhaustive then -- after failures, the next step continues with this kind
+			if not p_exhaustive then
+				-- The batch was full, so this queue, type and status may have more tasks. Leave them to the next call.
 				unfinished := true;
 				exit;
 			end if;

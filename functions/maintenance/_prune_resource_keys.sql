@@ -1,8 +1,8 @@
 -- Deletes the state of resource keys that have been unused for an hour, or for two periods of their rate if that is longer. Each call
 -- checks p_limit keys, and the next call resumes after them.
 --
--- A fence is at least the time of the key's last use, in microseconds. So it shows the key's age, and a recreated row gets a higher fence
--- than the deleted one had.
+-- A key's fencing token (fence) is at least the time of its last use, in microseconds since 1970. So the token shows how long the key has
+-- been unused, and a row that is created again gets a higher token than the deleted row had.
 create or replace function pgqueue._prune_resource_keys(p_namespace text, p_limit integer)
 returns void
 language plpgsql
@@ -42,7 +42,8 @@ begin
 		limit 1
 		for update skip locked
 	) u;
-	-- A separate statement, so that its snapshot includes every claim that held these locks before.
+	-- Check again that the keys are unused. This is a separate statement, so that its snapshot includes every claim that committed before
+	-- the rows were locked above.
 	v_ctids := array(
 		select k.row_id
 		from unnest(v_unused, v_fences, v_ctids) k (key, fence, row_id)

@@ -1,5 +1,5 @@
--- Clears kept_for on up to p_max archived tasks whose group has finished, so that they can be pruned. The recursion is a loose index scan,
--- which reads one entry per group.
+-- Clears kept_for on up to p_max archived group members, so that they can be pruned, if the task that waited for them is no longer pending
+-- (see _delete_archived). The recursion is a loose index scan, which reads one entry per distinct kept_for.
 create or replace function pgqueue._release_kept(p_namespace text, p_max bigint)
 returns void
 language plpgsql

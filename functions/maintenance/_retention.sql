@@ -1,5 +1,6 @@
--- How long a task is kept after it has ended with this status. The setting of its type takes precedence, then that of its queue, then that
--- of its namespace, and then the default. It returns a table, because only set-returning functions are inlined if they read a table.
+-- Returns how long a task is kept after it has ended with p_status. The setting of its type takes precedence, then that of its queue, then
+-- that of its namespace, and then the default. Pass '' as p_task_name and p_queue to get the namespace's value. The result is a one-row
+-- table, because PostgreSQL inlines a function that reads a table only if it returns a set.
 create or replace function pgqueue._retention(p_namespace text, p_status pgqueue.task_status, p_task_name text, p_queue text)
 returns table (length interval)
 language sql

@@ -1,6 +1,9 @@
--- Applies one maintenance operation to a batch of items, for _run_batch. p_numbers has a number for each item, if the operation needs one.
--- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. opens_at: when the next resource key opens.
--- changed: the number of changed rows.
+-- Applies one maintenance operation to a batch of items, for _run_batch. The items are ctids, unless a branch below says otherwise.
+-- p_numbers: a number for each item, used only by 'advance groups'. p_substitute: the caller is not the job's regular holder (see
+-- _lock_job), so 'archive' appends its counts to count_log, and 'advance groups' leaves a check for each undecided group.
+-- woken: the queues to notify. more: there is more work. deleted: the IDs of deleted tasks. changed: the number of changed rows.
+-- opens_at: the earliest time at which a rate limit or closure stops blocking one of the resource keys. Each operation sets only some
+-- outputs.
 create or replace function pgqueue._run_operation(
 	p_namespace text, p_operation text, p_items text[], p_numbers integer[], p_now timestamptz, p_substitute boolean,
 	out woken text[], out more boolean, out deleted uuid[], out opens_at timestamptz, out changed bigint)
@@ -34,25 +37,26 @@ begin
 		perform pgqueue._apply_tallies(p_namespace, v_tallies, p_now), pgqueue._count_expired(p_namespace, v_expired, p_now);
 	elsif p_operation = 'prune' then
 		deleted := pgqueue._delete_archived(p_namespace, p_items::tid[]);
-	elsif p_operation = 'release followers' then -- items: IDs of their settled predecessors
+	elsif p_operation = 'release followers' then -- items: IDs of the followers' settled predecessors
 		woken := pgqueue._release_followers(p_namespace, p_items::uuid[]);
 	elsif p_operation in ('supersede', 'expire') then -- items: IDs of locked tasks, which _end_tasks discards
 		v_end := pgqueue._end_tasks(p_namespace, p_items::uuid[], array_fill('READY'::pgqueue.task_status, array[cardinality(p_items)]),
 			p_now);
 		woken := array(select q from pgqueue._on_ended(p_namespace, v_end.ended) q);
-	elsif p_operation = 'advance groups' then -- items: IDs of members (number 1) and groups (0)
+	elsif p_operation = 'advance groups' then -- items: IDs of members (p_numbers has 1) and of groups (p_numbers has 0)
 		select array_agg(i.id::uuid) filter (where i.number = 1), array_agg(i.id::uuid) filter (where i.number = 0) into v_ids, v_groups
 		from unnest(p_items, p_numbers) i (id, number);
 		select a.woken, a.unfinished into woken, more
 		from pgqueue._advance_groups(p_namespace, v_ids, v_groups, case when p_substitute then 'SUBSTITUTE' else 'MAINTENANCE' end, 1000) a;
 	elsif p_operation = 'resume' then -- items: IDs of locked tasks
 		foreach v_id in array p_items::uuid[] loop
-			-- A new row version keeps transactions whose snapshot lacks the signal from claiming the task.
-			-- Its generation tells _complete_and_delete to look for signals.
+			-- Write a new version of the task's row, so that a transaction whose snapshot lacks the signal cannot claim the task. A null
+			-- generation stands for the task's ID, so the value means the same. But a non-null one makes _complete_and_delete also delete
+			-- the task's signals.
 			update pgqueue.task_live t set generation = coalesce(t.generation, t.id) where t.namespace = p_namespace and t.id = v_id;
 			woken := woken || array(select q from pgqueue._resume(p_namespace, v_id, p_now) q);
 		end loop;
-	elsif p_operation = 'apply pauses' then -- items: IDs of tasks, which it locks itself
+	elsif p_operation = 'apply pauses' then -- items: IDs of tasks, which _apply_pauses locks
 		select a.woken, a.changed into woken, changed from pgqueue._apply_pauses(p_namespace, p_items::uuid[], p_now) a;
 	elsif p_operation = 'delete steps' then -- items: IDs of deleted tasks
 		perform pgqueue._delete_steps(p_namespace, p_items::uuid[]);

@@ -1,7 +1,10 @@
--- Records the result of a batch that was selected at p_offset, and returns whether the next batch is ready.
+-- Saves the OFFSET for the next batch of the work named p_pass (see _failure_offset) in chore. The last batch was selected at p_offset,
+-- p_full says whether it reached its limit, and p_failed of its rows failed. Returns whether another batch is ready: p_full, or false if
+-- another session has locked the saved offset.
 --
--- Rows that fail stay at the front of a job's work, cannot be marked, and could fill every batch. So a full batch adds its failures to the
--- offset, and a batch that is not full ends the pass: the next one starts at the front again. Nothing is written while no row fails.
+-- Rows that fail stay at the front of the work, cannot be marked, and could fill every batch. So a full batch adds its failures to the
+-- offset. A batch that is not full ends the pass and resets the offset, so the next pass tries those rows again. Nothing is written while
+-- no row fails.
 create or replace function pgqueue._save_failure_offset(p_namespace text, p_pass text, p_offset bigint, p_full boolean, p_failed bigint)
 returns boolean
 language plpgsql

@@ -1,5 +1,6 @@
--- Runs one bounded step of group maintenance. It processes the rows of group_check and the UNTRACKED members. With p_search, it also
--- searches for pending members that were deleted manually, starting after p_after.
+-- Runs one bounded step of group maintenance: it passes the rows of group_check, which it deletes, and the UNTRACKED members in
+-- group_member to _advance_groups. With p_search, it also searches for pending members whose task was deleted manually.
+-- p_after: where that search resumes, as the JSON of a _membership. p_substitute: see _lock_job.
 -- woken: the queues to notify. unfinished: more work is ready. last_member: the p_after for the next step.
 create or replace function pgqueue._sweep_groups(
 	p_namespace text, p_after text, p_substitute boolean, p_search boolean, out woken text[], out unfinished boolean, out last_member text)
@@ -56,7 +57,7 @@ begin
 		left join lateral (select o.id from pgqueue.task o where o.namespace = p_namespace and o.id = m.task_id limit 1) t on true;
 		last_member := case when v_last.task_id is not null then to_jsonb(v_last)::text end;
 	end if;
-	-- In random order, so that a member of very many groups does not use up every step's budget.
+	-- Shuffle the members. Otherwise a member of very many groups could come first in every step, and use up the budget of _advance_groups.
 	select array_agg(m.id order by random()) into v_members
 	from (select distinct u from unnest(v_checks.members || v_untracked || v_deleted) u) m (id);
 	v_batch := pgqueue._run_batch(p_namespace, 'advance groups', (v_members || v_checks.groups)::text[], v_now, p_substitute,
@@ -74,7 +75,8 @@ begin
 		pgqueue._save_failure_offset(p_namespace, 'group members', v_skipped_members, cardinality(v_untracked) = 1000,
 			(select count(*) from unnest(v_untracked) i where i::text = any (v_batch.failed)));
 	if v_checks.taken = 1000 and not unfinished then
-		-- Checks that were blocked by a lock have been inserted again. If all were, repeating the step immediately would be a busy loop.
+		-- A check whose group was locked has been put back in group_check. If that happened to the whole batch, report no more
+		-- work, because repeating the step immediately would be a busy loop.
 		select count(*) < 1000 into unfinished
 		from unnest(v_checks.members || v_checks.groups) i (id)
 		cross join lateral (

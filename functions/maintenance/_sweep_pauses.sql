@@ -1,6 +1,7 @@
--- Updates one batch of wait reasons to match the pauses (see "Pauses" in README.md). p_searching: this step may run the searches that are
--- expensive under an old snapshot (see _wake_step).
--- chore: p_chore with the new state of the pass. unfinished: more work is ready. woken: the queues to notify.
+-- Blocks the tasks that a pause applies to, and unblocks those whose pause has ended. Each call handles one batch of a pass over task_live
+-- in ID order; see "Pauses" in README.md. p_chore: the wake job's row, whose pause_* columns hold the state of the pass.
+-- p_searching: this step may repeat the pass and search for missed tasks, which is expensive under an old snapshot (see _wake_step).
+-- chore: p_chore with the new state, for the caller to save. unfinished: more work is ready. woken: the queues to notify.
 create or replace function pgqueue._sweep_pauses(
 	p_namespace text, p_chore pgqueue.chore, p_now timestamptz, p_searching boolean,
 	out chore pgqueue.chore, out unfinished boolean, out woken text[])
@@ -50,7 +51,8 @@ begin
 		woken := (pgqueue._run_batch(p_namespace, 'apply pauses', v_ids::text[], p_now)).woken;
 		c.pause_position := coalesce(v_read[cardinality(v_read)], v_after);
 		if cardinality(v_read) = v_batch then
-			c.pause_rescan_at := c.pause_rescan_at + interval '0.5 seconds'; -- repeated passes take about 2% of the time
+			-- Each full batch delays the next periodic pass, so that these passes take about 2% of the time however many tasks there are.
+			c.pause_rescan_at := c.pause_rescan_at + interval '0.5 seconds';
 			chore := c;
 			unfinished := true;
 			return;
@@ -66,8 +68,8 @@ begin
 	end if;
 	chore := c;
 	if p_searching and not unfinished then
-		-- Release the tasks that a pass misses after a resume: those that were locked, or were blocked by a transaction that had not seen
-		-- the resume.
+		-- Unblock the tasks that still wait for a pause that has ended. A pass misses a task that was locked, or that was blocked
+		-- afterwards by a transaction that still saw the pause.
 		v_reasons := array(select r from pgqueue._pause_waits(p_namespace) r where (r = any (v_reasons)) is not true);
 		if v_reasons <> '{}' then
 			v_job := pgqueue._run_batch(p_namespace, 'apply pauses', pgqueue._paused_tasks(p_namespace, v_reasons, v_batch)::text[], p_now);

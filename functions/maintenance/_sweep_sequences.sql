@@ -1,6 +1,7 @@
--- Runs one bounded step of sequence maintenance. It processes the checks that outcomes have left, newest first. With p_search, it also
--- searches 100 sequences for a first task that was deleted manually. Without it, it reads only recent checks, because an old snapshot keeps
--- the index entries of all earlier ones.
+-- Runs one bounded step of sequence maintenance. When an outcome cannot pass a sequence's turn to the next task, it sets check_at on its
+-- entry. This function hands such entries to _check_sequences, newest first. With p_search, it also searches 100 sequences for a first task
+-- that was deleted manually. Without p_search, it reads only the checks of the last 10 seconds, because an old snapshot keeps the index
+-- entries of all earlier checks.
 -- woken: the queues to notify, or null if no task got its turn. unfinished: more work is ready.
 create or replace function pgqueue._sweep_sequences(
 	p_namespace text, p_now timestamptz, p_search boolean, out woken text[], out unfinished boolean)
@@ -51,7 +52,8 @@ begin
 	end if;
 	v_batch := pgqueue._run_batch(p_namespace, 'check sequences', (v_checks || v_deleted)::text[], p_now);
 	woken := v_batch.woken;
-	-- A check stays while a producer holds the sequence or the next task is locked, so later batches skip such checks like failed ones.
+	-- An entry cannot be processed while a producer holds its sequence's lock or the next task is locked. Count such entries as failed, so
+	-- that later batches skip them.
 	unfinished := pgqueue._save_failure_offset(p_namespace, 'sequence checks', v_skipped, cardinality(v_checks) = 1000,
 		greatest(cardinality(v_checks) - v_batch.changed, 0));
 	unfinished := unfinished or v_batch.more;

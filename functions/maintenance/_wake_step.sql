@@ -1,10 +1,11 @@
--- Runs one bounded step of all maintenance for waiting tasks, if it is due by p_due_by and no other session is running it. Otherwise all
--- outputs are null.
+-- Runs one bounded step of all maintenance for waiting tasks, and saves its progress in the wake job's row in chore. If that job is not due
+-- by p_due_by or cannot be locked (_lock_job), it does nothing and all outputs are null.
 -- pause: the time until the next step. woken: the queues to notify. unfinished: expiry, groups, signals, sequences or pauses have more
--- work. more_keys: it stopped before the last resource key.
+-- work. more_keys: it stopped before the last resource key that has waiting tasks.
 --
--- The searches for waiting tasks read every dead index entry that an old snapshot keeps. So while cleanup is deferred, they get 1% of the
--- time (the job 'search'). The steps in between handle the recorded checks and the resource keys that the last search found.
+-- Searching for waiting tasks reads every dead index entry that an old snapshot keeps. So while cleanup is deferred (_defer_cleanup), a
+-- step searches only when the job 'search' is due, which limits such steps to 1% of the time. The other steps handle only the recorded
+-- checks, and the resource keys that the last search saved in that job's row.
 create or replace function pgqueue._wake_step(
 	p_namespace text, p_due_by timestamptz, out pause interval, out woken text[], out unfinished boolean, out more_keys boolean)
 returns record
@@ -42,11 +43,11 @@ begin
 	v_steps := pgqueue._sweep_steps(p_namespace, v_now, v_substitute);
 	woken := woken || v_expired.woken || v_groups.woken || v_steps.woken;
 	unfinished := v_expired.last_id is not null or v_groups.unfinished or v_steps.unfinished;
-	-- After the others, because they can end tasks.
+	-- Sequences come after the calls above, which can end tasks and so leave turns to pass on.
 	v_sequences := pgqueue._sweep_sequences(p_namespace, pgqueue._now(), v_searching);
 	woken := woken || v_sequences.woken;
 	unfinished := unfinished or v_sequences.unfinished;
-	-- Before the resource keys, whose free slots must go to tasks that can start.
+	-- Pauses come before resource keys, so that a key's free slots do not go to paused tasks.
 	v_pauses := pgqueue._sweep_pauses(p_namespace, v_chore, v_now, v_searching);
 	v_chore := v_pauses.chore;
 	woken := woken || v_pauses.woken;
@@ -66,7 +67,8 @@ begin
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';
 	end if;
-	-- Repeat sooner after finding work: it shows that concurrent calls are missing each other's changes, and may do so again.
+	-- Choose the time until the next step. It is shorter if this step unblocked tasks, because concurrent calls are then missing each
+	-- other's changes, and may do so again.
 	pause := least(v_freed.opens_at - v_now, case when unfinished then interval '0'
 		when v_followers_freed or v_steps.woken is not null then interval '0.1 seconds'
 		when v_sequences.woken is not null then interval '0.1 seconds'

@@ -32,7 +32,8 @@ begin
 	-- Wake idle workers, so that they claim again and recreate the queue rows that register them for notifications.
 	v_queues := array(select q.name from pgqueue.queue q where q.namespace = v_namespace);
 	perform pgqueue._notify(v_namespace, q) from unnest(v_queues) q;
-	-- Delete the rows of every table that has a namespace, except grants and the audit log. The tables in the lock order come first.
+	-- Delete the rows of every table that has a namespace, except grants and the audit log. To avoid deadlocks, the first tables follow
+	-- "Lock order" in README.md.
 	delete from pgqueue.chore c where c.namespace = v_namespace;
 	delete from pgqueue.unique_window w where w.namespace = v_namespace;
 	delete from pgqueue.unique_lock l where l.namespace = v_namespace;

@@ -39,7 +39,8 @@ begin
 		v_queues := null;
 	end if;
 	v_paused := array(select q.name from pgqueue.queue q where q.namespace = v_namespace and q.paused_at is not null);
-	if v_wake.pause is null then -- another session is waking tasks, possibly these
+	if v_wake.pause is null then
+		-- Another session is running the wake step, and may be about to unblock tasks that this lease can run.
 		perform from pgqueue.task_live t
 		where t.namespace = v_namespace and t.waits_for is not null and t.status = 'READY'
 			and (t.queue = any (v_queues)) is not false and t.queue <> all (v_paused) and (t.name = any (v_task_names)) is not false

@@ -22,11 +22,12 @@ declare
 	v_round record := pgqueue._prune_namespaces(v_namespace, array[maintain.retention, maintain.failed_retention],
 		maintain.max_tasks, false);
 	v_pruned pgqueue.pruned := v_round.pruned;
-	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200; -- a step follows a chain of dependencies for 200 tasks
+	-- One step of wake_step follows a chain of dependent tasks for 200 tasks, so this many steps cover max_tasks.
+	v_steps integer := 1 + (coalesce(maintain.max_tasks, 10000) - 1) / 200;
 	v_more boolean;
 begin
 	select count(*) > 0 into v_more from pgqueue._namespaces(v_namespace) n where pgqueue.wake_step(n, v_steps) = interval '0';
-	-- maintain_all reads this setting, because the result type is frozen and has no column for it.
+	-- Tell maintain_all through a setting whether work is left. The result type has no column for that, and a released type cannot change.
 	perform set_config('pgqueue.maintenance_unfinished', (v_more or v_round.unfinished)::text, true);
 	return row(v_reaped.requeued, v_reaped.lost, v_reaped.discarded, v_pruned.tasks, v_pruned.windows, v_pruned.locks)::pgqueue.maintained;
 end

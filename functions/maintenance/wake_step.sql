@@ -46,7 +46,9 @@ begin
 		and (
 			select t.id from pgqueue.task_live t where t.namespace = v_namespace and t.expires_at <= v_now and t.lease_id is null
 			order by t.lease_id, t.expires_at limit 1) is null then
-		return interval '1 second'; -- maintain visits every namespace, and writes nothing in idle ones
+		-- There is nothing to do. Return without locking the job, so that maintain, which visits every namespace, writes nothing in idle
+		-- ones.
+		return interval '1 second';
 	end if;
 	for v_round in 1 .. coalesce(wake_step.max_steps, 1) loop
 		v_step := pgqueue._wake_step(v_namespace, case when wake_step.max_steps is null then v_now else 'infinity' end);

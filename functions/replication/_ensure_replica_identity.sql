@@ -1,5 +1,6 @@
--- Gives task_live the replica identity FULL if a publication needs it (_root_publications). It is not the default, because every update
--- then also logs the old row. Returns false if the table was busy: archiving must then wait, or the subscriber would keep the old rows.
+-- Sets the replica identity of task_live to FULL if a publication needs it (_root_publications). FULL is not the default, because every
+-- update then also logs the old row. Returns false only if the change is needed but the table could not be locked. Archiving must then
+-- wait, or the subscriber would keep the rows that archiving deletes from task_live.
 create or replace function pgqueue._ensure_replica_identity()
 returns boolean
 language plpgsql
@@ -11,7 +12,8 @@ begin
 	if not exists (select from pgqueue._root_publications()) then
 		return true;
 	end if;
-	-- With a column list, PostgreSQL would reject every update. diagnose reports this case.
+	-- Leave the table unchanged on Citus, and if a publication has a column list for it: with FULL, PostgreSQL would then reject every
+	-- update. diagnose reports the missing replica identity.
 	if pgqueue._distributed()
 		or exists (select from pgqueue._publication_limits() l where l.listed is not null and l.id::text ~ '\.task(_live)?$') then
 		return true;

@@ -1,5 +1,6 @@
--- The row filters and column lists that publications have on the queue's tables, with the names of the columns that they use.
--- PostgreSQL 14 has neither, so they are read through JSON.
+-- Returns the row filter and column list of each queue table that a publication names. id: the table. filtered: the columns that its row
+-- filter uses. listed: its column list, or null if it has none. PostgreSQL 14 lacks the catalog columns for both features, so the query
+-- reads them through to_jsonb.
 create or replace function pgqueue._publication_limits(out publication name, out id regclass, out filtered name[], out listed name[])
 returns setof record
 language sql

@@ -1,4 +1,5 @@
--- The tables that a complete copy of the queue needs. root: the table itself, or the partitioned table that it belongs to.
+-- Returns the tables that a complete copy of the queue needs. id: the table. root: its partitioned parent, or the table itself if it has
+-- none.
 create or replace function pgqueue._queue_tables(out id regclass, out root regclass)
 returns setof record
 language sql

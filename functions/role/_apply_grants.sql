@@ -1,6 +1,6 @@
--- Grants a role, or every role for null, the privileges that its rows in role_grant require, and returns the number of roles. It first
--- revokes PUBLIC's privileges, so that no role has more than those. It also sets the flag that _authorized checks. Views show all
--- namespaces, so only readers and administrators of all namespaces get them.
+-- Grants p_role_name, or every role if it is null, the privileges that its rows in role_grant require, and returns the number of roles. It
+-- first revokes PUBLIC's privileges, which every role would otherwise have too. If any grant is for a single namespace, it sets the flag
+-- that makes _authorized check callers. The views show all namespaces, so only readers and administrators of all namespaces may read them.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql

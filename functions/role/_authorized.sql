@@ -1,5 +1,5 @@
--- Returns the namespace that a public function works in, p_namespace or else p_default, after checking that the caller may call the
--- function there. With a null p_default, a null result means all namespaces.
+-- Checks that the caller may call the public function p_function in a namespace, and returns that namespace: p_namespace or, if that is
+-- null, p_default. Functions that can work on all namespaces pass a null p_default, and a null result then means all namespaces.
 --
 -- EXECUTE privileges decide which functions a role may call at all. This check is needed only if some role has a grant for a single
 -- namespace. PUBLIC's USAGE on the type _namespaced_grants serves as a flag for that, so the common case reads no table. After a restore

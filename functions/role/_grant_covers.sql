@@ -1,4 +1,5 @@
--- Whether a kind of grant allows a function. Granting, distribute and set_audit_retention are reserved for the schema's owner.
+-- Whether a grant of kind p_kind allows calling p_function. No kind covers the functions that manage grants, distribute or
+-- set_audit_retention: only the schema's owner may call those.
 create or replace function pgqueue._grant_covers(p_kind pgqueue.role_kind, p_function text)
 returns boolean
 language sql

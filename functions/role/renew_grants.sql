@@ -12,8 +12,9 @@ declare
 begin
 	perform pgqueue._authorized('renew_grants', null, null);
 	lock table pgqueue.role_grant in share row exclusive mode;
-	-- An extension update copies privileges to the objects that it recreates. PostgreSQL records those as part of the extension, so pg_dump
-	-- omits them. Adding the object to the extension again without them, and then granting them, makes them ordinary privileges.
+	-- An extension update copies privileges to the objects that it recreates. PostgreSQL records those privileges as part of the extension,
+	-- so pg_dump would omit them. To make them ordinary privileges, revoke them, drop the object from the extension, add it again, and then
+	-- grant them again.
 	for v_object in
 		select o.type, o.identity, case when o.type = 'view' then 'table' else o.type end as kind, coalesce(p.proacl, c.relacl) as acl,
 			coalesce(p.proowner, c.relowner) as owner
