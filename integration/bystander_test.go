@@ -71,7 +71,7 @@ var bystanderCalls = map[string][]string{
 	"count_startable": {`include_running => true`}, "list_queues": {``}, "list_counters": {``, `namespace => null`},
 	"get_expiry": {`'{ready}'`}, "count_expired": {``}, "list_past_expiry": {`array['{ready}']::uuid[]`},
 	"list_sequence_positions": {`array['{ready}']::uuid[]`},
-	"list_workers": {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
+	"list_workers":            {``}, "list_errors": {``}, "queue_stats": {``}, "queue_activity": {``}, "check_invariants": {``, `namespace => null`},
 	"diagnose": {``, `namespace => null`}, "list_stuck_handlers": {``, `namespace => null`}, "report_stuck": {`'{lease}', array['{run 1}']::uuid[], '{1}'`},
 
 	"retry": {`'{failed}'`}, "discard": {`'{ready}'`}, "cancel": {`'{ready}'`, `'{run 1}', force => true`, `'{run 1}'`}, "reschedule": {`'{ready}', delay => '1 hour'`},

@@ -182,9 +182,9 @@ func cliSignalRepairs(t *testing.T, bin string) {
 	}
 
 	wrong, id := waiting("wrong")
-	s.prints(t, 0, "signal payed --id "+id, "SENT "+id+"\n", "still waits for signal paid")
-	s.prints(t, 0, "delete-signal payed "+id, "CHANGED "+id+": signal deleted\n")
-	s.prints(t, 0, "delete-signal payed "+id, "UNCHANGED "+id+": it has no such signal\n")
+	s.prints(t, 0, "signal pay --id "+id, "SENT "+id+"\n", "still waits for signal paid")
+	s.prints(t, 0, "delete-signal pay "+id, "CHANGED "+id+": signal deleted\n")
+	s.prints(t, 0, "delete-signal pay "+id, "UNCHANGED "+id+": it has no such signal\n")
 	s.prints(t, 0, "signal paid 1 --id "+id+" --name= --active-key=", "SENT "+id+"\n")
 	wrong.resume()
 	wrong.must(e.pool, `select pgqueue.await_signal(@, 'paid', '1 hour', namespace => $1)`)

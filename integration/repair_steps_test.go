@@ -99,8 +99,8 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 		},
 		"steps": func(t *testing.T, q repairEnv) {
 			id := q.awaiting(t, "paid")
-			q.signal(t, id, "payed", 1, pgqueue.SignalSent)
-			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "payed"))
+			q.signal(t, id, "pay", 1, pgqueue.SignalSent)
+			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "pay"))
 			wantChanged(t, true)(q.c.DeleteStep(t.Context(), id, "charge"))
 			wantChanged(t, false)(q.c.DeleteStep(t.Context(), id, "charge"))
 			q.wantSteps(t, id, "paid WAITING")
@@ -134,7 +134,7 @@ func TestQ17_Q18_SignalsAndSteps(t *testing.T) {
 				differs bool
 				awaited []string
 			}{
-				{"payed", 1, `still waits for ["paid"]`, false, []string{"paid"}},
+				{"pay", 1, `still waits for ["paid"]`, false, []string{"paid"}},
 				{"paid", 1, "", false, nil},
 				{"paid", 1, "", false, nil},
 				{"paid", 2, "with another value, which stays", true, nil},

@@ -5,4 +5,4 @@ select * from pgqueue.save_step(:'id', :lease_number, 'charge', '"ch_1"');
 select * from pgqueue.await_signal(:'id', :lease_number, 'paid', timeout => '1 hour');
 select pgqueue.snooze(:'id', :lease_number, '1 hour');
 -- example
-select * from pgqueue.explain_signal(:'id', 'payed', 'true');
+select * from pgqueue.explain_signal(:'id', 'pay', 'true');

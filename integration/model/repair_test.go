@@ -28,9 +28,10 @@ func (s *sequential) useRepairs(level string) {
 		c = s.onTasks(function, func(r *row) bool { return s.model.byID[r.ID].suspended }, oneOf(g, args{}, args{"name": "p"}))
 	default:
 		a := args{"name": oneOf(g, "p", "q")}
-		if function == "replace_signal" {
+		switch function {
+		case "replace_signal":
 			a["value"] = oneOf(g, 1, 2)
-		} else if function == "delete_step" {
+		case "delete_step":
 			a["name"] = oneOf(g, "step ", "sleep ", "any ", "") + arg[string](a, "name")
 		}
 		c = g.onTask(function, "task_id", func(r *row) bool { return s.model.byID[r.ID].usedSteps }, a)

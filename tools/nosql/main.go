@@ -179,7 +179,7 @@ var (
 	comments    = regexp.MustCompile(`(?s)^(?:\s+|--[^\n]*(?:\n|$)|/\*.*?\*/)+`)
 	keyword     = regexp.MustCompile(`^(?:[a-z]+|[A-Z]+)\b`)
 	placeholder = regexp.MustCompile(`\$[1-9]`)
-	clause      = regexp.MustCompile(`(?i)(?:=>|::|\b(?:from|where|set|values|limit|returning|any|and|order by)\b)`)
+	clause      = regexp.MustCompile(`(?i)(?:=>|::|(?:^|[^\w-])(?:from|where|set|values|limit|returning|any|and|order by)\b)`)
 )
 
 // isSQL reports whether a string starts like an SQL statement, or is a fragment of one with numbered parameters.
