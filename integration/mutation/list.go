@@ -70,7 +70,7 @@ var All = append([]Mutation{
 	{
 		Name: "task dated before its key was taken",
 		Edits: []Edit{
-			{"_enqueue", "while this call waited.\n\tv_now := pgqueue._now();", "while this call waited.\n\tv_now := coalesce(v_id_time, pgqueue._now());"},
+			{"_enqueue", "\n\tv_now := pgqueue._now();\n\tif (v_now", "\n\tv_now := coalesce(v_id_time, pgqueue._now());\n\tif (v_now"},
 		},
 		Tests: "TestA16_CreatedAfterTheWait",
 	},
