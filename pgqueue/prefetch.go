@@ -56,7 +56,7 @@ func (a *prefetcher) nextSize(more bool) int {
 	case took < prefetchTarget/2 && claiming < prefetchTimeout/2:
 		a.size = min(max(2*a.size, initialPrefetch), maxPrefetch)
 	}
-	// Stay well below the limit: the database has to claim and return the tasks that exceed it.
+	// Aim for at most half of maxPrefetchBytes. Exceeding it wastes work: the database claims the excess tasks and then unclaims them.
 	a.size = min(a.size, maxPrefetchBytes/2/max(a.taskBytes, 1))
 	return a.size
 }

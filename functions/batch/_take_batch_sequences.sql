@@ -1,7 +1,8 @@
 -- For _take_batch_keys: locks the sequences of the requests for which p_wanted is true. p_with_window, p_with_key: the task IDs of the
 -- requests that got their window key and their active key.
 -- in_order: for each request, false if it must not create its task yet. Either its sequence is not locked, or this or an earlier request of
--- the sequence lacks a key. Such a request is left to _batch_sequential, and later tasks must not overtake a task created there.
+-- the sequence has a window key or active key that it did not get. Such a request is left to _batch_sequential, and later tasks must not
+-- overtake a task created there.
 -- busy: with p_skip_busy, the hashes of the sequence keys that could not be locked within lock_timeout.
 create or replace function pgqueue._take_batch_sequences(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[], p_with_window uuid[], p_with_key uuid[],

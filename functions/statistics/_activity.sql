@@ -63,7 +63,8 @@ begin
 				and o.finished_at >= p_since and o.finished_at < v_covered
 			order by o.finished_at
 		) t
-		where a.namespace = p_namespace and (select p_since < v_covered) -- a constant false would make Citus read all shards
+		-- The subquery keeps the planner from folding the comparison to a constant false, which would make Citus read all shards.
+		where a.namespace = p_namespace and (select p_since < v_covered)
 		union all
 		select t.queue, t.name, t.status, null, t.finished_at, t.run_after, t.started_at
 		from pgqueue.task_history t
