@@ -16,6 +16,14 @@ var differences = []difference{
 		New:    `d.query("delete from pgqueue.lease; delete from pgqueue.audit_task; delete from pgqueue.audit_part")`,
 	},
 	{
+		Release: "025e4659453e", Kind: internal, File: "integration/documents/example_test.go",
+		Reason: "The examples replace _new_id with a counter, so entries of the audit log must not draw from it.",
+		Old:    "create sequence public.example_id;",
+		New: `create sequence public.example_id;
+create function public.audit_id(timestamptz) returns uuid language sql as 'select gen_random_uuid()';
+do $$ begin execute replace(pg_get_functiondef('pgqueue._add_audit_part'::regproc), 'pgqueue._new_id(', 'public.audit_id('); end $$;`,
+	},
+	{
 		Release: "025e4659453e", Kind: corrected, File: "integration/model/model_test.go",
 		Reason: "A LATEST request after a failure of its key started without the backoff. It may now start up to the longest backoff later.",
 		Old:    "r.RunAfter.After(t.due.Add(t.slack))) {",
