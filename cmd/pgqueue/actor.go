@@ -12,8 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// audited adds --reason to a command, and passes that and the operating system's user to the audit log. It is not for commands that run
-// workers or serve other users, whose actions are not this user's.
+// audited adds the flag --reason to a command, and makes the audit log record the command's actions with that reason and the name of the
+// operating system user. Do not use it for commands that run workers or serve other users, whose actions are not this user's.
 func audited(cmd *cobra.Command) *cobra.Command {
 	reason := cmd.Flags().String("reason", "", "a `text` for the audit log that says why")
 	run := cmd.RunE
@@ -28,7 +28,7 @@ func audited(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// systemUser returns the name of the user who runs the command, or the numeric ID if that has no name, as in many containers.
+// systemUser returns the name of the user who runs the command, or the numeric user ID if the user has no name, as in many containers.
 func systemUser() string {
 	if current, err := user.Current(); err == nil && current.Username != "" {
 		return strings.ToValidUTF8(current.Username, "?")

@@ -70,7 +70,7 @@ this command line is the operating system's user. ACTION is the SQL function.`,
 	return cmd
 }
 
-// actionOut is the JSON form of the fields of an audit log entry that apply to all of its tasks.
+// actionOut is the JSON form of an operator's action: an audit log entry without its end time and its tasks.
 type actionOut struct {
 	ID        uuid.UUID       `json:"id"`
 	At        time.Time       `json:"at"`
@@ -124,7 +124,8 @@ func (o actionOut) details() (parts []string) {
 	return parts
 }
 
-// describeFields lists the fields of a JSON object as "name value", in alphabetical order. Other JSON is returned as it is.
+// describeFields lists the fields of a JSON object as "name value", in alphabetical order, using format for the values. If the JSON is not
+// an object, it returns the text unchanged.
 func describeFields(object json.RawMessage, format func(name string, v json.RawMessage) string) string {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(object, &fields) != nil {
@@ -137,7 +138,7 @@ func describeFields(object json.RawMessage, format func(name string, v json.RawM
 	return strings.Join(parts, ", ")
 }
 
-// readAudit passes the matching entries to each, newest first, until that returns false.
+// readAudit calls each for every matching audit log entry, newest first, until each returns false.
 func readAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter, pageSize int, each func(pgqueue.AuditEntry) bool) error {
 	filter.Limit = min(pageSize, auditPageSize)
 	for {
@@ -193,7 +194,8 @@ func (a *app) listAudit(ctx context.Context, c *pgqueue.Client, filter pgqueue.A
 	return nil
 }
 
-// noteActionNames lists the actions of the newest entries, if the filter names another. They differ from the names of the commands.
+// noteActionNames prints the action names that occur in the newest entries, if --action is none of them. Actions are named after SQL
+// functions, so a user who passes the name of a CLI command may find nothing.
 func (a *app) noteActionNames(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter) error {
 	if filter.Action == "" {
 		return nil
@@ -209,7 +211,7 @@ func (a *app) noteActionNames(ctx context.Context, c *pgqueue.Client, filter pgq
 	return err
 }
 
-// findEntry returns the entry with this ID, or the newest whose ID ends with it.
+// findEntry returns the audit log entry whose ID is arg or, if arg is an ID suffix, the newest entry whose ID ends with it.
 func findEntry(ctx context.Context, c *pgqueue.Client, filter pgqueue.AuditFilter, arg string) (found *entryOut, err error) {
 	suffix := strings.ToLower(strings.TrimSpace(arg))
 	if id, err := parse.ID(arg); err == nil {

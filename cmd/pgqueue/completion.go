@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// addCompletion adds cobra's completion command to a help group, and gives it examples.
+// addCompletion adds cobra's completion command to root, lists it under group in the help, and gives it examples.
 func addCompletion(root *cobra.Command, group string) {
 	root.SetCompletionCommandGroupID(group)
 	root.InitDefaultCompletionCmd()

@@ -34,7 +34,7 @@ like any new task. pgqueue task links the two.`,
 			queue: func() string {
 				var item struct{ Queue string }
 				if json.Unmarshal(options.Options, &item) != nil {
-					return "" // no options were given; invalid ones have been rejected
+					return "" // --set-options was not given, or its queue is not a string
 				}
 				return item.Queue
 			},

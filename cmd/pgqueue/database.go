@@ -24,12 +24,13 @@ const (
 	connectTimeout = 10 * time.Second
 	// requireDatabaseEnv turns off the fallback to the development server. The container image sets it.
 	requireDatabaseEnv = "PGQUEUE_REQUIRE_DATABASE"
-	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many: their calls mostly wait
-	// for the network.
+	// maxConnections is the default pool size. Connections open on demand, so only bulk operations use this many. They make their calls
+	// concurrently, because each call mostly waits for the network.
 	maxConnections = 16
 )
 
-// withURL runs f with the database's URL. If none is configured, it uses the development server and keeps that running until f returns.
+// withURL runs f with the database's URL. If none is configured, it uses the development server and keeps it running until f returns. With
+// migrateServer, it first installs or upgrades the schema on the development server. It never migrates a configured database.
 func (a *app) withURL(ctx context.Context, migrateServer bool, f func(url string) error) (err error) {
 	url := a.databaseURL
 	if url == "" {
@@ -102,7 +103,8 @@ func (a *app) withClient(ctx context.Context, f func(c *pgqueue.Client) error) e
 	})
 }
 
-// withConn runs f on a single connection. Unlike withClient, it does not need the schema to be installed.
+// withConn runs f on a new connection, after applying changes to the connection's configuration. Unlike withClient, it does not need the
+// schema to be installed.
 func withConn(ctx context.Context, url string, f func(conn *pgx.Conn) error, changes ...func(*pgx.ConnConfig)) (err error) {
 	config, err := pgx.ParseConfig(url)
 	if err != nil {

@@ -18,7 +18,8 @@ import (
 // Deprecated flags are hidden from the help. They are not marked with pflag's MarkDeprecated, because cobra would print its warning
 // into the output that scripts parse.
 
-// addRetentionFlag adds --retention, which the configured retention replaces, to the doctor command.
+// addRetentionFlag adds the deprecated flag --retention to the doctor command. Without the flag, doctor uses the retention that is
+// configured in the database.
 func addRetentionFlag(cmd *cobra.Command, options *pgqueue.DiagnoseOptions) {
 	cmd.Flags().Func("retention", "deprecated: use pgqueue.set_retention()", func(text string) error {
 		var retention duration
@@ -34,7 +35,7 @@ func addRetentionFlag(cmd *cobra.Command, options *pgqueue.DiagnoseOptions) {
 	cmd.Flag("retention").Hidden = true
 }
 
-// withExtensionFlag adds --extension, which --files replaces, to the sql command.
+// withExtensionFlag adds the deprecated flag --extension to the sql command. Its replacement is --files.
 func withExtensionFlag(a *app, cmd *cobra.Command) *cobra.Command {
 	folder := cmd.Flags().String("extension", "", "deprecated: use --files")
 	cmd.Flag("extension").Hidden = true

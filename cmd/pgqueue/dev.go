@@ -82,7 +82,8 @@ func (a *app) dev(ctx context.Context) (err error) {
 	}
 }
 
-// findPsql prefers the psql of the server's own version. It returns the short name if PATH leads to the same file.
+// findPsql returns the psql command to suggest to the user: the path of the psql that is installed with the server's binaries, or just
+// "psql" if that file does not exist or is the one that PATH finds.
 func findPsql(programs devserver.Programs) string {
 	path := programs.Path("psql")
 	if _, err := os.Stat(path); err != nil {

@@ -61,7 +61,8 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 			if installed == 0 || !hasProblem(version) {
 				return err
 			}
-			// An older schema can be in a state that only the upgrade repairs.
+			// The schema is outdated, and its checks may fail until it is upgraded. Report the failure as a finding, so that the advice to
+			// migrate is still printed.
 			findings = []pgqueue.Finding{{
 				CheckName: "queue", Severity: pgqueue.SeverityUnknown, Description: "The checks of this schema failed: " + explain(err).Message,
 			}}
@@ -151,7 +152,8 @@ func (a *app) printFindings(findings []pgqueue.Finding, thorough bool) {
 // simpleName matches a name that needs no escaping in a shell or in SQL.
 const simpleName = `([\w.:-]+)`
 
-// resourceKey keeps its quotes: a class such as 'tenant:*' needs them in a shell too.
+// resourceKey matches a resource key in an SQL string literal. It captures the quotes too, because a class such as 'tenant:*' also needs
+// them in a shell.
 const resourceKey = `('[\w.:*-]+')`
 
 // Patterns for the two parts of the remedy that moves tasks to another queue.
@@ -163,8 +165,8 @@ const (
 // remedyMentions maps the SQL functions that a remedy names in prose to their commands.
 var remedyMentions = strings.NewReplacer(" copy_task with discard_original ", " `pgqueue copy` ", " with copy_task.", " with `pgqueue copy`.")
 
-// remedyCommands maps the SQL in a remedy to the equivalent CLI command. A positional argument that can start with a dash must come
-// directly after the command, where dashedArgument expects it.
+// remedyCommands maps the SQL in a remedy (the fix that a finding suggests) to the equivalent CLI command. In a command, put a positional
+// argument that can start with a dash directly after the command's name, where dashedArgument looks for it.
 var remedyCommands = []struct {
 	sql     *regexp.Regexp
 	command string
@@ -210,7 +212,8 @@ func cliRemedy(f pgqueue.Finding) string {
 
 var (
 	sqlString = regexp.MustCompile(`E?(?:'[^']*')+`)
-	// dashedArgument captures a command, an argument that would be taken for a flag, and the flags.
+	// dashedArgument matches a command whose first argument starts with a dash, and so would be taken for a flag. It captures the command's
+	// name, that argument and the rest, so that cliRemedy can move the argument to the end, after "--".
 	dashedArgument = regexp.MustCompile(`^(\w+) (-\S*|'-[^']*')(.*)$`)
 )
 

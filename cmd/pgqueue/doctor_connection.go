@@ -15,7 +15,8 @@ import (
 
 const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 
-// disablePreparedStatements disables named prepared statements, which a transaction pooler would leave in a session that other clients use.
+// disablePreparedStatements disables named prepared statements. Behind a transaction pooler, they would remain in a server session that
+// other clients use.
 func disablePreparedStatements(config *pgx.ConnConfig) {
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
 }
@@ -56,8 +57,8 @@ func checkVersion(version int) (pgqueue.Finding, error) {
 	return f, nil
 }
 
-// checkConnection reports the server's latency and clock offset, and any pooler in between. It uses the fastest of several samples, which
-// has the smallest error.
+// checkConnection returns findings on the round-trip time, the server's clock offset and any pooler. It uses the fastest of several
+// samples, because the error of the measured offset grows with the round-trip time.
 func checkConnection(ctx context.Context, url string, conn *pgx.Conn) ([]pgqueue.Finding, error) {
 	const looks = 5
 	var nearest session
@@ -88,8 +89,9 @@ func clockDifference(s session) string {
 	}
 }
 
-// checkPooler detects a pooler by the process ID in the connection handshake, which then differs from the backend's. A transaction pooler
-// also gives a second connection the first one's idle backend.
+// checkPooler returns a text that says whether conn is direct or goes through a session or transaction pooler. With a pooler, the process
+// ID from the connection handshake differs from the backend's. A transaction pooler also lets a second connection use conn's backend while
+// conn is idle.
 func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
 	first, err := sampleSession(ctx, conn)
 	if err != nil || first.process == conn.PgConn().PID() {

@@ -217,7 +217,8 @@ func (a *app) enqueueOne(ctx context.Context, r pgqueue.Request) error {
 	})
 }
 
-// enqueue retries after ErrRace, unless the request has NoWait, which asks for that error.
+// enqueue enqueues a request, and tries up to 10 times if it gets ErrRace. It does not retry a request with NoWait, whose sender prefers
+// that error to waiting.
 func enqueue(ctx context.Context, c *pgqueue.Client, r pgqueue.Request) (pgqueue.Receipt, error) {
 	const tries = 10
 	for try := 1; ; try++ {

@@ -118,7 +118,8 @@ func (r *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// enqueue handles one line. It returns an error only if later lines would fail too, as in an outage.
+// enqueue enqueues the task on one line and prints the result. rejected is true if the line was not enqueued. err is set only if later
+// lines would fail too, as in an outage.
 func (b *batch) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
 	parsed, err := parseLine(line)
 	if err != nil {

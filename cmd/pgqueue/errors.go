@@ -77,7 +77,7 @@ func writeProblem(w interface{ Write([]byte) (int, error) }, p problem) {
 
 const migrateHint = "run: pgqueue migrate"
 
-// hints are for rejections that are returned in a receipt, which has no HINT from the server.
+// hints has advice for the errors that the server returns in an enqueue receipt. Unlike a raised error, a receipt has no HINT field.
 var hints = []struct {
 	kind error
 	text string
@@ -167,7 +167,8 @@ func address(config *pgconn.Config) string {
 	return net.JoinHostPort(config.Host, fmt.Sprint(config.Port))
 }
 
-// badURL includes only pgx's error, which hides the password, and not the URL itself.
+// badURL returns the error for a database URL that does not parse. It leaves out the URL, which may contain a password; pgx's error, which
+// it includes, masks the password.
 func badURL(err error) error {
 	return fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err)
 }

@@ -45,7 +45,7 @@ takes. For compatibility, that is the default with --json.`,
 				return usagef("--max-tasks must be from 1 to 1000000")
 			}
 			return a.withClient(cmd.Context(), func(c *pgqueue.Client) error {
-				// Go through taskFilter, which resolves an age by the server's clock.
+				// taskFilter converts an age in --since to a time, using the server's clock.
 				filter, err := a.taskFilter(cmd.Context(), &filterFlags{since: since})
 				if err != nil {
 					return err

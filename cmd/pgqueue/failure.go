@@ -7,7 +7,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// warnOfRetry warns before a retry that would run an outdated payload, discard a failure task, or be rejected.
+// warnOfRetry prints warnings before a retry that would run an outdated payload, discard a failure task, skip saved steps that a failure
+// task may have undone, or be rejected.
 func (a *app) warnOfRetry(w bulk.Warnings, options pgqueue.RetryOptions) {
 	if w.Superseded > 0 {
 		a.note("warning: a retry runs the old payload of " + plural(int64(w.Superseded), "superseded task"))
@@ -36,7 +37,8 @@ func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
 	}
 }
 
-// printFailureLinks prints the failure task that a task has enqueued, and for a failure task, the task that failed.
+// printFailureLinks prints the ID and status of the failure task that was enqueued when t failed. If t is itself a failure task, it prints
+// the ID of the task whose failure t handles.
 func (a *app) printFailureLinks(t taskOut) {
 	if t.FailureTaskID != nil {
 		status := "pruned"

@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// guardScript reads process group IDs to add (+) or remove. Its stdin closes when the worker exits for any reason, and it then kills the
-// remaining groups. It ignores the signals that stop the worker.
+// guardScript is the guard's shell script. It keeps a list of process groups: the line "+ ID" on stdin adds one, and "- ID" removes it. Its
+// stdin closes when the worker exits for any reason, and it then kills the groups on the list. It ignores the signals that stop the worker.
 const guardScript = `trap '' HUP INT TERM
 while read -r what group; do
 	if [ "$what" = + ]; then
@@ -67,8 +67,9 @@ func (g *guard) close() error { return errors.Join(g.in.Close(), g.cmd.Wait()) }
 // runs.
 const gateScript = `read -r go <&3 && exec 3<&- && exec sh -c "$1"`
 
-// gatedShell returns a shell command that, once started, waits until open is called. That lets the guard register its process group before
-// it does anything. Call started after Start, to close this process's copy of the pipe's read end.
+// gatedShell returns a shell command that, once started, waits until open is called. The caller can thus register the command's process
+// group with the guard before the command does anything. The command waits on a pipe: call started after cmd.Start, to close this process's
+// copy of the pipe's read end.
 func gatedShell(ctx context.Context, command string) (cmd *exec.Cmd, started, open func() error, err error) {
 	in, out, err := os.Pipe()
 	if err != nil {

@@ -38,7 +38,7 @@ func run(args []string) int {
 	return a.report(command.CommandPath(), err)
 }
 
-// stopSignals returns the signals that stop a command. It omits SIGHUP if that is ignored, as under nohup.
+// stopSignals returns the signals that stop a command. It omits SIGHUP if the process was started with that signal ignored, as under nohup.
 func stopSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {

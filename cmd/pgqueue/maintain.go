@@ -94,7 +94,8 @@ func (a *app) prune(ctx context.Context, c *pgqueue.Client, p pruneOptions) erro
 	return nil
 }
 
-// fixCutoff extends a retention by the time since start. That fixes the cutoff, so that no task is deleted that the user did not confirm.
+// fixCutoff returns retention plus the time since start, or nil if retention is nil. The cutoff time for deletion thus stays constant from
+// batch to batch, so that prune deletes no task that was too young when the user saw the preview.
 func fixCutoff(start time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil
@@ -103,7 +104,7 @@ func fixCutoff(start time.Time, retention *time.Duration) *time.Duration {
 	return &longer
 }
 
-// previewPrune shows what prune would delete, and asks for confirmation.
+// previewPrune shows what prune would delete. It then asks for confirmation, unless --dry-run or --json is set or no task would be deleted.
 func (a *app) previewPrune(ctx context.Context, c *pgqueue.Client, p pruneOptions) error {
 	found, err := c.PreviewPrune(ctx, p.options)
 	if err != nil {

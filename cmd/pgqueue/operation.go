@@ -17,23 +17,23 @@ import (
 // operation describes a command that applies a bulk action to tasks, given by ID or by a filter.
 type operation struct {
 	name string
-	// verb is used instead of name in messages, such as the confirmation prompt.
+	// verb is the word for the action in messages, such as the confirmation prompt. It defaults to name.
 	verb string
-	// done is printed for a changed task.
+	// done is the word that is printed for a task that the action changed, such as RETRIED.
 	done string
 	// operand names an argument that comes before the IDs, if there is one.
 	operand string
 	// flags, if set, defines flags that the help should list before the many filters.
 	flags func(*pflag.FlagSet)
-	// action validates the command's own flags and its operand.
+	// action validates the command's own flags and its operand, and returns the bulk action to apply.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
 	// effect, if set, describes the command's arguments in a sentence for the preview.
 	effect func() string
 	// queue, if set, returns the queue that the command sends tasks to, or "".
 	queue func() string
 
-	// Optional hooks: warn prints notes before the confirmation, describe adjusts the output for a changed task, and searched is called
-	// with the user's filter before the action narrows it.
+	// Optional hooks: warn prints notes before the confirmation, and describe adjusts the output for a changed task. searched is called
+	// after a search by filter. It gets the filter as the user gave it, without the action's default states.
 	warn     func(w bulk.Warnings, tasks int)
 	describe func(*operationResult)
 	searched func(context.Context, *pgqueue.Client, pgqueue.TaskFilter) error
@@ -194,7 +194,8 @@ func describeDefault(action bulk.Action) string {
 	return joinWithOr(action.Default) + " tasks"
 }
 
-// previewAndConfirm prints the warnings, preceded by a preview if ask or --dry-run is set. With ask, it then prompts for confirmation.
+// previewAndConfirm prints the plan's warnings, preceded by a preview if ask or --dry-run is set. With ask and without --dry-run, it then
+// prompts for confirmation, and returns an error unless the user confirms. tasks is the number of selected tasks.
 func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, plan *bulk.Plan, tasks int, ask bool) (err error) {
 	if ask || s.dryRun {
 		if tasks, err = s.preview(ctx, plan, tasks); err != nil {
@@ -216,7 +217,7 @@ func (s *selection) previewAndConfirm(ctx context.Context, c *pgqueue.Client, pl
 	return s.app.confirm(ctx, fmt.Sprintf("\n%s%s %s?", strings.ToUpper(s.verb[:1]), s.verb[1:], plural(int64(tasks), "task")))
 }
 
-// applyByID processes one task after the other, with a line of output for each.
+// applyByID applies the plan to one task after the other, and prints a line for each. It fails if any task was skipped or rejected.
 func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 	totals, err := plan.Apply(ctx, bulk.Options{OnResult: func(r bulk.Result) error {
 		if r.Err != nil {
@@ -238,7 +239,8 @@ func (s *selection) applyByID(ctx context.Context, plan *bulk.Plan) error {
 	return err
 }
 
-// applyFiltered shows progress, and prints a summary or one JSON line per task.
+// applyFiltered applies the plan to its tasks concurrently, with a progress bar, and prints a summary or one JSON line per task. filter
+// describes the selection for the audit log.
 func (s *selection) applyFiltered(ctx context.Context, plan *bulk.Plan, total int, filter string) error {
 	t := tally{total: total, outcomes: map[string]int{}}
 	p := s.app.newProgress(int64(total))

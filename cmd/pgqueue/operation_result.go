@@ -16,7 +16,7 @@ type operationResult struct {
 	Done        string             `json:"done,omitempty"`
 	Status      pgqueue.TaskStatus `json:"status,omitempty"`
 	KeyHolderID *pgqueue.TaskID    `json:"key_holder_id,omitempty"`
-	// WaitingTasks is how many tasks wait for this one in their group.
+	// WaitingTasks is the number of tasks that wait for this one as a member of their group.
 	WaitingTasks int64           `json:"waiting_tasks,omitempty"`
 	WaitsFor     *string         `json:"waits_for,omitempty"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by,omitempty"`
@@ -55,7 +55,7 @@ func (op operation) output(r bulk.Result) operationResult {
 	return o
 }
 
-// remark returns the text that follows the task's ID, including the colon.
+// remark returns the notes on the result that are printed after the task's ID, starting with ": ", or "" if there are none.
 func (o operationResult) remark() string {
 	var remarks []string
 	if o.extra != "" {

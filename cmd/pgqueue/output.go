@@ -13,7 +13,7 @@ import (
 	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
-// output records the first write error, so that the command fails if, for example, stdout is redirected to a full disk.
+// output wraps stdout and records the first write error, so that the command fails if, for example, stdout is redirected to a full disk.
 type output struct {
 	mu  sync.Mutex
 	w   io.Writer

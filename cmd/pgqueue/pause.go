@@ -37,7 +37,7 @@ type pausable struct {
 
 func pausableOf(p pgqueue.Pause) pausable { return pausable{p.PauseTarget, p.Queue} }
 
-// parts returns the kind in words and as a JSON field, and the name.
+// parts returns what kind of thing p is, both in words and as the name of a JSON field, and p's name.
 func (p pausable) parts() (kind, field, name string) {
 	switch {
 	case p.TaskName != "":
@@ -85,7 +85,8 @@ func pausables(queues, names, keys []string) (all []pausable, err error) {
 	case len(all) == 0 || slices.Contains(all, pausable{}):
 		return nil, usagef("expected at least one queue name, --name TYPE or --fairness-key KEY")
 	case len(all) != max(len(queues), len(names), len(keys)):
-		// A combination looks like a filter that narrows the pause, but each of them would be paused in full.
+		// Reject a mix of queues, types and keys. It looks like a filter for the tasks that match them all, but each would be paused in
+		// full.
 		return nil, usagef("pass queues, --name or --fairness-key, not several of them: a task type or fairness key is paused in all queues")
 	}
 	return all, nil
@@ -115,7 +116,7 @@ func (a *app) pauseCommand(name, short, long, done string, paused bool) *cobra.C
 				if err != nil {
 					return err
 				}
-				var unconfirmed []pausable // names that may be mistyped; one that ends a pause is not
+				var unconfirmed []pausable // targets to check for typos: all except those that were paused and are being resumed
 				for _, target := range targets {
 					if dryRun {
 						err = a.previewPause(ctx, c, target)
@@ -178,8 +179,8 @@ func (a *app) previewPause(ctx context.Context, c *pgqueue.Client, p pausable) e
 	return nil
 }
 
-// noteUnused points out names without tasks. Any name can be paused or given a weight, so a typo would otherwise go unnoticed. It gives
-// up if the check is slow.
+// noteUnused prints a note for each target that has no tasks. Any name can be paused or given a weight, so a typo would otherwise go
+// unnoticed. It gives up without an error after 2 s.
 func (a *app) noteUnused(ctx context.Context, c *pgqueue.Client, targets []pausable) error {
 	const limit = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -206,7 +207,7 @@ type pauseOut struct {
 	TaskName    string    `json:"task_name,omitempty"`
 	FairnessKey string    `json:"fairness_key,omitempty"`
 	PausedAt    time.Time `json:"paused_at"`
-	// Waiting is not counted for a queue.
+	// Waiting is the number of tasks that the pause blocks. It is nil for a paused queue, whose tasks are not counted.
 	Waiting *int64 `json:"waiting,omitempty"`
 }
 

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// preview counts the plan's tasks by type and state, shows the first few, and returns how many the action will accept.
+// preview prints the number of the plan's tasks by type and state, and the first few of them. It returns the number of tasks that the
+// action can be applied to. total, the number of selected tasks, sizes the progress bar.
 func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (int, error) {
 	const shown = 5
 	a := s.app
@@ -47,7 +48,8 @@ func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (in
 	return v.Fit, nil
 }
 
-// warnOfUnservedQueue points out a target queue that may be mistyped. Any name is a valid queue, so the database accepts it.
+// warnOfUnservedQueue prints a warning if the command sends tasks to a queue that no live worker serves. The name may be mistyped, and the
+// database would not reject it, because any name is a valid queue.
 func (s *selection) warnOfUnservedQueue(ctx context.Context, c *pgqueue.Client) error {
 	if s.queue == nil || s.queue() == "" {
 		return nil
@@ -65,7 +67,7 @@ func (s *selection) warnOfUnservedQueue(ctx context.Context, c *pgqueue.Client) 
 	return nil
 }
 
-// excerpt formats JSON for a sentence in a preview.
+// excerpt returns JSON on one line and shortened, for use in a sentence of a preview.
 func excerpt(value []byte) string {
 	const width = 200
 	return shorten(oneLine(string(value)), width)

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it.
+// newProcessGroup returns attributes that start a command in a new process group, so that Ctrl-C in the terminal does not reach it.
 func newProcessGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func groupAlive(p *os.Process) bool { return syscall.Kill(-p.Pid, 0) == nil }

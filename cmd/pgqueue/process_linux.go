@@ -8,14 +8,14 @@ import (
 	"syscall"
 )
 
-// newProcessGroup starts the command in a new process group, so that Ctrl-C in the terminal does not reach it. It also makes the kernel
-// kill the command if the worker dies.
+// newProcessGroup returns attributes that start a command in a new process group, so that Ctrl-C in the terminal does not reach it. They
+// also make the kernel kill the command if the worker dies.
 func newProcessGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// groupAlive reports whether a process group has a live process. It also checks /proc, because zombies stay in their group until they are
-// reaped, and PID 1 of a container often reaps none.
+// groupAlive reports whether p's process group has a process that is not a zombie. Signal 0 cannot tell, because zombies stay in their
+// group until they are reaped, and PID 1 of a container often reaps none. So it also reads the process states in /proc.
 func groupAlive(p *os.Process) bool {
 	if syscall.Kill(-p.Pid, 0) != nil {
 		return false

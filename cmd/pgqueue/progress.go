@@ -14,8 +14,8 @@ const (
 	progressInterval = 100 * time.Millisecond
 )
 
-// progress is a progress bar for long operations. It is drawn on a timer, so it is current even while the operation waits. It shows nothing
-// without a terminal, and neither does the zero value.
+// progress is a progress bar for long operations. A timer redraws it, so it stays current even while the operation is blocked. It shows
+// nothing if stderr is not a terminal. The zero value is usable, and also shows nothing.
 type progress struct {
 	w io.Writer // nil without a terminal
 
@@ -26,7 +26,8 @@ type progress struct {
 	bar         *progressbar.ProgressBar
 }
 
-// newProgress starts timing an operation. total is 0 if its size is unknown. Call end before printing anything else.
+// newProgress returns a progress bar that appears after progressAfter. total is the size of the operation, or 0 if unknown. Call end before
+// printing anything else.
 func (a *app) newProgress(total int64) *progress {
 	p := &progress{total: total}
 	if isTerminal(a.errOut) && (!a.json || !isTerminal(a.out)) { // JSON lines on the same terminal would garble the bar

@@ -68,7 +68,8 @@ var requestFields = []requestField{
 
 func (m requestField) flag() string { return strings.ReplaceAll(m.name, "_", "-") }
 
-// fromSQL translates a field of an enqueue_many item to a requestField. Other fields pass unchanged.
+// fromSQL translates a field's name and value from the spelling of the SQL function enqueue_many to that of requestFields, such as
+// task_name to task. It rejects what a line of a file cannot express, and returns other fields unchanged.
 func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error) {
 	switch name {
 	case "task_name":
@@ -79,7 +80,8 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 		if strings.EqualFold(strings.TrimSpace(unquoted(value)), "LATEST") {
 			value = json.RawMessage("true")
 		} else if string(value) != "null" {
-			// A Request cannot override a type's LATEST, so reading REUSE as "not latest" could replace a payload.
+			// Reject REUSE. A Request without Latest uses the task type's setting, so if that is LATEST, the request could replace a
+			// payload although it asked for REUSE.
 			return "", nil, errors.New("on_duplicate: only LATEST can be set here; omit it for the task type's setting, which defaults to REUSE")
 		}
 		return "latest", value, nil
@@ -160,7 +162,8 @@ func (r request) withDefaults(defaults request) request {
 	return merged
 }
 
-// build converts the fields to a pgqueue.Request. It reports a value that does not parse before one that is an invalid zero.
+// build converts the fields to a pgqueue.Request. It fails if a value does not parse, the task name is missing, or a field is explicitly
+// zero although it must not be (see requestField.zero), in that order of precedence.
 func (r request) build() (built pgqueue.Request, zero error) {
 	for _, m := range requestFields {
 		value, given := r[m.name]

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// set reads a JSON value into the member's field. A flag's text arrives as a JSON string, so flags and files accept the same spellings.
+// set parses a JSON value into the field of r that m describes. A flag's text arrives as a JSON string, so flags and files accept the same
+// spellings.
 func (m requestField) set(r *pgqueue.Request, value json.RawMessage) (err error) {
 	switch field := m.field(r).(type) {
 	case *json.RawMessage:
@@ -74,7 +75,7 @@ func readString(value json.RawMessage) (text string, err error) {
 	return text, nil
 }
 
-// readKey also accepts an integer, such as an exported row ID.
+// readKey parses a key from a JSON string or from an integer, such as a row ID in a file exported from a database.
 func readKey(value json.RawMessage) (string, error) {
 	switch {
 	case !isNumber(value):
@@ -99,7 +100,8 @@ func readKeys(value json.RawMessage) (keys []string, err error) {
 	return keys, nil
 }
 
-// hasLoneSurrogate reports whether decoding replaced an invalid escape with U+FFFD, which would make different keys equal.
+// hasLoneSurrogate reports whether the JSON string value has an escape for an unpaired UTF-16 surrogate. Decoding replaces each of those
+// with U+FFFD, which would make different keys equal, so it checks whether decoded has more U+FFFD characters than value.
 func hasLoneSurrogate(value json.RawMessage, decoded string) bool {
 	plain := bytes.ReplaceAll(value, []byte(`\\`), nil)
 	given := bytes.Count(plain, []byte("\ufffd")) + bytes.Count(bytes.ToLower(plain), []byte(`\ufffd`))

@@ -1,4 +1,4 @@
 package main
 
-// Embed CA certificates, because the container image has none. They are used only if the system has none.
+// Embed CA certificates, because the container image has none. They are used only if the system provides no certificates.
 import _ "golang.org/x/crypto/x509roots/fallback"

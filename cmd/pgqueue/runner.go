@@ -22,8 +22,8 @@ import (
 
 const (
 	exitDiscard = 100
-	// killGrace is the time between SIGTERM and SIGKILL. It is less than the 5 s that a stopping worker waits for cancelled handlers, so no
-	// command outlives the worker's lease.
+	// killGrace is the time between the SIGTERM and the SIGKILL that stop a command. It is less than the 5 s that a stopping worker waits
+	// for cancelled handlers before it closes its lease, so no command outlives the lease.
 	killGrace  = 4 * time.Second
 	maxTail    = 8 << 10
 	maxResult  = 1 << 20
@@ -111,7 +111,7 @@ func (r *runner) command(ctx context.Context, t *task, stdout *capture, stderr *
 		for groupAlive(cmd.Process) && time.Since(at) < killGrace {
 			time.Sleep(groupCheck)
 		}
-		if ctx.Err() == err { //nolint:errorlint // just what Wait returns for a command that ended well after the signal
+		if ctx.Err() == err { //nolint:errorlint // Wait returns exactly ctx.Err() if the command exited with 0 after SIGTERM
 			err = errors.New("the command was stopped")
 		}
 	default:

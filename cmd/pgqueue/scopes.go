@@ -150,7 +150,8 @@ func (f *scopeFlags) change(given func(flag string) bool, note func(string)) (fu
 	}, nil
 }
 
-// noteUnusedScope warns if a limit holds back no pending task, as when its key is a fairness key.
+// noteUnusedScope warns if no pending task has this resource key, so that its limits block nothing. That happens if, for example, the user
+// passed a fairness key.
 func noteUnusedScope(ctx context.Context, c *pgqueue.Client, key string, note func(string)) error {
 	warning, err := c.ScopeWarning(ctx, key)
 	if warning != "" {

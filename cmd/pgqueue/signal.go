@@ -97,8 +97,9 @@ func describeSignal(name string, value json.RawMessage, replace bool) string {
 	return fmt.Sprintf("Each task gets signal %q with the value %s.", name, excerpt(value))
 }
 
-// checkSignalTarget validates --id, --name and --active-key. Scripts may pass the unused ones as empty strings, but only if the others name
-// one task: an unset variable must not widen a filter.
+// checkSignalTarget validates --id, --name and --active-key. oneTask means that they identify a single task, and filtered that other filter
+// flags are set. Scripts may pass unused ones of the three as empty strings, but only with oneTask: otherwise an unset shell variable would
+// widen a filter.
 func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 	text := func(flag string) string { return cmd.Flag(flag).Value.String() }
 	keyed := text("name")+text("active-key") != ""
@@ -132,7 +133,8 @@ type signalOut struct {
 	Status      pgqueue.TaskStatus        `json:"status"`
 }
 
-// sendSignal signals one task: the one in args, or else the holder of the signal's key.
+// sendSignal sends the signal to one task and prints the result. The task is the one whose ID or ID suffix is in args or, if args is empty,
+// the holder of signal.ActiveKey.
 func (a *app) sendSignal(ctx context.Context, c *pgqueue.Client, args []string, signal pgqueue.Signal) error {
 	ids, err := expandIDs(ctx, c, args)
 	if err != nil {

@@ -78,8 +78,8 @@ func (a *app) printSQL(upgrade bool, from int) error {
 	return nil
 }
 
-// ternFiles returns the files to write to a folder. It keeps the folder's tern.conf, which may have connection settings, and rejects a
-// folder with other migrations, which would take the numbers of the queue's.
+// ternFiles returns the files that --tern writes to a folder. It omits tern.conf if the folder has one, which may contain connection
+// settings. It rejects a folder that has other migrations, because their sequence numbers would collide with those of pgqueue's.
 func ternFiles(folder string) (map[string]string, error) {
 	files, err := sql.TernFiles()
 	if err != nil {

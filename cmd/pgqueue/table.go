@@ -28,8 +28,9 @@ func listing(w io.Writer, head []string, rows [][]string) {
 	writeColumns(w, head, rows, len(head)-1, len(head))
 }
 
-// writeColumns prints a table, in full unless w is a terminal. On a terminal it fits the width, and a cell of column long that does not fit
-// gets its own lines. The first left columns are left-aligned, and the others right-aligned.
+// writeColumns prints a table. left is the number of left-aligned columns; the rest are right-aligned. long is the index of the column with
+// the longest text. On a terminal, the table is fitted to the width, and a cell of that column that does not fit gets its own lines.
+// Otherwise nothing is truncated.
 func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	terminal := terminalWidth(w)
 	rows = append([][]string{head}, rows...)
@@ -75,8 +76,8 @@ func writeColumns(w io.Writer, head []string, rows [][]string, long, left int) {
 	}
 }
 
-// writeHalves prints a table that is too wide as two, which both start with the first column. rows includes the header. It returns false,
-// and prints nothing, if there are too few visible columns to divide.
+// writeHalves prints a table that is too wide as two tables, each with the first column and half of the others. rows includes the header.
+// It returns false, and prints nothing, if there are too few visible columns to divide.
 func writeHalves(w io.Writer, rows [][]string, widths []int, left int) bool {
 	var visible []int
 	for i := 1; i < len(widths); i++ {
@@ -104,13 +105,14 @@ func writeHalves(w io.Writer, rows [][]string, widths []int, left int) bool {
 	return true
 }
 
-// informative reports whether a cell justifies its column. A count of 0 does not, but 0 as a limit or a name does.
+// informative reports whether a cell has a value that makes its column worth showing. A count of 0 is not such a value, but 0 as a capacity
+// or a name is.
 func informative(head, cell string) bool {
 	return cell != "" && cell != "-" && (cell != "0" || slices.Contains([]string{"CAPACITY", "KEY", "QUEUE", "TASK"}, head))
 }
 
-// fitColumns hides columns without an informative cell, narrows the widest until a line fits, and gives column long the remaining width.
-// It reports whether the other columns fit.
+// fitColumns changes widths to fit the terminal. It hides the columns without an informative cell (width 0), and narrows the widest ones
+// until a line fits. The column with the index long gets the space that remains. It reports whether the columns other than long fit.
 func fitColumns(rows [][]string, widths []int, long, terminal int) bool {
 	for i := range widths {
 		if i == long || !slices.ContainsFunc(rows[1:], func(row []string) bool { return informative(rows[0][i], row[i]) }) {

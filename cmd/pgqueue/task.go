@@ -61,7 +61,8 @@ func checkIDs(args []string) error {
 	return nil
 }
 
-// expandIDs expands all ID suffixes up front, so that an unknown one fails the command before it changes anything.
+// expandIDs converts arguments that are IDs or ID suffixes to task IDs. Commands call it before they change anything, so that an unknown
+// suffix fails the whole command.
 func expandIDs(ctx context.Context, c *pgqueue.Client, args []string) ([]pgqueue.TaskID, error) {
 	ids := make([]pgqueue.TaskID, len(args))
 	for i, arg := range args {
@@ -105,15 +106,16 @@ type taskOut struct {
 	KeyHolderID *pgqueue.TaskID `json:"key_holder_id"`
 	Windows     []windowOut     `json:"windows"`
 	Attempts    []attemptOut    `json:"attempts"`
-	// WaitsForAll has every reason; WaitsFor is the first.
+	// WaitsForAll lists every reason why the task is blocked. WaitsFor is the first of them.
 	WaitsForAll  []string        `json:"waits_for_all"`
 	SupersededBy *pgqueue.TaskID `json:"superseded_by"`
 	Steps        []stepOut       `json:"steps"`
 	FairnessKey  *string         `json:"fairness_key"`
-	// StepErrors are the steps that failed and that the handler continued without.
+	// StepErrors are the failed steps whose error is stored because the handler continued after it.
 	StepErrors []stepOut  `json:"step_errors"`
 	Children   []childOut `json:"children"`
-	// FailureTaskID was enqueued when this task ended. FailedTaskID is the task that this one is the failure task of.
+	// FailureTaskID is the failure task that was enqueued when this task ended. If this task is itself a failure task, FailedTaskID is the
+	// task whose failure it handles.
 	FailureTaskID     *pgqueue.TaskID     `json:"failure_task_id"`
 	FailureTaskStatus *pgqueue.TaskStatus `json:"failure_task_status"`
 	FailedTaskID      *pgqueue.TaskID     `json:"failed_task_id"`

@@ -18,7 +18,7 @@ type childOut struct {
 	Error   *string            `json:"error"`
 }
 
-// listChildren returns a task's children for JSON, and grouped by step for the terminal.
+// listChildren returns a task's children in two forms: as a flat list for the JSON output, and grouped by step for the text output.
 func listChildren(ctx context.Context, c *pgqueue.Client, id pgqueue.TaskID) ([]childOut, []children.Step, error) {
 	steps, err := children.Read(ctx, c, id)
 	all := []childOut{}

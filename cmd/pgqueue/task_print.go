@@ -18,7 +18,7 @@ func (a *app) printField(name, format string, args ...any) {
 	a.printf("%-13s %s\n", name, indent(printable(fmt.Sprintf(format, args...)), fieldColumn))
 }
 
-// printWrappedField is like fact, but wraps long text on a terminal.
+// printWrappedField is like printField, but wraps long text on a terminal.
 func (a *app) printWrappedField(name, text string) {
 	if isTerminal(a.out) {
 		text = wrap(printable(text), a.readingWidth()-fieldColumn, 0)
@@ -26,7 +26,8 @@ func (a *app) printWrappedField(name, text string) {
 	a.printField(name, "%s", text)
 }
 
-// wrapAt prepares text that starts at a column. On a terminal, it wraps the lines that are too long and leaves the others as they are.
+// wrapAt makes text safe to print. On a terminal, it also wraps the lines that would be too long if printed from the given column. It does
+// not indent them.
 func (a *app) wrapAt(text string, column int) string {
 	lines := strings.Split(printable(text), "\n")
 	width := a.readingWidth() - column
@@ -38,7 +39,7 @@ func (a *app) wrapAt(text string, column int) string {
 	return strings.Join(lines, "\n")
 }
 
-// fieldColumn is the column at which fact's values start.
+// fieldColumn is the column at which printField starts a value.
 const fieldColumn = 14
 
 // printTask prints a task as text. reasons describe what it waits for.
@@ -102,7 +103,7 @@ func (a *app) printTask(t taskOut, reasons []string) {
 // printStatus prints a task's status, and a line for each of the reasons why it waits.
 func (a *app) printStatus(t taskOut, reasons []string) {
 	status := string(t.Status)
-	// The status line itself shows why the task was discarded, or its group if that is all it waits for.
+	// If the task was discarded, or waits only for its group as a whole, the reason goes on the status line instead of a line of its own.
 	if first := waits.Parse(t.WaitsFor); len(reasons) == 0 || len(reasons) == 1 && first.OfGroup() && first.Kind != waits.Member {
 		status, reasons = taskState(t.Status, t.WaitsFor), nil
 	}

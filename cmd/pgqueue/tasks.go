@@ -50,7 +50,8 @@ one line per task.`,
 	return cmd
 }
 
-// search calls found for each page of matching IDs, and shows progress if that takes long.
+// search calls found for each page of matching task IDs, newest first, and shows a progress bar if the search takes long. It stops after
+// limit tasks, unless limit is 0.
 func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, found func([]pgqueue.TaskID) error) error {
 	p := a.newProgress(0)
 	var reached *pgqueue.TaskID
@@ -70,7 +71,7 @@ func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.Task
 	return err
 }
 
-// findAll returns the matching IDs, with a note if there are none or the limit has cut them short.
+// findAll returns the IDs of up to limit matching tasks, or of all if limit is 0. It prints a note if it finds none or reaches limit.
 func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) (ids []pgqueue.TaskID, err error) {
 	err = a.search(ctx, c, filter, limit, func(found []pgqueue.TaskID) error {
 		ids = append(ids, found...)

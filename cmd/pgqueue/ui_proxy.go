@@ -16,9 +16,11 @@ var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 // proxyHeaders are the flags that name the headers of an authenticating proxy.
 type proxyHeaders struct{ user, write string }
 
-// identify returns the web UI's callback, or nil if no header is trusted.
+// identify validates the flags and returns the callback for pgqueueui.Options.Identify, which reads the user's name and write access from
+// the proxy's headers. It returns nil without --user-header.
 func (p proxyHeaders) identify(cmd *cobra.Command, allowWrite bool) (func(*http.Request) (pgqueueui.User, error), error) {
-	// An empty value, such as an unset variable in a script, must not give everyone write access.
+	// Test whether the flags were passed, not whether they are empty: an empty --write-header, as from an unset shell variable, must be an
+	// error rather than give everyone write access.
 	named, limited := cmd.Flags().Changed("user-header"), cmd.Flags().Changed("write-header")
 	groupHeader, group, _ := strings.Cut(p.write, "=")
 	switch {

@@ -135,12 +135,12 @@ func (o workOptions) check() error {
 	return nil
 }
 
-// listenConfig returns nil without --listen-url.
+// listenConfig returns the configuration of the connection for notifications, from --listen-url, or nil if that flag is not set.
 func (o workOptions) listenConfig() (*pgx.ConnConfig, error) {
 	if o.listenURL == "" {
 		return nil, nil
 	}
-	config, err := pgxpool.ParseConfig(o.listenURL) // accepts a copy of the database's URL with its pool settings
+	config, err := pgxpool.ParseConfig(o.listenURL) // unlike pgx.ParseConfig, this strips pool settings such as pool_max_conns
 	if err != nil {
 		return nil, usagef("--listen-url: %v", err)
 	}
@@ -177,8 +177,8 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	return err
 }
 
-// handleSignals handles the worker's shutdown signals. The first also cancels the command's context, which starts a graceful shutdown; the
-// second interrupts the running tasks.
+// handleSignals handles the worker's shutdown signals until done is closed. It only logs the first, which cancels the context created in
+// run (main.go) and so starts a graceful shutdown. The second interrupts the running tasks, and the third exits immediately.
 func (a *app) handleSignals(done <-chan struct{}, w *pgqueue.Worker) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, stopSignals()...)

@@ -56,7 +56,8 @@ type stored struct {
 
 func (s stored) settled() int { return s.Successful + s.Failed + s.Lost + s.Discarded }
 
-// check compares the receipts with the database and returns the discrepancies.
+// check compares the enqueue receipts in the ledger with each other and with the database. It returns the database's task counts and a
+// description of each discrepancy.
 func check(ctx context.Context, pool *pgxpool.Pool, namespace string, l *ledger) (stored, []string, error) {
 	returned, created := l.ids()
 	s, err := one[stored](ctx, pool, checkQuery, namespace, returned, created)

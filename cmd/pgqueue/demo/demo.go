@@ -51,8 +51,8 @@ type Options struct {
 var ErrNotOK = errors.New("the numbers of the demo do not add up")
 
 const (
-	// The demo normally ends within a minute: it stops delivering after feedTime, and at most maxPending tasks then remain. A slow machine
-	// may take longer, but if no task finishes for stallTimeout, the demo ends and reports what is missing.
+	// The demo normally ends within a minute: it stops enqueueing after feedTime, and the backlog is then at most about maxPending tasks. A
+	// slow machine may take longer, but if no task finishes for stallTimeout, the demo ends and reports the unfinished tasks.
 	feedTime     = 30 * time.Second
 	stallTimeout = 30 * time.Second
 
@@ -148,7 +148,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return s.report(out, o)
 }
 
-// setDefaults fills in the options that only tests set.
+// setDefaults gives the options worker and logs their defaults. Only tests set them.
 func (o *Options) setDefaults() error {
 	if o.worker == nil {
 		self, err := os.Executable()
@@ -178,7 +178,8 @@ func (s summary) report(out io.Writer, o Options) error {
 	return nil
 }
 
-// interrupted replaces err if ctx has ended, so that a signal is not reported as a failure.
+// interrupted returns err or, if ctx has ended, an error that wraps context.Canceled, so that Ctrl-C is not reported as a failure of the
+// call that it cancelled.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", context.Canceled)

@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// counts are the results of the deliveries, according to their receipts.
+// counts holds the number of deliveries (enqueue calls) made so far, and how many had each result.
 type counts struct {
 	Offered     int `json:"offered"`
 	Created     int `json:"created"`
@@ -153,7 +153,7 @@ func (l *ledger) errorTexts() []string {
 	return append([]string{}, l.errors...)
 }
 
-// ids returns all task IDs that enqueues returned, and those of the created tasks.
+// ids returns the IDs of all tasks that a receipt or a conflict error named, and the IDs of the tasks that were created.
 func (l *ledger) ids() (returned, created []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,7 +19,7 @@ type keyFields struct {
 	active, window string
 }
 
-// readNDJSON creates an event for each line that is a JSON object.
+// readNDJSON creates an event for each line that is a JSON object. It stops after limit events, unless limit is 0.
 func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 	if fields.active == "" {
 		fields.active = DefaultActiveKeyField

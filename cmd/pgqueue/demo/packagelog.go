@@ -23,7 +23,7 @@ type packageEvent struct {
 	Version string `json:"version,omitempty"`
 }
 
-// read returns the events of the log's last lines.
+// read parses the log and returns its last limit events, or all of them if limit is 0.
 func (l packageLog) read(limit int) (input, error) {
 	file, err := os.Open(l.path)
 	if err != nil {

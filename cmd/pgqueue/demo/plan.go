@@ -16,14 +16,15 @@ type delivery struct {
 type plan struct {
 	deliveries   []delivery
 	redeliveries int // how many are redeliveries that the demo added
-	changed      int // how many of those have a changed body
+	changed      int // how many of the redeliveries have a changed payload
 }
 
-// changedPercent is the percentage of redeliveries that have a changed body.
+// changedPercent is the percentage of redeliveries that have a changed payload.
 const changedPercent = 10
 
-// makePlan adds redeliveries to the events and distributes all of them among the producers. Deliveries with the same window key go to
-// different producers, so they race if they are close together.
+// makePlan plans a delivery for each event, and a second one for roughly the given percentage of the events that have a window key. It
+// distributes the deliveries among the producers. Those with the same window key go to different producers, so they race if they are close
+// together.
 func makePlan(in input, percent, producers int) (plan, error) {
 	type placed struct {
 		event

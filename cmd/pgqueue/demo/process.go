@@ -82,7 +82,7 @@ func (p *process) running() bool {
 	}
 }
 
-// sendCommand sends a command to the process's stdin. It is not an error if the process has exited.
+// sendCommand writes a command to the process's stdin. If the process has exited, it returns nil.
 func (p *process) sendCommand(text string) error {
 	if _, err := io.WriteString(p.orders, text+"\n"); err != nil && p.running() {
 		return fmt.Errorf("tell %s to %s: %w", p.name, text, err)

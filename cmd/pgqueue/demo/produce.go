@@ -8,7 +8,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The demo must finish quickly, so it retries sooner than a service would.
+// The settings of the demo's tasks. The backoffs are shorter than a real service's, because the demo must finish quickly.
 const (
 	window      = time.Hour
 	maxAttempts = 20
@@ -24,8 +24,8 @@ const (
 	callTimeout = 30 * time.Second
 )
 
-// produce runs all producers concurrently, with the deliveries spread evenly over time. It stops early when ctx ends, but cancels no call
-// in flight, whose outcome would then be unknown.
+// produce runs all producers concurrently, with the deliveries spread evenly over time. It stops early when ctx ends, but lets the enqueues
+// in flight finish, because the outcome of a cancelled one would be unknown.
 func (r *run) produce(ctx context.Context) {
 	begin, all, spread := time.Now(), r.plan.deliveries, r.spread()
 	var group sync.WaitGroup

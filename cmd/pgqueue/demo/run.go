@@ -33,7 +33,7 @@ type run struct {
 	victim           string // name of the worker that was killed
 	held             int
 	polls            int
-	maxDuplicateKeys int // the most active keys that had two pending tasks in any one poll
+	maxDuplicateKeys int // highest number of active keys with several pending tasks that any poll found
 }
 
 // run starts the workers and producers, and checks the results. It stops all its processes before it returns.
@@ -151,7 +151,7 @@ func (r *run) watch(ctx context.Context, delivered <-chan struct{}) error {
 			settled, moved = tasks.Settled, time.Now()
 		}
 		if over && (tasks.pending() == 0 || time.Since(moved) > stallTimeout) {
-			return nil // the final check reports what is missing
+			return nil // if tasks are still pending, the final check reports them
 		}
 		select {
 		case <-ticker.C:
@@ -174,8 +174,9 @@ func (r *run) workers() []workerState {
 	return states
 }
 
-// killOne simulates a crash. After a third of the deliveries or of feedTime, it makes the second worker's handlers hang. It kills that
-// worker once all its slots are in use, or after a while if it holds any task. It gives up when ctx ends.
+// killOne simulates a crash. Once a third of the deliveries are made or a third of feedTime has passed, it makes the second worker's
+// handlers hang. It kills that worker once all its slots hold a task. The required number of tasks drops by one every half second, to a
+// minimum of one. If ctx ends first, it returns nil and kills no worker.
 func (r *run) killOne(ctx context.Context) error {
 	for r.ledger.read().Offered < len(r.plan.deliveries)/3 && time.Since(r.begin) < feedTime/3 {
 		if !sleep(ctx, 10*time.Millisecond) {

@@ -20,7 +20,7 @@ type summary struct {
 	Stored   stored   `json:"stored"`
 	Looks    int      `json:"looks"`       // number of checks for keys with two pending tasks
 	Killed   string   `json:"killed"`      // name of the worker that was killed, if any
-	Held     int      `json:"killed_held"` // how many tasks it held then
+	Held     int      `json:"killed_held"` // how many tasks that worker held when it was killed
 	Texts    []string `json:"error_texts"` // the first few errors
 	Problems []string `json:"problems"`    // discrepancies found
 	OK       bool     `json:"ok"`

@@ -15,8 +15,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// A worker process gets its settings from the environment, because other users could read the URL's password on a command line. It gets
-// commands on stdin.
+// A worker process gets its settings from environment variables, because other users could read the database password on a command line. It
+// reads the commands "hold" and "stop" from stdin.
 const (
 	workerURL       = "PGQUEUE_DEMO_DATABASE_URL"
 	workerNamespace = "PGQUEUE_DEMO_NAMESPACE"
@@ -95,8 +95,8 @@ func (h *taskHandler) work(ctx context.Context, url, namespace, name string) err
 	return w.Run(ctx)
 }
 
-// handle simulates work that takes 5 to 40 ms. 5% of tasks fail their first attempt, and 1% also their second. Both depend only on the
-// payload.
+// handle simulates work that takes 5 to 40 ms. 5% of tasks fail their first attempt, and 1% also their second. The duration and the
+// failures depend only on the payload. After the command "hold", it hangs until the worker stops.
 func (h *taskHandler) handle(ctx context.Context, task *pgqueue.Task[json.RawMessage]) error {
 	took := time.Duration(5+hashRandom("work", task.Payload)%36) * time.Millisecond
 	if !sleep(ctx, took) {

@@ -31,16 +31,17 @@ var (
 
 const (
 	checkPause = 10 * time.Millisecond
-	// Waiting tasks are checked less often, because there are many.
+	// The interval between full checks, which read the READY tasks as well as the running ones. It is longer because many tasks are READY.
 	fullCheckPause = 200 * time.Millisecond
-	// A task that could run must not stay blocked. That is a violation once it has waited for over maxWait and maxWakeSteps calls of
-	// wake_step have finished. Counting calls allows for a slow machine, and several are allowed because claims that contend for a key may
-	// block the task again.
+	// A task that could run must not stay blocked. It counts as a violation once the task has waited for over maxWait, and maxWakeSteps
+	// calls of wake_step have finished in that time. Counting calls allows for a slow machine. One call is not enough, because claims that
+	// contend for a key may block the task again.
 	maxWait      = 2 * time.Second
 	maxWakeSteps = 5
-	// Once a task with several keys has been due for this long, the queue reserves a slot for it.
+	// Once a blocked task with several resource keys has been due for this long, the queue reserves a slot for it at the keys that do not
+	// block it.
 	reserveAfter = time.Minute
-	// No check needs starts older than this.
+	// Records of task starts are dropped after this long, because no check needs older ones.
 	forgetAfter = 10 * time.Second
 )
 
@@ -65,7 +66,7 @@ type start struct {
 // wait tracks a task that is waiting although it could run.
 type wait struct {
 	since     time.Time
-	wakeSteps int64 // wake_step calls completed at that time
+	wakeSteps int64 // number of wake_step calls that had completed when since was set
 	reported  bool
 }
 
@@ -157,7 +158,7 @@ func (l *limits) countPending(tasks []pendingTask) {
 	l.backlogged.Store(&crowded)
 }
 
-// scopeOf returns a key's limits. The caller must hold l.changing.
+// scopeOf returns a key's declared limits, or the queue's default capacity of 1 if it has none. The caller must hold l.changing.
 func (l *limits) scopeOf(key string) scope {
 	if s, declared := l.scopes[key]; declared {
 		return s
@@ -165,8 +166,8 @@ func (l *limits) scopeOf(key string) scope {
 	return scope{capacity: 1}
 }
 
-// checkWaiting finds tasks that keep waiting although all their keys have had free capacity for a long time, even after allowing for the
-// tasks ahead of them.
+// checkWaiting finds the blocked tasks that could run, and passes them to checkWait. A task could run if it is due and each of its keys has
+// a free slot beyond those that are reserved or needed by the tasks ahead of it. running is the number of running tasks for each key.
 func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 	ahead, reserved, waiting := map[string]int{}, map[string]int{}, map[uuid.UUID]wait{}
 	for _, t := range tasks {
@@ -175,7 +176,7 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 		}
 		hasCapacity := t.WaitsFor != ""
 		for _, k := range t.Keys {
-			// A snapshot does not show whether the rate limit allows a start, so skip that key.
+			// A snapshot does not show whether the rate limit allows a start, so tasks with rateKey are never checked.
 			hasCapacity = hasCapacity && k != rateKey && l.scopeOf(k).capacity-running[k] > ahead[k]+reserved[k]
 		}
 		if hasCapacity {
@@ -186,7 +187,7 @@ func (l *limits) checkWaiting(tasks []pendingTask, running map[string]int) {
 			case t.WaitsFor == "" || waits.Parse(&t.WaitsFor).Key == k:
 				ahead[k]++
 			case t.Now.Sub(t.RunAfter) > reserveAfter:
-				reserved[k] = 1 // the task waits for another key, and has reserved a slot of this one
+				reserved[k] = 1 // the task waits for another key, and has reserved a slot of k
 			}
 		}
 	}
@@ -224,7 +225,8 @@ func (l *limits) checkWait(t pendingTask) wait {
 	return w
 }
 
-// noteHolders records the keys at which tasks have started since the last full check, including tasks that have already finished.
+// noteHolders finds the resource keys that have a new holder since the last full check, and records the snapshot's time as their latest
+// start. This covers tasks that started and finished between two snapshots.
 func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	if len(tasks) == 0 {
 		return nil
@@ -247,7 +249,8 @@ func (l *limits) noteHolders(ctx context.Context, tasks []pendingTask) error {
 	return err
 }
 
-// note records the latest start for each key, and every start for the rate-limited key.
+// note records that run s of a task with these keys started at the given time. It keeps the latest start for each key, and every start for
+// the rate-limited key.
 func (l *limits) note(s start, at time.Time, keys []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,7 +19,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, since many are killed.
+// claimAll claims and finishes tasks until ctx ends. It opens a new session whenever one ends, since many are killed. Until the context
+// disturbing ends, sessions also fail and snooze tasks and abandon leases. It ignores PQ009 (invalid state), which a call returns if its
+// lease has expired.
 func (l *limits) claimAll(ctx, disturbing context.Context, number int) {
 	for ctx.Err() == nil {
 		err := l.session(ctx, disturbing, number)
@@ -77,7 +79,7 @@ func (l *limits) claimUnder(ctx, disturbing context.Context, conn *pgxpool.Conn,
 		}
 		if disturbing.Err() == nil && rand.IntN(500) == 0 {
 			l.count(func(s *limitsSummary) { s.Killed++ })
-			return nil // abandon the lease, which then expires with its tasks
+			return nil // abandon the lease; when it expires, its tasks are reclaimed
 		}
 		for len(claimed) > 0 {
 			n := 1 + rand.IntN(len(claimed))
@@ -168,7 +170,8 @@ func taskRefs(tasks []gen.ClaimedTask) (ids []uuid.UUID, numbers []int) {
 	return ids, numbers
 }
 
-// anyKeys returns up to three random resource keys: hot keys, unused keys, and occasionally the rate-limited key.
+// anyKeys returns up to three random resource keys: hot keys (which many tasks share), new keys, and occasionally the rate-limited key. It
+// omits the keys in l.backlogged.
 func (l *limits) anyKeys() []string {
 	keys, crowded := []string{}, *l.backlogged.Load()
 	for range rand.IntN(4) {

@@ -53,7 +53,7 @@ var ErrNotOK = errors.New("a guarantee was violated")
 
 const (
 	stopTimeout = time.Minute
-	// Leases are not under test here, so they must never expire.
+	// The lease of the workers in the uniqueness tests. These do not test leases, so it must never expire.
 	leaseLength   = 24 * time.Hour
 	checkInterval = time.Second
 	maxShown      = 20
@@ -105,7 +105,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	config.MaxConns = int32(o.connections())
-	// Only READ COMMITTED guarantees that every call succeeds.
+	// At higher isolation levels, concurrent enqueues of one key may fail, and the test counts every failure as an error.
 	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
 	r := &run{options: o, namespace: namespace, created: map[pgqueue.TaskID]string{}, reused: map[pgqueue.TaskID]string{}}
 	// reap_lost continues after an error and only raises a warning, so treat its warnings as violations.

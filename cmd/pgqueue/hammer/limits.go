@@ -35,14 +35,15 @@ type limits struct {
 	// backends holds the PIDs of the claiming sessions, for disturb to kill.
 	backends []atomic.Uint32
 	pending  atomic.Int64
-	// backlogged holds the keys with a large backlog. They get no new tasks, or they would eventually own the whole backlog.
+	// backlogged holds the keys with many pending tasks. They get no new tasks, or their tasks would eventually make up the whole backlog.
 	backlogged atomic.Pointer[map[string]bool]
 	wakeSteps  atomic.Int64
 	seen       observations
 	totals     limitsSummary
 }
 
-// scope holds a key's declared limits, which apply from the time since. Tasks that started earlier may legitimately exceed them.
+// scope holds a key's declared limits. The field since is when they last changed: tasks that started before then may legitimately exceed
+// them.
 type scope struct {
 	capacity    int
 	since       time.Time
@@ -86,7 +87,8 @@ func (l *limits) count(f func(*limitsSummary)) {
 	f(&l.totals)
 }
 
-// stress runs the load and the disturbances, and then lets the sessions finish the remaining tasks.
+// stress enqueues and claims tasks for Options.Duration, while disturb kills sessions, deletes tasks and changes limits. It then lets the
+// sessions finish the remaining tasks, and checks the database's invariants.
 func (l *limits) stress(ctx context.Context) error {
 	l.scopes, l.seen = map[string]scope{}, observations{last: map[string]time.Time{}, withRate: map[start]time.Time{}}
 	l.backlogged.Store(&map[string]bool{})
@@ -143,7 +145,7 @@ func (l *limits) stress(ctx context.Context) error {
 	return nil
 }
 
-// drain reopens all hot keys and waits until no task is pending.
+// drain reopens all hot keys and waits until no task is pending. If no task starts for stuckAfter, it records a violation and returns.
 func (l *limits) drain(ctx context.Context) {
 	for n := range l.options.Keys {
 		if err := l.open(ctx, hotKey(n)); err != nil {

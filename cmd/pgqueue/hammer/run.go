@@ -29,10 +29,11 @@ type run struct {
 	summary  summary
 	problems []string
 	found    int
-	// The key with which each task was created, or returned as a duplicate.
+	// created maps each task to the key of the enqueue that created it, and reused to the key of an enqueue that returned it as a
+	// duplicate.
 	created, reused map[pgqueue.TaskID]string
-	// held maps each key, which is also the payload, to the task that a worker is running. It is evidence of a pending task that does not
-	// depend on the enqueue code under test.
+	// held maps a key to the ID of the task with that key that a worker is running. The key is taken from the task's payload, so this shows
+	// that a key is in use without relying on the enqueue code under test.
 	held sync.Map
 	stop func() // stops the producers
 	// batches counts the batches started.
@@ -217,7 +218,8 @@ func (r *run) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// produce enqueues random keys until ctx ends, and at least one. Every call must return exactly one row with a task ID.
+// produce enqueues tasks with random active keys until ctx ends, and makes at least one call. Every call must return exactly one row with a
+// task ID. If one task with the key was running throughout the call, it must be that task's ID.
 func (r *run) produce(ctx context.Context, conn *pgxpool.Conn, l *ledger) {
 	defer conn.Release()
 	// Do not cancel the last call when time is up, because its outcome would be unknown.

@@ -21,9 +21,9 @@ func (r *run) anyKey() string { return fmt.Sprint("key ", rand.IntN(r.options.Ke
 // send.
 var declared = pgqueue.Define("hammer.declared", pgqueue.TaskOptions[string]{UniquePayload: true})
 
-// produceBatches enqueues batches of all keys, in reverse order in every other session to provoke deadlocks. The batches rotate between
-// active keys only, window keys in addition to or instead of some of them, and a declared type. After each batch it enqueues single tasks
-// with both keys.
+// produceBatches enqueues batches with a request for each key. Odd-numbered sessions reverse the order, to provoke deadlocks. From round to
+// round, a batch has active keys only, window keys in addition to or instead of some active keys, or some tasks of the type
+// hammer.declared. After each batch, it enqueues single tasks that have both an active key and a window key.
 func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	for round := range r.options.Rounds {
 		if ctx.Err() != nil {
@@ -55,8 +55,8 @@ func (r *run) produceBatches(ctx context.Context, session int, l *ledger) {
 	}
 }
 
-// windowOf returns a window key that requests with and without an active key share. It changes every four batches for all sessions
-// together, so that several of them race for an unused key.
+// windowOf returns the current window key for an active key. The single enqueues send both keys, while some batch requests send the window
+// key alone. It changes after every four batches, counted over all sessions, so that several sessions race for an unused window key.
 func (r *run) windowOf(key string) string { return fmt.Sprint(key, " window ", r.batches.Load()/4) }
 
 func (r *run) outcome(o pgqueue.Outcome, key string, l *ledger) {
@@ -87,8 +87,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 		case kind == 1 && n%2 == 0:
 			request.WindowKey, request.Window = fmt.Sprint(key, " in round ", round), time.Hour
 		case kind%2 == 1 && n%2 == 1:
-			// Use the window key of the mirrored position in the batch. Single enqueues take that window key together with that position's
-			// active key, so the two kinds of call compete for both keys.
+			// Send only a window key: that of the key at the mirrored position in the batch. A single enqueue takes this window key
+			// together with the active key at the mirrored position, so it can compete with the batch for both.
 			key = r.windowOf(fmt.Sprint("key ", r.options.Keys-1-n))
 			request = pgqueue.Request{TaskName: "hammer", WindowKey: key, Window: time.Hour, Payload: quote(key)}
 		case kind == 2 && n%2 == 0:
@@ -100,8 +100,8 @@ func (r *run) batch(session, round int) (requests []pgqueue.Request, keys []stri
 	return requests, keys
 }
 
-// work finishes tasks with random outcomes until over ends, and then finishes those that remain. Failed tasks leave stale key rows behind,
-// while completed ones free them.
+// work claims tasks and randomly completes or discards each, to test both ways of releasing a key. Once the context over has ended, it
+// returns as soon as a claim finds no task. Worker number 0 also prunes.
 func (r *run) work(ctx, over context.Context, number int) {
 	lease, err := gen.OpenLease(ctx, r.pool, gen.OpenLeaseParams{Worker: fmt.Sprint("hammer ", number), Length: length(leaseLength), Namespace: &r.namespace})
 	if err != nil {
@@ -176,7 +176,7 @@ func (r *run) settle(ctx context.Context, task gen.ClaimedTask) error {
 	return err
 }
 
-// prune prunes finished tasks and their stale keys, which keeps the checks fast.
+// prune deletes all finished tasks and stale key rows, which keeps the invariant checks fast.
 func (r *run) prune(ctx context.Context) error {
 	for {
 		pruned, err := gen.Prune(ctx, r.pool, gen.PruneParams{Retention: length(0), FailedRetention: length(0), Namespace: &r.namespace})

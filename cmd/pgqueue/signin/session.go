@@ -56,14 +56,14 @@ func (s *sessions) end(secret string) {
 }
 
 // sessionCookie returns the session cookie for a request's host, without a value. Its name includes the port, because browsers send a
-// cookie to all ports of a host, and another pgqueue ui there needs its own.
+// cookie to all ports of a host, and a second pgqueue ui on the same host needs a separate cookie.
 func sessionCookie(r *http.Request) *http.Cookie {
 	c := &http.Cookie{Name: "pgqueue", Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
 	if _, port, err := net.SplitHostPort(r.Host); err == nil {
 		c.Name += "-" + port
 	}
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
-		c.Name, c.Secure = "__Host-"+c.Name, true // browsers accept this prefix only from the exact host
+		c.Name, c.Secure = "__Host-"+c.Name, true // with this prefix, browsers do not let another subdomain set the cookie
 	}
 	return c
 }

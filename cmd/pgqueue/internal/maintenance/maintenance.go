@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	// listInterval is how soon a new namespace gets its maintainer.
+	// listInterval is how often the namespaces are listed, and thus how soon a new one gets its maintainer.
 	listInterval = 5 * time.Second
 	callTimeout  = 30 * time.Second
-	// defaultNamespace is maintained even while it is empty, so that an empty database tests the role's privileges too.
+	// defaultNamespace is maintained even while it is empty, so that missing privileges are noticed even if the database has no tasks.
 	defaultNamespace = "default"
 )
 
@@ -51,7 +51,7 @@ type Service struct {
 type runningMaintainer struct {
 	*pgqueue.Maintainer
 
-	ctx  context.Context // ends when it is stopped or cannot start
+	ctx  context.Context // ends when the maintainer is stopped or cannot start
 	stop context.CancelFunc
 }
 
@@ -92,7 +92,7 @@ func (s *Service) maintainer(ctx context.Context, namespace string) (*pgqueue.Ma
 	return pgqueue.NewMaintainer(client, pgqueue.MaintainerConfig{NoPruning: s.config.NoPruning}), nil
 }
 
-// watchNamespaces calls update until ctx ends, and logs the first of a series of failures.
+// watchNamespaces calls update every listInterval until ctx ends. Of consecutive failures, it logs only the first.
 func (s *Service) watchNamespaces(ctx context.Context) {
 	for {
 		select {
@@ -174,7 +174,7 @@ func (s *Service) start(ctx context.Context, namespace string) error {
 	return nil
 }
 
-// check returns the first problem, or nil. Its text is safe to publish.
+// check returns the first reason why the service is unhealthy, or nil. The error's text is safe to show on a public health endpoint.
 func (s *Service) check() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
