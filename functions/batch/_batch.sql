@@ -8,8 +8,9 @@
 --    _batch_duplicates handle what they can in bulk, and _batch_sequential enqueues the rest one by one.
 --
 -- If step 2 times out on a key, the batch starts again, skips the locked keys and rejects their requests. With p_wait and without
--- p_continue, it raises the error instead. A serialization failure or unique violation causes the same restart. If the second try fails
--- too, every request goes through _enqueue without waiting, which reports the conflict for the requests that it affects.
+-- p_continue, it raises a race error instead. A serialization failure or unique violation causes the restart regardless of p_wait and
+-- p_continue. If the second try fails too, each request is passed to _enqueue, which does not wait and rejects only the requests that have
+-- a conflict.
 create or replace function pgqueue._batch(p_namespace text, p_requests pgqueue._request[], p_wait boolean, p_continue boolean)
 returns pgqueue.receipt[]
 language plpgsql
@@ -17,10 +18,11 @@ volatile
 as $$
 declare
 	v_lock_timeout constant text := current_setting('lock_timeout');
-	-- Above READ COMMITTED, a duplicate must check that its key's holder has not changed since the snapshot, which only _enqueue does.
+	-- Above READ COMMITTED, a key's holder may be returned for a duplicate request only if it has not changed since the snapshot. Only
+	-- _enqueue checks that, so the batch then leaves duplicates to _enqueue.
 	v_fixed_snapshot constant boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
-	-- The lock_timeout, in milliseconds, for wait => false and for the plain insert of new keys below. It is long enough for a transaction
-	-- that is just committing. With wait => false, it grows after each timeout on a lock other than a key's.
+	-- The lock_timeout, in milliseconds, for wait => false and for the plain insert of new keys below. It is long enough to wait for a
+	-- transaction that is already committing. With wait => false, it grows after each timeout on a lock other than a key's.
 	v_timeout_ms integer := 10;
 	v_prefix bytea;
 	v_start integer;
@@ -57,19 +59,20 @@ begin
 		from (select unnest(p_requests)) u (r)
 		offset 0
 	) i;
-	-- Report an invalid request immediately, unless there are window keys. An earlier request could then have a window conflict, which
-	-- must be reported first.
+	-- Without p_continue, the error of the first rejected request is raised. Raise an invalid request's error now, unless the batch has
+	-- window keys: an earlier request could then still be rejected for a window conflict.
 	if v_error_receipts is not null and v_windows is null and not p_continue then
 		perform pgqueue._raise_item(v_error_receipts);
 	elsif v_fixed_snapshot then
-		-- With window keys or LATEST, create no tasks in step 3, and leave every request to _enqueue in step 4. Otherwise its checks for
-		-- one request could see the task of a later request, or miss a change since the snapshot.
+		-- With window keys or LATEST, create no tasks in step 3, and leave every request to _enqueue in step 4. Otherwise the checks that
+		-- _enqueue makes for one request could see the task of a later request, or miss a change since the snapshot.
 		v_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
 	-- Most batches have only new keys, and a plain insert of those is cheaper than looking them up first. The insert is rolled back if a
-	-- key exists or if it has to wait, because a duplicate must not wait for the transaction that is completing its holder. The loop then
-	-- repeats with the four steps above. Citus never gets this fast path: it would run the insert as COPY, which hides the error's code.
+	-- key exists or if it has to wait, because a duplicate request must not wait for a transaction that is completing the key's holder. The
+	-- loop then repeats with the four steps in the function's header. Citus never gets this fast path: it would run the insert as COPY,
+	-- which hides the error's code.
 	v_all_new := v_windows is null and v_error_receipts is null and not v_fixed_snapshot and not v_sequenced
 		and current_setting('citus.version', true) is null;
 	if v_all_new and v_lock_keys[1] is not null then

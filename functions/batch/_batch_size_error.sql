@@ -1,4 +1,5 @@
--- Returns the error message if p_count exceeds the limit of a batch, or else null. p_what names what was counted, such as 'items'.
+-- Returns the error message if p_count exceeds 250,000, the maximum size of a batch, or else null. p_what names what was counted, such as
+-- 'items'.
 create or replace function pgqueue._batch_size_error(p_what text, p_count bigint)
 returns text
 language sql

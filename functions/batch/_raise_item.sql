@@ -1,4 +1,5 @@
--- Raises the first error among a batch's receipts, if there is one, with the number of its item.
+-- Raises the first error among a batch's receipts, if there is one, and adds the position of its request in the batch to the message and
+-- the detail.
 create or replace function pgqueue._raise_item(p_receipts pgqueue.receipt[])
 returns void
 language plpgsql

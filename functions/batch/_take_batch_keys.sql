@@ -53,8 +53,8 @@ begin
 	cross join lateral (
 		select p_create and i.wanted and (i.window_hash is null or i.got_window) and (i.lock_key is null or i.got_key) as creates) c;
 	-- A request that creates no task now is handled in the last step of _batch, so delete the key rows that were just written for it. The
-	-- keys stay reserved, because other transactions wait for the deleted rows until this transaction ends. Above READ COMMITTED an older
-	-- row of the same key can be visible too, so match only rows with this batch's task IDs.
+	-- keys stay reserved, because another transaction that inserts one of them waits until this transaction ends. Above READ COMMITTED an
+	-- older row of the same key can be visible too, so match only rows with this batch's task IDs.
 	if v_unused_windows is not null then
 		delete from pgqueue.unique_window w
 		where w.namespace = p_namespace and w.ctid = any (array(
@@ -71,8 +71,8 @@ begin
 				where u.namespace = p_namespace and u.key = k.key and u.task_id between p_ids[1] and p_ids[cardinality(p_ids)])
 			from unnest(v_unused_keys) k (key)));
 	end if;
-	-- If the batch had to wait for a key, restart its windows so that the wait does not shorten them. The threshold is several times what
-	-- taking the keys needs without a wait.
+	-- If the batch had to wait for a key, restart the windows that it opened, so that the wait does not shorten them. A wait is assumed if
+	-- taking the keys lasted several times longer than it normally does.
 	if pgqueue._now() - v_lock_start > interval '2 milliseconds' + cardinality(p_ids) * interval '100 microseconds' then
 		perform pgqueue._take_windows(p_namespace, p_requests, p_ids, creates);
 	end if;

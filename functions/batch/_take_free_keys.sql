@@ -2,8 +2,8 @@
 -- 'sequence'. p_keys, p_wanted: for each request, the hash of its key and whether it needs the key.
 -- taken: for each key that it got, the task ID of the first request that wants it. busy: the skipped keys.
 --
--- Even such short waits must follow the lock order. Otherwise they could briefly form a cycle with a transaction that waits for this one.
--- If that transaction ran its deadlock check just then, it would be aborted.
+-- Although lock_timeout keeps each wait short, the keys must be taken in the lock order. Otherwise a wait could briefly form a cycle with a
+-- transaction that waits for this one. If that transaction ran its deadlock check during the cycle, PostgreSQL would abort it.
 create or replace function pgqueue._take_free_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_keys uuid[], p_wanted boolean[], p_kind text,
 	out taken uuid[], out busy uuid[])

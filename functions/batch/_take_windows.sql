@@ -1,6 +1,6 @@
--- Takes the window keys of the requests for which p_wanted is true. It opens the windows that are new or expired, locks the rows of those
--- that are already open, and returns the IDs from p_ids for which it opened one. If several requests have one key, the lowest ID gets it. A
--- second call for the same IDs restarts their windows at the current time.
+-- Takes the window keys of the requests for which p_wanted is true. It opens the windows that are new or expired, locks the rows of the
+-- windows that are already open, and returns the task IDs from p_ids for which it opened a window. If several requests have one key, the
+-- lowest ID gets it. A second call for the same IDs restarts their windows at the current time.
 create or replace function pgqueue._take_windows(p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql

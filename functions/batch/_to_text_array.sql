@@ -1,4 +1,4 @@
--- The strings of a JSON array; null for any other value.
+-- Converts a JSON array whose elements are strings or nulls to text[]. Returns null for any other value.
 create or replace function pgqueue._to_text_array(p_value jsonb)
 returns text[]
 language plpgsql

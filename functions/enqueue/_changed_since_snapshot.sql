@@ -1,6 +1,7 @@
 -- Whether the task p_task_id or the window with the hash p_window was changed after this transaction's snapshot, at REPEATABLE READ or
--- SERIALIZABLE. Either may be null. It tries to lock the rows, which fails with a serialization error if they were changed. Otherwise it
--- raises and catches the private error code PQP00 to roll back the subtransaction, so that no lock is kept.
+-- SERIALIZABLE. Either argument may be null. The function tries to lock the rows, which fails with a serialization error if they were
+-- changed. If it gets the locks, it raises and catches the private error code PQP00 to roll back the subtransaction, so that no lock is
+-- kept.
 create or replace function pgqueue._changed_since_snapshot(p_namespace text, p_task_id uuid, p_window uuid default null)
 returns boolean
 language plpgsql

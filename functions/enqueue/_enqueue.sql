@@ -3,8 +3,8 @@
 -- receipt, not raised. p_wait: whether to wait for a key that another transaction has locked; null means true.
 --
 -- An exception block costs a subtransaction, so this function has none. Where errors must be caught (above READ COMMITTED, with
--- lock_timeout, with wait => false), it calls _guarded_enqueue, which calls back with p_guarded set. p_fixed_snapshot is then true above
--- READ COMMITTED, where reads may be out of date.
+-- lock_timeout, with wait => false), it calls _guarded_enqueue, which calls this function again, inside an exception block and with
+-- p_guarded set. In that call, p_fixed_snapshot is true if the isolation level is above READ COMMITTED, where reads may be out of date.
 --
 -- PL/pgSQL compiles each expression again in every transaction that reaches it, so measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(
@@ -53,7 +53,7 @@ begin
 	end;
 
 	while r.lock_key is not null loop
-		-- Most keys are new, so the holder is read only if the key has a row.
+		-- Most keys are new, so check that the key has a row before running the larger query for its holder.
 		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
 		order by l.key desc limit 1;
 		if found then
@@ -86,7 +86,8 @@ begin
 	end loop;
 
 	-- Read the clock again, because the new task must be dated after any task that held its keys while this call waited. An ID contains its
-	-- creation time, so generate the ID now if there is none yet or it is a millisecond old. A preassigned r.task_id is kept.
+	-- creation time, so generate the ID now if there is none yet, or if it was generated at least a millisecond ago. A preassigned
+	-- r.task_id is kept.
 	v_now := pgqueue._now();
 	if (v_now - v_id_time < interval '1 millisecond') is not true then
 		v_id := coalesce(r.task_id, pgqueue._new_id(v_now));
@@ -110,8 +111,8 @@ begin
 		v_lane := pgqueue._lane(r.fairness_key, (r.run_after > v_now) is not true);
 		if num_nonnulls(r.batch_time, r.expires_after, r.awaits, v_follows) > 0 then
 			r.run_after := coalesce(r.run_after, r.batch_time);
-			-- Claims find new tasks by the time in their IDs or by requeued_at. A preassigned ID, as in a batch, has an earlier time, so
-			-- set requeued_at.
+			-- Claims find new tasks by the time in their IDs or by requeued_at. A preassigned ID, as in a batch, contains a time before
+			-- this insert, so set requeued_at.
 			v_requeued_at := case when r.task_id is not null then v_now end;
 			if r.expires_after is not null then
 				r.expires_at := pgqueue._add_delay(greatest(r.run_after, coalesce(r.batch_time, v_now)), r.expires_after);

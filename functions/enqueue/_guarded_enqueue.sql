@@ -10,15 +10,16 @@ as $$
 declare
 	v_fixed_snapshot boolean := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
 	v_lock_timeout text := current_setting('lock_timeout');
-	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so the shortest possible timeout takes its place. This can
-	-- also abort a wait for a lock other than a key's, such as a table lock. The enqueue is then repeated with a longer timeout.
+	-- The lock_timeout for wait => false, in milliseconds. INSERT has no NOWAIT, so the shortest possible timeout takes its place. That
+	-- timeout can also abort a wait for a lock other than a key's, such as a table lock. In that case the enqueue is repeated with a longer
+	-- timeout.
 	v_timeout_ms integer := 1;
 	v_receipt pgqueue.receipt;
 	v_fresh pgqueue.receipt;
 	v_context text;
 begin
 	if pg_is_in_recovery() then
-		-- Detecting a duplicate needs no write, so a standby would not fail by itself, and could return stale data.
+		-- Detecting a duplicate needs no write, so without this check the call could succeed on a standby and return stale data.
 		raise exception using errcode = '25006', message = 'pgqueue: this server is in recovery; tasks are enqueued on the primary';
 	end if;
 	loop

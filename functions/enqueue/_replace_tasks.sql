@@ -3,8 +3,8 @@
 -- Applies LATEST requests to the READY tasks that hold their active keys: overwrites their payloads and options, and deletes their saved
 -- steps. Returns the receipts of the replaced tasks, or null if there are none. It skips a holder that is not READY, has expired or is
 -- locked. The keys are distinct, and the caller has locked their rows.
--- p_generations: a new value of task.generation for each request. A task receives only the signals of its current generation, so those sent
--- for the old payload do not reach the new one.
+-- p_generations: a new value of task.generation for each request. A task receives only the signals of its current generation, so signals
+-- sent for the old payload do not reach the handler of the new payload.
 create or replace function pgqueue._replace_tasks(p_namespace text, p_requests pgqueue._request[], p_generations uuid[])
 returns pgqueue.receipt[]
 language plpgsql
@@ -55,8 +55,8 @@ begin
 			fairness_key = coalesce(i.fairness_key, t.fairness_key),
 			lane = pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), greatest(coalesce(i.start, i.kept_start), i.earliest) <= v_now),
 			-- requeued_at tells claims that the task's entry in the claim index has moved. Keep it if the queue, priority, lane and due
-			-- time stay the same, so that the update is HOT. A task with an expiry always sets it, because claims may skip the task as
-			-- expired before this transaction commits.
+			-- time stay the same, so that the update is HOT. Always set it for a task that had an expiry: before this transaction commits,
+			-- claims may see the old expiry pass and move past the task's entry.
 			requeued_at = case when i.start is null and t.expires_at is null and t.run_after = i.kept_start
 				and (t.queue, t.priority, t.lane) = (coalesce(i.queue, t.queue),
 				coalesce(i.priority, t.priority), pgqueue._lane(coalesce(i.fairness_key, t.fairness_key), i.kept_start <= v_now))
@@ -82,7 +82,8 @@ begin
 			v_waits := array_remove(v_waits, pgqueue._find_wait(v_waits, 'member'));
 			perform pgqueue._set_waits(p_namespace, v_row.id, v_waits || pgqueue._group_wait(v_row.id, v_row.awaits));
 		elsif pgqueue._is_wait(v_row.waits_for, 'pause') and v_row.waits_for <> pgqueue._pause_wait('fairness', v_row.fairness_key) then
-			-- The task may have left a paused fairness key.
+			-- The task is blocked by a pause, but not by one on the request's fairness key. The request may have moved it off a paused key,
+			-- so check again which pauses apply to it.
 			perform pgqueue._notify(p_namespace, q) from pgqueue._apply_pauses(p_namespace, array[v_row.id], v_now) a, unnest(a.woken) q;
 		end if;
 	end loop;

@@ -2,9 +2,9 @@
 -- request's payload and options (REPLACED). If the holder has started, the key goes to the new ID p_id, and the caller must insert that
 -- task as the holder's follower (CREATED). Null means that the holder may have changed, and the caller must read the key again.
 --
--- Claims and outcomes must not wait for producers, nor producers for them, so a locked holder counts as started. The exception is a holder
--- that waits for a predecessor, a group or its sequence. It cannot have started, and a follower would bypass those dependencies, so this
--- function waits for the holder's row lock and then returns null.
+-- Claims and outcomes must not wait for producers, nor producers for them, so a holder whose row is locked is treated as if it had started.
+-- The exception is a holder that waits for a predecessor, a group or its sequence. It cannot have started, and a follower would bypass
+-- those dependencies, so this function waits for the holder's row lock and then returns null.
 create or replace function pgqueue._supersede(p_namespace text, p_request pgqueue._request, p_holder_id uuid, p_id uuid)
 returns pgqueue.receipt
 language plpgsql
@@ -34,7 +34,8 @@ begin
 		begin
 			perform from pgqueue.task_live t where t.namespace = p_namespace and t.id = p_holder_id and t.status = 'READY'
 			for no key update;
-			raise no_data_found; -- the rollback releases the lock, because the holder may have been unblocked and claimed during the wait
+			-- Roll back to release the lock. The holder may have been unblocked and claimed during the wait, and must not stay locked.
+			raise no_data_found;
 		exception when no_data_found then
 			return null;
 		end;

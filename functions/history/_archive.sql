@@ -18,8 +18,9 @@
 -- Moves finished tasks, which the caller has locked, to task_history. Returns their tallies (see _new_tally), which the caller must add to
 -- the statistics. p_ctids: their rows in task_live.
 --
--- It deletes and inserts, because an update that moves a row to another partition fails the transactions that wait for that row. Except on
--- Citus, the delete comes first, because a consumer of logical decoding that applies changes by ID would otherwise lose the task.
+-- It deletes and inserts, because an update that moves a row to another partition causes an error in every transaction that is waiting to
+-- lock that row. Except on Citus, the delete comes first, because a consumer of logical decoding that applies changes by task ID would
+-- otherwise apply the delete last and lose the task.
 create or replace function pgqueue._archive(p_namespace text, p_ctids tid[])
 returns pgqueue._tally[]
 language plpgsql
@@ -51,7 +52,7 @@ begin
 		select array_agg(t.tally) into v_tallies from moved t;
 		return v_tallies;
 	end if;
-	-- Citus would send the rows of the combined statement above to every node, so it gets two separate statements.
+	-- Citus would send the rows of the combined statement above to every node, so use two separate statements there.
 	{{ $insert }}
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.ctid = any (p_ctids);

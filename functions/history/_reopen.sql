@@ -1,6 +1,6 @@
--- Locks a task that may have finished, so that the caller can change its status. It moves an archived task back to task_live. If the task
--- has an outcome that the statistics lack, it logs that outcome before the caller overwrites it. Returns false if the task does not have
--- one of p_statuses, or if p_lease_number is given and differs from the task's.
+-- Locks a task that may have finished, so that the caller can change its status. It moves an archived task back to task_live. If the task's
+-- outcome is not counted in the statistics yet, it appends that outcome to count_log before the caller overwrites it. Returns false if the
+-- task does not have one of p_statuses, or if p_lease_number is given and differs from the task's.
 create or replace function pgqueue._reopen(p_namespace text, p_task_id uuid, p_statuses pgqueue.task_status[],
 	p_lease_number integer default null)
 returns boolean
@@ -18,7 +18,8 @@ begin
 			and t.lease_number = coalesce(p_lease_number, t.lease_number)
 		for no key update;
 		exit when found;
-		-- The locking query finds no row if the task moved to the other partition while it waited. So try again if the task still matches.
+		-- The locking query finds no row if the task moved to the other partition while the query waited for its lock. So try again if the
+		-- task still matches.
 		perform from pgqueue.task t
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
 			and t.lease_number = coalesce(p_lease_number, t.lease_number);
@@ -27,7 +28,8 @@ begin
 		end if;
 	end loop;
 	if v_task.archived then
-		-- Delete before inserting, because a consumer of logical decoding that applies changes by ID would otherwise lose the task.
+		-- Delete before inserting, because a consumer of logical decoding that applies changes by task ID would otherwise apply the delete
+		-- last and lose the task.
 		delete from pgqueue.task_history t where t.namespace = p_namespace and t.id = p_task_id returning t.* into strict v_old;
 		insert into pgqueue.task_live (
 			namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,

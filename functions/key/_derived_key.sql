@@ -1,5 +1,5 @@
--- Returns the active key for a unique enqueue that passes none: the SHA-256, in hex, of its namespace, task name, queue and payload. It is
--- written in PL/pgSQL to prevent inlining, which would slow down the enqueues that do pass a key.
+-- Returns the active key for a request that is deduplicated by its payload: the SHA-256, in hex, of its namespace, task name, queue and
+-- payload. It is written in PL/pgSQL to prevent inlining, which would slow down the enqueues that pass their own key.
 create or replace function pgqueue._derived_key(p_namespace text, p_task_name text, p_queue text, p_payload jsonb)
 returns text
 language plpgsql

@@ -1,6 +1,7 @@
 -- Returns the names of the fields in which a request differs from the request that opened a window, or null if they are unknown. The window
--- stores only that first request's fingerprint (p_fingerprint), so the request is rebuilt from the window's task (p_task_id) and checked
--- against the fingerprint. The result is null if the task is pruned or no longer matches, as when it has another request's payload.
+-- stores only that first request's fingerprint (p_fingerprint), so the first request is rebuilt from the window's task (p_task_id) and
+-- checked against the fingerprint. The result is null if the task is pruned or does not match the fingerprint, for example because a LATEST
+-- request replaced its payload.
 create or replace function pgqueue._differing_fields(p_namespace text, p_request pgqueue._request, p_fingerprint bytea, p_task_id uuid)
 returns text[]
 language plpgsql
@@ -24,8 +25,8 @@ begin
 	v_stored := to_jsonb(v_task) - '{scheduled_at,created_at}'::text[];
 	v_first := jsonb_populate_record(v_first, v_stored);
 	v_delay := v_task.scheduled_at - v_task.created_at;
-	-- The task does not record whether its start was requested as run_after, as a delay or not at all, and a delay of '1 day' has another
-	-- fingerprint than '24 hours'. So try each form until the fingerprint matches.
+	-- The task does not record whether its start was requested as run_after, as a delay or not at all, and a delay of '1 day' gives a
+	-- different fingerprint from '24 hours'. So try each form until the fingerprint matches.
 	for v_first.run_after, v_first.delay in
 		values (r.run_after, r.delay), (null, null), (v_task.scheduled_at, null), (null, v_delay),
 			(null, pgqueue._normalize_interval(v_delay))

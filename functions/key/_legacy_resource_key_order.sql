@@ -1,5 +1,5 @@
--- For _matches_legacy_fingerprint: returns a request's resource keys, with those from its type's templates (p_declared), in the order that
--- schema versions up to 13 produced.
+-- For _matches_legacy_fingerprint: returns a request's resource keys merged with the keys that its type's templates (p_declared) yield, in
+-- the order that schema versions up to 13 produced.
 -- Do not change the query: the order comes from the hash table of its UNION, whose size depends on the row estimates.
 create or replace function pgqueue._legacy_resource_key_order(p_declared text[], p_request pgqueue._request)
 returns text[]

@@ -1,4 +1,5 @@
--- Reacquires the active key of a task that is being retried. Returns null on success, or else the ID of the pending task that holds it.
+-- Reacquires the active key of a task that is being retried. Returns null on success, or else the ID of the pending task that holds the
+-- key.
 --
 -- The caller updates the task only after this call has locked the key's row. So a concurrent enqueue that tries to take over the key waits
 -- for that lock, and then sees that the task is pending again.
@@ -13,7 +14,7 @@ declare
 begin
 	loop
 		-- Lock the row with a no-op update, which creates a new row version. A concurrent release_stale at REPEATABLE READ cannot see the
-		-- retry and considers the key stale. The new version makes it skip the row or fail, instead of deleting the row.
+		-- retry and considers the key stale. The new row version makes release_stale skip the row or fail, instead of deleting the row.
 		update pgqueue.unique_lock l
 		set task_id = l.task_id
 		where l.namespace = p_namespace and l.key = p_key

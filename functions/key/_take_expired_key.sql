@@ -5,8 +5,8 @@
 -- running: an expired task with this key whose attempt may still be running, or null. The new task follows it, so that the two do not
 -- overlap.
 --
--- An expired READY task gives up the key permanently. Its due time moves to its expiry, so that even a claim which read the clock before
--- the expiry cannot start it. As in _supersede, a locked task counts as running.
+-- An expired READY task gives up the key permanently. Its due time is moved to its expiry. A claim that read the clock before the expiry
+-- then sees the task as not yet due, and cannot start it either. As in _supersede, a task whose row is locked is treated as running.
 create or replace function pgqueue._take_expired_key(
 	p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid, out taken boolean, out running uuid)
 returns record

@@ -1,8 +1,8 @@
 -- Acquires active keys for the given task IDs, and returns the IDs that got theirs. An ID gets a key that is new or whose holder is settled
 -- or deleted. If several IDs have the same key, the lowest gets it. p_wanted: for each ID, whether it needs its key; null for all.
 --
--- One statement inserts or locks the row of every wanted key, in byte order. So callers cannot deadlock, even if rows are inserted and
--- deleted concurrently, and the caller never has to wait for one of these keys again.
+-- One statement inserts or locks the row of every wanted key, in byte order. So concurrent calls cannot deadlock, even if rows are being
+-- inserted and deleted. The rows stay locked, so the rest of the transaction never has to wait for these keys.
 create or replace function pgqueue._take_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[], p_wanted boolean[])
 returns uuid[]
 language plpgsql
@@ -27,7 +27,7 @@ begin
 	with taken as (
 		insert into pgqueue.unique_lock as l (namespace, key, task_id)
 		select p_namespace, i.key, i.id from unnest(v_keys, v_ids) i (key, id) order by i.key
-		-- Always false, so an existing row is locked but not updated.
+		-- The WHERE condition is always false, so an existing row is locked but not updated.
 		on conflict (namespace, key) do update set task_id = l.task_id where l.task_id = excluded.task_id
 		returning l.task_id
 	)

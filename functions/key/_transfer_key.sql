@@ -4,8 +4,9 @@
 -- Returns true if p_task_id has the key. False means that another task inherited it, or that the key or its holder changed concurrently.
 -- The caller must then read the key again.
 --
--- It locks the key's row, then the holder's. The function retry also locks the key's row before it makes a task READY, so the first status
--- check below sees a holder that was retried. The second check, in the update, covers any other write to the status in between.
+-- It locks the key's row, then the holder's. The public function `retry` also locks the key's row before it makes a task READY, so the
+-- first status check below sees a holder that was retried. The second check, in the update, covers any other write to the status in
+-- between.
 create or replace function pgqueue._transfer_key(p_namespace text, p_key uuid, p_holder_id uuid, p_task_id uuid)
 returns boolean
 language plpgsql

@@ -1,4 +1,5 @@
--- For explain_key: a hint that the task name may be misspelled. Empty if the type is declared, or if one of the newest 5000 tasks has it.
+-- For explain_key: returns a hint that the task name may be misspelled. Returns '' if the type is declared, or if one of the newest 5000
+-- tasks has that name.
 create or replace function pgqueue._unknown_type_hint(p_namespace text, p_task_name text)
 returns text
 language sql

@@ -1,6 +1,7 @@
 -- Points a request's rows in unique_lock and unique_window, which this transaction has locked, to p_task_id. It also restarts the window at
--- p_now and stores the request's policy_hash in it. Callers use it to point a new window to an existing task, and after waiting for a lock:
--- the task's ID and the window's start are chosen before the wait, but their times must be accurate to a millisecond.
+-- p_now and stores the request's policy_hash in it. It has two uses. One is to point a new window to an existing task. The other is to
+-- renew the rows after a wait for a lock: the task's ID, which contains a time, and the window's start were chosen before the wait, but
+-- must be accurate to a millisecond.
 create or replace function pgqueue._update_key_rows(p_namespace text, p_request pgqueue._request, p_task_id uuid, p_now timestamptz)
 returns void
 language plpgsql

@@ -1,6 +1,6 @@
 -- For _resolve: returns the request with the fairness key and the resource keys that its type's templates yield for the payload. A fairness
--- key in the request takes precedence. If a template yields no valid key, the field refusal has the error. The resource keys are sorted,
--- because their order is part of a window's fingerprint.
+-- key in the request takes precedence. If a template yields no valid key, the request's field `refusal` has an error receipt. The resource
+-- keys are sorted, because their order is part of a window's fingerprint.
 create or replace function pgqueue._apply_templates(p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

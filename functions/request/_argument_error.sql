@@ -1,5 +1,5 @@
--- Validates the arguments of an enqueue. Returns an error receipt for the first violated rule, or null if they are valid. It is expensive
--- to compile, so _resolve calls it only for a request that fails its quick checks.
+-- Validates the arguments of an enqueue. Returns an error receipt for the first violated rule, or null if they are valid. p_max_bytes: the
+-- payload's size limit. This function is expensive to compile, so _resolve calls it only for a request that fails its quick checks.
 create or replace function pgqueue._argument_error(p_namespace text, p_request pgqueue._request, p_max_bytes integer default 1048576)
 returns pgqueue.receipt
 language plpgsql

@@ -9,8 +9,8 @@ language plpgsql
 volatile
 as $$
 declare
-	-- Claims find new tasks by the time in their IDs or by requeued_at. If the batch has waited for a key, the time in its IDs is too old,
-	-- so set requeued_at.
+	-- Claims find new tasks by the time in their IDs or by requeued_at. If the IDs were generated more than 250 ms ago, as when the batch
+	-- has waited for a key, claims could miss the tasks by their IDs, so set requeued_at.
 	v_requeued_at constant timestamptz := case when p_ids[1] < pgqueue._min_id_at(p_now - interval '250 ms') then p_now end;
 begin
 	insert into pgqueue.task_live (namespace, id, name, queue, status, claimable, waits_for, priority, max_attempts, run_after,

@@ -1,4 +1,5 @@
--- Returns the active or window key that a type requires, or an error receipt in refusal. p_what: 'active_key' or 'window_key'.
+-- Returns the active or window key that a type requires, or an error receipt in the OUT parameter `refusal`. p_what: 'active_key' or
+-- 'window_key'.
 -- p_selector selects the key from the payload. A selected string is the key itself, a number or boolean gives its JSON text, and an object
 -- or array the SHA-256 of its canonical JSON. p_given is the key that the caller passed, if any, and must equal the selected key. Without a
 -- selector, p_given is required and is the key.

@@ -1,5 +1,5 @@
 -- Parses one JSON item of enqueue_many, and returns it as the request at position p_ordinal. An invalid time or interval raises no error.
--- Instead, the request's field refusal has an error receipt.
+-- Instead, the request's field `refusal` has an error receipt.
 create or replace function pgqueue._parse_item(p_item jsonb, p_ordinal integer)
 returns pgqueue._request
 language plpgsql

@@ -92,8 +92,8 @@ end;
 {{- end -}}
 
 -- Resolves a request: returns it validated, with its type's defaults and keys applied, and with its policy and key hashes computed. It
--- writes nothing. Every request, single or batched, is resolved once. If the request is invalid, its field refusal has an error receipt for
--- the first violated rule. p_type is null for a type that is not declared.
+-- writes nothing. Every request, single or batched, is resolved once. If the request is invalid, its field `refusal` has an error receipt
+-- for the first violated rule. p_type is null for a type that is not declared.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

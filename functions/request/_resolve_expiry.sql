@@ -1,5 +1,5 @@
 -- For _resolve: validates the expiry of a request, applies the type's default expires_after (p_default), and returns the request with the
--- expiry added to its policy, or with an error in the field refusal. For a schedule's request, expires_at is computed here from the
+-- expiry added to its policy, or with an error in the field `refusal`. For a schedule's request, expires_at is computed here from the
 -- scheduled time (r.tick). If expires_at is still null on return, the statement that writes the task computes it as the due time plus
 -- expires_after.
 create or replace function pgqueue._resolve_expiry(p_request pgqueue._request, p_default interval)

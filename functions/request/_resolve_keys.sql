@@ -1,6 +1,6 @@
 -- For _resolve: determines and validates a request's active key and window key. Returns the request with their hashes (lock_key,
--- window_hash) and, for a window key, its fingerprint and policy_hash, or with an error in the field refusal. An active key from
--- _derived_key is not stored, so it leaves active_key null and sets only lock_key.
+-- window_hash) and, for a window key, its fingerprint and policy_hash, or with an error in the field `refusal`. If the active key is
+-- derived from the payload (_derived_key), only its hash is stored: lock_key is set and active_key is null.
 -- p_given_on_duplicate: on_duplicate as the caller passed it, before the type's default was applied.
 create or replace function pgqueue._resolve_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type,
 	p_given_on_duplicate text)
@@ -36,7 +36,7 @@ begin
 		r.window_key_only := coalesce(r.window_key_only, y.window_key_only);
 	end if;
 	-- Derive the active key from the whole payload if the type's selector is '$'. If there is no active key, also derive one for BY_PAYLOAD
-	-- and for a unique enqueue. A unique enqueue with a window key needs none, unless the caller passed LATEST.
+	-- and for a unique enqueue. A unique enqueue that has a window key gets a derived active key only if the caller passed LATEST.
 	if v_derive or r.active_key is null
 		and (p_given_on_duplicate = 'BY_PAYLOAD' or r."unique" and (r.window_key is null or p_given_on_duplicate = 'LATEST')) then
 		v_derived := pgqueue._derived_key(p_namespace, r.task_name, r.queue, r.payload);

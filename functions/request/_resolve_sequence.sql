@@ -1,5 +1,5 @@
--- For _resolve: returns the request with its sequence key, which defaults to the type's template, and with continue_sequence stored in its
--- policy. If either is invalid, the field refusal has the error.
+-- For _resolve: returns the request with its sequence key, which by default comes from the type's template, and with continue_sequence
+-- stored in its policy. If either is invalid, the request's field `refusal` has an error receipt.
 create or replace function pgqueue._resolve_sequence(p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql

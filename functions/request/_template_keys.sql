@@ -1,5 +1,6 @@
--- Expands a declared template such as tenant:{$.tenant_id} into keys, using the payload. An element is null if the path selects nothing, or
--- a value other than a string, number or boolean.
+-- Expands a declared template such as tenant:{$.tenant_id} into keys, one for each value that its path selects from the payload. A value
+-- other than a string, number or boolean gives a null element, and a path that selects nothing gives a single null element. A template
+-- without a path is itself the only key.
 create or replace function pgqueue._template_keys(p_template text, p_payload jsonb)
 returns text[]
 language plpgsql

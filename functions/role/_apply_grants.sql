@@ -1,6 +1,7 @@
--- Grants p_role_name, or every role if it is null, the privileges that its rows in role_grant require, and returns the number of roles. It
--- first revokes PUBLIC's privileges, which every role would otherwise have too. If any grant is for a single namespace, it sets the flag
--- that makes _authorized check callers. The views show all namespaces, so only readers and administrators of all namespaces may read them.
+-- Grants p_role_name, or every role if it is null, the privileges that its rows in role_grant require, and returns the number of roles that
+-- got privileges. It first revokes PUBLIC's privileges, which every role would otherwise have too. If any grant is for a single namespace,
+-- it gives PUBLIC the USAGE privilege on the type _namespaced_grants, which tells _authorized to check callers. The views show all
+-- namespaces, so only readers and administrators of all namespaces may read them.
 create or replace function pgqueue._apply_grants(p_role_name text)
 returns integer
 language plpgsql

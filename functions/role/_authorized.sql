@@ -2,8 +2,8 @@
 -- null, p_default. Functions that can work on all namespaces pass a null p_default, and a null result then means all namespaces.
 --
 -- EXECUTE privileges decide which functions a role may call at all. This check is needed only if some role has a grant for a single
--- namespace. PUBLIC's USAGE on the type _namespaced_grants serves as a flag for that, so the common case reads no table. After a restore
--- without ACLs, the flag is set until the grants are renewed.
+-- namespace. PUBLIC's USAGE on the type _namespaced_grants serves as a flag for that, so the common case reads no table. PUBLIC has that
+-- privilege by default, so after a restore without ACLs the flag is set until renew_grants is called.
 create or replace function pgqueue._authorized(p_function text, p_namespace text, p_default text default 'default')
 returns text
 language sql

@@ -1,5 +1,5 @@
--- Whether a grant of kind p_kind allows calling p_function. No kind covers the functions that manage grants, distribute or
--- set_audit_retention: only the schema's owner may call those.
+-- Whether a grant of kind p_kind allows calling p_function. Only the schema's owner may call `distribute`, `set_audit_retention` and the
+-- functions that manage grants, so no kind covers them.
 create or replace function pgqueue._grant_covers(p_kind pgqueue.role_kind, p_function text)
 returns boolean
 language sql

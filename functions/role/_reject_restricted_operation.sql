@@ -2,8 +2,9 @@
 -- runs as the table's owner in another role's session, often a superuser's or autovacuum's, and must not get that session's privileges
 -- here.
 --
--- PostgreSQL does not expose this state (a security-restricted operation), but it rejects UNLISTEN in it. A successful UNLISTEN is rolled
--- back immediately, because the session may be listening, and because it would prevent PREPARE TRANSACTION.
+-- PostgreSQL does not expose this state (a security-restricted operation), but it rejects UNLISTEN in that state, so the function tries
+-- one. A successful UNLISTEN is rolled back immediately, because the session may be listening on that channel, and because an UNLISTEN
+-- would prevent PREPARE TRANSACTION.
 create or replace function pgqueue._reject_restricted_operation(p_function text)
 returns void
 language plpgsql

@@ -1,7 +1,8 @@
 -- Revokes PUBLIC's privileges on functions and types. PostgreSQL grants them by default on new objects, and on all objects after a restore
--- without ACLs (pg_dump --no-acl). The flag that _authorized checks stays set while a role has a grant for a single namespace.
+-- without ACLs (pg_dump --no-acl). PUBLIC keeps USAGE on the type _namespaced_grants, the flag that _authorized checks, while a role has a
+-- grant for a single namespace.
 --
--- In an extension, the row types of tables and views are skipped, because pg_dump warns about privileges on them.
+-- If pgqueue is installed as an extension, the row types of tables and views are skipped, because pg_dump warns about privileges on them.
 create or replace function pgqueue._revoke_public()
 returns void
 language plpgsql

@@ -1,5 +1,6 @@
 -- Appends tasks, in input order, to sequences that the caller has locked, by inserting their rows in sequence_entry. A task with a null key
--- is skipped. Returns each task's wait reason, which is null if it was skipped or is the first task of an empty sequence.
+-- is skipped. Returns each task's wait reason, which is null if the task was skipped, or if its sequence was empty so that it need not
+-- wait.
 --
 -- A task can be appended behind a task whose outcome has not committed yet. That outcome cannot see the new entry, so it sets check_at on
 -- its own entry, and maintenance unblocks the new task (see _leave_sequences).

@@ -1,7 +1,7 @@
 -- Maintenance for sequences whose first entry, the one that has the turn to run, no longer has a task. p_ctids: those rows of
 -- sequence_entry. It passes the turn to the next task or, if there is none, has _retire_sequences mark the sequence as idle or delete it.
--- changed: how many sequences it advanced, marked or deleted. more: a sequence reached the limit of entries without a task that one call
--- skips, so call again. woken: the queues to notify, or null if no turn was passed.
+-- changed: how many sequences it advanced, marked or deleted. more: true if the caller should call again, because in some sequence this
+-- call skipped as many entries without a task as it may (v_max_skip). woken: the queues to notify, or null if no turn was passed.
 create or replace function pgqueue._check_sequences(
 	p_namespace text, p_ctids tid[], p_now timestamptz, out woken text[], out more boolean, out changed bigint)
 returns record

@@ -1,4 +1,4 @@
--- Counts the tasks of a sequence whose entry numbers are from p_first to p_last, up to 10,000.
+-- Counts the tasks in the sequence with the hash p_key whose entry numbers are from p_first to p_last. It stops counting at 10,000.
 create or replace function pgqueue._count_entries(p_namespace text, p_key uuid, p_first bigint, p_last bigint default 9223372036854775807)
 returns bigint
 language plpgsql

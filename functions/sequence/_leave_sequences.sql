@@ -1,11 +1,12 @@
 -- For _on_ended: removes ended tasks from their sequences and unblocks the next task of each. A task that halts its sequence keeps its
 -- entry instead, with halts set. Returns the queues to notify.
 --
--- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because of a group member, unless it has
--- continue_sequence. Any other discard is deliberate and lets the sequence continue, as does discarding a task that already halts it.
+-- A task halts its sequence if it is FAILED or LOST, or was discarded by its handler or because a member of its group did not succeed. Any
+-- other discard is deliberate and lets the sequence continue, as does discarding a task that already halts it. A task with
+-- continue_sequence never halts its sequence.
 --
--- It never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot pass the turn to a next task,
--- the ended task's entry stays without a task, and with check_at set so that maintenance tries again (_check_sequences).
+-- This function never waits for a producer, so it cannot see a next task whose enqueue has not committed. If it cannot pass the turn to a
+-- next task, it keeps the ended task's entry, clears its task_id, and sets check_at so that maintenance tries again (_check_sequences).
 create or replace function pgqueue._leave_sequences(p_namespace text, p_tasks pgqueue._ended_task[])
 returns text[]
 language plpgsql

@@ -1,8 +1,8 @@
 -- Locks sequences until the transaction ends, so that their tasks are numbered in commit order. p_keys: hashes from _sequence_id; nulls are
 -- ignored. One statement inserts or locks all their rows in sequence_lock in byte order, so that callers cannot deadlock.
 --
--- For a new sequence, it also inserts a first entry that has no task. That entry's number is the time in microseconds, so that it sorts
--- after the dead index entries of an earlier sequence with the same key.
+-- For a new sequence, it also inserts a first entry that has no task. That entry's number is the current time in microseconds, so that it
+-- sorts after the dead index entries of an earlier sequence with the same key.
 create or replace function pgqueue._lock_sequences(p_namespace text, p_keys uuid[])
 returns void
 language plpgsql
@@ -16,7 +16,7 @@ begin
 	with created as (
 		insert into pgqueue.sequence_lock as l (namespace, key)
 		select p_namespace, k.key from unnest(p_keys) k (key) where k.key is not null group by k.key order by k.key
-		-- Always false, so an existing row is locked but not updated.
+		-- The WHERE condition is always false, so an existing row is locked but not updated.
 		on conflict (namespace, key) do update set key = l.key where l.key <> excluded.key
 		returning l.key
 	)

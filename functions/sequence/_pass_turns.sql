@@ -1,5 +1,6 @@
 -- Lets the next task of each sequence run: gives its entry the turn (has_turn), removes the task's sequence wait reason, and deletes the
--- entries before it. p_keys, p_numbers and p_ctids identify the entries that have the turn now, whose tasks have left the sequence.
+-- entries before it. p_keys, p_numbers and p_ctids identify the entries that have the turn now, whose tasks have left the sequence. If the
+-- next task was already discarded and halts the sequence, its entry gets the turn, but no task is unblocked.
 -- It never waits: it skips a sequence whose next task is uncommitted, is locked, or follows more than 100 entries without a task.
 -- passed: the keys of the sequences that advanced. woken: the queues to notify.
 create or replace function pgqueue._pass_turns(
@@ -42,7 +43,8 @@ begin
 	if v_entries is null then
 		return;
 	end if;
-	-- If an entry changed before its task was locked, it has a new ctid, so the update skips it.
+	-- Another transaction may have changed a next task's entry after the query above read it and before that query locked the task. The
+	-- entry then has a new ctid, so this update skips it and its sequence does not advance.
 	with turned as (
 		update pgqueue.sequence_entry e
 		set has_turn = true

@@ -1,6 +1,6 @@
--- Marks an empty sequence as idle, and deletes it if it is already idle. Marking sets the next check an hour ahead. Without that delay, a
--- key in regular use would leave a dead row in sequence_lock each time its sequence became empty. Returns the keys of the marked and the
--- deleted sequences.
+-- Marks an empty sequence as idle, or deletes it if it is already idle. Marking schedules the next check (check_at), and thus the deletion,
+-- for an hour later. Without that delay, a key in regular use would leave a dead row in sequence_lock each time its sequence became empty.
+-- Returns the keys of the marked and the deleted sequences.
 --
 -- p_keys and p_numbers identify each sequence's first entry, which has no task and which the caller has locked. The sequence is empty if no
 -- entry follows. A locked sequence is skipped, because a producer may have added an entry that is not visible yet.
@@ -44,8 +44,9 @@ begin
 		where o.namespace = p_namespace and o.key = h.key and o.number = h.number limit 1
 	) e
 	where (select true from pgqueue.sequence_entry n where n.namespace = p_namespace and n.key = h.key and n.number = h.number + 1) is null;
-	-- Changing the number causes a serialization failure for a producer whose snapshot still shows a task in this entry. Otherwise that
-	-- producer would append a task that waits for its turn, with no task ahead of it to pass the turn on.
+	-- Increase the entry's number. A producer whose snapshot still shows a task in this entry inserts that same number, and so gets a
+	-- serialization failure. Otherwise that producer would append a task that waits for its turn, with no task ahead of it to pass the turn
+	-- on.
 	update pgqueue.sequence_entry e
 	set number = e.number + 1, idle = true, check_at = v_expires_at
 	where e.namespace = p_namespace and e.ctid = any (v_emptied);

@@ -1,5 +1,5 @@
--- p_receipts are for new group members or children of the task p_task_id. Returns an error receipt if one of them comes after that task in
--- the same sequence, because each would wait for the other. Otherwise it returns null.
+-- Checks the tasks in p_receipts, which are new group members or children of the task p_task_id. Returns an error receipt if one of them
+-- comes after p_task_id in the same sequence, because the two tasks would wait for each other. Otherwise it returns null.
 create or replace function pgqueue._sequence_cycle_error(p_namespace text, p_task_id uuid, p_receipts pgqueue.receipt[])
 returns pgqueue.receipt
 language plpgsql

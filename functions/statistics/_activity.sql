@@ -1,5 +1,5 @@
 -- Returns the task counts that queue_activity sums up, by queue, type and time interval of width p_step. They come from the table statistic
--- and, for what that does not cover, from count_log and the tasks. The same combination can appear in several rows.
+-- and, for events that are not in its rows, from count_log and the tasks themselves. The same combination can appear in several rows.
 -- measure: created, successful or unsuccessful for a plain count, whose bucket is 0. For waited and ran, the row counts the tasks whose
 -- wait or run time falls into that histogram bucket (see _bucket).
 create or replace function pgqueue._activity(
@@ -10,12 +10,12 @@ stable
 as $$
 declare
 	v_period record;
-	v_covered timestamptz := timestamptz 'infinity'; -- the statistics cover the time from here on
+	v_covered timestamptz := timestamptz 'infinity'; -- the rows read so far from the table statistic cover this time and later
 	v_first_id uuid := pgqueue._min_id_at(p_since);
 	v_covered_id uuid;
 begin
-	-- The table statistic has rows per minute, hour and day. Use the longest of these periods that divides p_step, and then shorter ones
-	-- for the time between p_since and the first whole longer period.
+	-- The table statistic has rows per minute, hour and day. Use the longest of these periods that divides p_step, starting at its first
+	-- boundary at or after p_since. Then fill the gap between p_since and that boundary with the shorter periods.
 	for v_period in
 		select p.seconds, pgqueue._round_up(greatest(p_since, p.kept_from), p.seconds) as first_at
 		from pgqueue._periods(p_now) p

@@ -9,7 +9,7 @@ declare
 	v_counts pgqueue.task_count[];
 	v_statistics pgqueue.statistic[];
 begin
-	-- p_tallies can be large, so only the CTE entry reads it. The other aggregates read that CTE's grouped rows.
+	-- p_tallies can be large, so it is read once, by the CTE named entry. The other aggregates read that CTE's grouped rows.
 	with entry as materialized (
 		select e.queue collate "C" as queue, e.name collate "C" as name, e.status,
 			date_bin('1 minute', e.created_at, 'epoch') as created_at, date_bin('1 second', e.finished_at, 'epoch') as finished_at,

@@ -1,5 +1,5 @@
--- Adds the counts that _log_expired has logged to statistic.expired. The caller has locked the archive job (see _lock_job), so these rows
--- are never contended.
+-- Adds the counts that _log_expired has logged to statistic.expired. The caller has locked the archive job (see _lock_job), so the rows of
+-- statistic are never contended.
 create or replace function pgqueue._count_expired(p_namespace text, p_tallies pgqueue._expiry_tally[], p_now timestamptz)
 returns void
 language plpgsql

@@ -1,6 +1,6 @@
 -- Builds a finished task's tally: the record of what it adds to the statistics. The task's creation and outcome are included only if the
 -- statistics do not have them yet.
--- p_counted: what they already have, as in task.counted: null for nothing, false for the creation, true for the outcome too.
+-- p_counted: what the statistics already include, as in task.counted: null for nothing, false for the creation, true for the outcome too.
 -- p_kept: the change in the number of archived tasks: 1 if the task enters task_history, -1 if it leaves, and otherwise 0.
 create or replace function pgqueue._new_tally(
 	p_queue text, p_name text, p_status pgqueue.task_status, p_kept integer, p_counted boolean,

@@ -1,5 +1,5 @@
--- The period lengths in the table statistic, each with the start of the oldest period that is kept. The one-second periods serve only the
--- last-minute gauges of the view metrics.
+-- Returns the lengths, in seconds, of the periods for which the table statistic has rows. kept_from: the start of the oldest period of that
+-- length that is still kept. The one-second periods serve only the last-minute gauges of the view metrics.
 create or replace function pgqueue._periods(p_now timestamptz)
 returns table (seconds integer, kept_from timestamptz)
 language sql

@@ -38,7 +38,7 @@ begin
 			max(b.tasks) filter (where b.measure = 'unsuccessful') as unsuccessful,
 			pgqueue._percentiles(array_agg(b.tasks * 1000 + b.bucket) filter (where b.measure = 'waited')) as waited,
 			pgqueue._percentiles(array_agg(b.tasks * 1000 + b.bucket) filter (where b.measure = 'ran')) as ran
-		from (select o.* from bucketed o union all select null, null, null, 'created', 0, 0) b -- the total is returned even if it is empty
+		from (select o.* from bucketed o union all select null, null, null, 'created', 0, 0) b -- ensures a row for the overall total
 		group by b.queue, b.name, b.at
 	)
 	select s.queue, s.name, s.at, coalesce(s.created, 0), coalesce(s.successful, 0), coalesce(s.unsuccessful, 0),

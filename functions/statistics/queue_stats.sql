@@ -41,7 +41,7 @@ begin
 		coalesce(c.failed, 0), coalesce(c.lost, 0), coalesce(c.discarded, 0), c.oldest_ready_at, coalesce(q.paused_at is not null, false)
 	from counted c
 	full join (
-		-- Skip a row that is not paused and that no worker has ever waited on: it is only left over from a pause.
+		-- Skip a queue that is not paused and that no worker has ever waited on: its row is only left over from an earlier pause.
 		select p.name, p.paused_at from pgqueue.queue p
 		where p.namespace = v_namespace and p.name <> '*' and coalesce(p.paused_at, p.idle_until) is not null
 	) q on q.name = c.queue

@@ -1,5 +1,6 @@
 -- Validates the on_failure argument of declare_task. Raises an error unless p_on_failure is a declared type, and following on_failure from
--- type to type never leads back to p_task_name. If the value changes, it locks all of the namespace's task types.
+-- type to type never leads back to p_task_name. If p_on_failure differs from the type's stored value, it locks all of the namespace's task
+-- types.
 create or replace function pgqueue._check_on_failure(p_namespace text, p_task_name text, p_on_failure text)
 returns void
 language plpgsql

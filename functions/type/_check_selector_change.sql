@@ -1,6 +1,6 @@
--- Raises an error if a type gets another active_key_selector (p_selector) while it has pending tasks with active keys. Those tasks keep
--- their keys. The new selector could produce the same key from another field, and two different tasks would then count as duplicates.
--- Removing the selector, or changing it to '$' (a hash of the whole payload), is always allowed.
+-- Raises an error if a type's active_key_selector is being changed to p_selector while the type has pending tasks with active keys. Those
+-- tasks keep their keys. The new selector could produce the same key from another field, and two different tasks would then count as
+-- duplicates. Removing the selector, or changing it to '$' (a hash of the whole payload), is always allowed.
 create or replace function pgqueue._check_selector_change(p_namespace text, p_task_name text, p_selector jsonpath)
 returns void
 language plpgsql

@@ -1,4 +1,5 @@
--- Raises an error unless p_template is null or a valid template of a single key, such as tenant:{$.tenant_id}.
+-- Raises an error unless p_template is null or a valid template of a single key, such as tenant:{$.tenant_id}. p_what: the name of the
+-- argument, for the error message.
 create or replace function pgqueue._check_template(p_what text, p_template text)
 returns void
 language plpgsql

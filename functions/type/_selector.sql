@@ -1,4 +1,4 @@
--- Parses a selector as a JSON path. A syntax error is raised with the name of the argument, p_what.
+-- Parses a selector as a JSON path. If it is invalid, this raises an error that names the argument p_what.
 create or replace function pgqueue._selector(p_what text, p_selector text)
 returns jsonpath
 language plpgsql

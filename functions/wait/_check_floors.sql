@@ -1,6 +1,7 @@
--- Turns the floors of resource keys (see _move_floors) on or off in resource_state, on every 128th write of a key. A key has floors while a
--- snapshot exists that is older than the key's previous check, and loses them otherwise. The caller has locked the keys. p_capacities: the
--- keys' states as they were read before _save_holders counted this write.
+-- Turns the floors of resource keys (see _move_floors) on or off in resource_state, every 128th time that a claim writes a key's state. The
+-- key gets or keeps floors if a snapshot from before its previous check (checked_xid) still exists, because that snapshot keeps dead index
+-- entries. Otherwise its floors are removed. The caller has locked the keys. p_capacities: the keys' states as they were read before
+-- _save_holders counted this write.
 create or replace function pgqueue._check_floors(p_namespace text, p_capacities pgqueue._room[])
 returns void
 language plpgsql

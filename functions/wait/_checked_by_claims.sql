@@ -1,5 +1,5 @@
--- Whether a wait reason is for a resource key or a pause. Only a task with no other reason gets one of these. It is safe to drop, because
--- the next claim checks resource keys and pauses again.
+-- Whether a wait reason is for a resource key or a pause. A task gets such a reason only if it has no other. The reason is safe to remove
+-- from the task, because the next claim checks resource keys and pauses again.
 create or replace function pgqueue._checked_by_claims(p_reason text)
 returns boolean
 language sql

@@ -1,4 +1,5 @@
--- Counts the tasks that wait for a resource key, or for any key of a class such as tenant:*, up to p_max.
+-- Counts the tasks that wait for a resource key, or for any key of a class such as tenant:*. It stops counting at p_max, unless that is
+-- null.
 create or replace function pgqueue._count_waiting(p_namespace text, p_key text, p_max bigint default null)
 returns bigint
 language sql
@@ -10,7 +11,7 @@ from (
 	select
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.waits_for >= 'key ' || rtrim(p_key, '*')
-		-- ';' is the character after ':', so it bounds the range of a class.
+		-- ';' is the character after ':', so all keys of the class tenant:* sort before 'tenant;'.
 		and t.waits_for < 'key ' || case when p_key like '%:*' then replace(p_key, ':*', ';') else p_key || ' ' end
 	order by t.waits_for, t.queue, t.priority desc, t.run_after, t.id -- this order forces task_wait_idx
 	limit p_max

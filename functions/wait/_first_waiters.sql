@@ -1,5 +1,5 @@
--- For each resource key in p_capacities, finds the first tasks of p_queue that wait for it, as many as the key has free slots. The output
--- arrays have one element per task, and are ordered by key and then in claim order. key_indexes: the index of the task's key in
+-- For each resource key in p_capacities, finds the first tasks of p_queue that wait for that key, as many as the key has free slots. The
+-- output arrays have one element per task, and are ordered by key and then in claim order. key_indexes: the index of the task's key in
 -- p_capacities. priorities, dues, ids: the task's priority, run_after and ID.
 create or replace function pgqueue._first_waiters(
 	p_namespace text, p_queue text, p_capacities pgqueue._room[],

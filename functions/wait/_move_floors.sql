@@ -3,10 +3,10 @@
 -- tasks that still wait. Claims and outcomes skip those entries by reading only the queues and priorities that have a floor, starting at
 -- the floor.
 --
--- A floor is lowered to the earliest due time of the claim's tasks, and raised to that of the first waiting task on every fourth write of
--- the key. A raise is first stored in next_due, and takes effect only at the following raise. The delay is needed because a claim that
--- finds the key locked blocks its tasks without lowering the floor. wake_step ignores floors, so it finds any task that still ends up below
--- one.
+-- A claim calls this function, which lowers each floor to the earliest due time of that claim's tasks. Every fourth time that a claim
+-- writes the key's state, the floor is also raised to the due time of the first waiting task. A raise is first stored in next_due, and
+-- takes effect only at the following raise. The delay is needed because a claim that finds the key locked makes its tasks wait for the key
+-- without lowering the floor. wake_step ignores floors, so it finds any task whose due time still ends up below its floor.
 --
 -- p_capacities: the keys' states as they were read before _save_holders counted this write. p_tasks: the claim's tasks. p_blocked: the
 -- claim has blocked some of them on a resource key.

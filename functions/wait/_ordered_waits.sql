@@ -1,6 +1,7 @@
--- Returns a task's wait reasons without duplicates, in the order in which they are stored. Only the first is indexed, so a READY LATEST
--- follower lists its predecessor first, where _release_followers finds it. Reasons for a resource key or a pause are dropped: a task gets
--- one only when nothing else blocks it, and the next claim checks both again.
+-- Returns a task's wait reasons without duplicates, in the order in which they are stored. Only the first reason (waits_for) is indexed. So
+-- for a READY task that is a LATEST follower, the wait for its predecessor comes first, which lets _release_followers find the task.
+-- Reasons for a resource key or a pause are dropped: a task gets one only when nothing else blocks it, and the next claim checks both
+-- again.
 create or replace function pgqueue._ordered_waits(p_status pgqueue.task_status, p_waits text[])
 returns text[]
 language plpgsql

@@ -1,5 +1,5 @@
--- Stops the LATEST followers of the settled tasks p_task_ids from waiting for them, and passes on each predecessor's backoff
--- (_inherit_backoff). Followers that another transaction has locked are left to maintenance. Returns the queues to notify.
+-- For each of the settled tasks p_task_ids, removes the wait for that task from its LATEST follower, and passes the task's backoff on to
+-- the follower (_inherit_backoff). Followers that another transaction has locked are left to maintenance. Returns the queues to notify.
 create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
 returns text[]
 language plpgsql

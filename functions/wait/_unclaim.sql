@@ -1,7 +1,7 @@
 -- Undoes the claim of tasks that may not start. They become READY again, spend no attempt and keep their place in the queue.
 --
--- p_keys and p_reasons are parallel to p_task_ids, and either may be null. A task waits for the resource key in p_keys, or else gets the
--- wait reason in p_reasons. With neither, it stays claimable.
+-- p_keys and p_reasons are parallel to p_task_ids, and either may be null. If a task has a resource key in p_keys, it is made to wait for
+-- that key. Otherwise it gets its wait reason from p_reasons. With neither, it stays claimable.
 create or replace function pgqueue._unclaim(p_namespace text, p_task_ids uuid[], p_keys text[], p_reasons text[] default null)
 returns void
 language plpgsql

@@ -1,6 +1,6 @@
--- Makes the first tasks that wait for each resource key claimable, in each queue. The next claim decides whether they start. Locked rows
--- are left to maintenance. Returns the queues to notify.
--- p_slots: how many tasks to wake for each element of p_keys, by default 1. p_exhaustive: ignore floors (see _move_floors).
+-- Makes the first tasks that wait for each resource key claimable, in each queue. The next claim decides whether they start. Tasks that
+-- another transaction has locked are left to maintenance. Returns the queues to notify.
+-- p_slots: how many tasks to wake per queue for each element of p_keys, by default 1. p_exhaustive: ignore floors (see _move_floors).
 create or replace function pgqueue._wake(
 	p_namespace text, p_keys text[], p_slots integer[] default null, p_exhaustive boolean default false)
 returns setof text
