@@ -61,8 +61,9 @@ func (w *Worker) endAbandoned(ctx context.Context) (ended bool) {
 	return ended
 }
 
-// filtered appends a WHERE condition with a side effect to the SQL that package gen sends, which saves a round trip. In condition, r is the
-// called function's result and %d is the parameter number of arg.
+// filtered wraps a DB, and appends a WHERE condition to each statement that package gen sends. The condition is there for its side effect,
+// which would otherwise need a statement and a round trip of its own. In condition, r is the called function's result and %d is the
+// parameter number of arg.
 type filtered struct {
 	db        gen.DB
 	condition string

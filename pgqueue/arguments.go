@@ -8,7 +8,8 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// arguments converts requests to one of the three forms in which SQL takes them. Its bind method, in request.go, lists the fields.
+// arguments converts requests to one of the three forms in which SQL takes them: the arguments of try_enqueue (single), those of
+// enqueue_arrays (arrays), or a JSON item of enqueue_many (item). Its bind method, in request.go, lists the fields.
 type arguments struct {
 	form     argumentForm
 	requests []Request // exactly one, except for arraysForm
@@ -66,7 +67,8 @@ func (r Request) itemJSON() (json.RawMessage, error) {
 	return json.Marshal(item)
 }
 
-// bindValue binds a field that a batch passes as an SQL array. get returns nil if the field is not set.
+// bindValue copies one field of the requests to its destination for a.form: *single, *array (one element per request) or a.item[name]. get
+// reads the field from a request, and returns nil if it is not set.
 func bindValue[T any](a *arguments, name string, single **T, array *[]*T, get func(*Request) *T) {
 	switch a.form {
 	case singleForm:
@@ -86,7 +88,7 @@ func bindValue[T any](a *arguments, name string, single **T, array *[]*T, get fu
 	}
 }
 
-// bindJSON binds a JSON field, which a batch passes as a JSON array.
+// bindJSON is bindValue for a JSON field, which a batch passes as a JSON array.
 func bindJSON(a *arguments, name string, single, array *json.RawMessage, get func(*Request) json.RawMessage) {
 	switch a.form {
 	case singleForm:
@@ -100,7 +102,7 @@ func bindJSON(a *arguments, name string, single, array *json.RawMessage, get fun
 	}
 }
 
-// bindStrings binds a list of strings, which a batch passes as a JSON array of arrays.
+// bindStrings is bindValue for a list of strings, which a batch passes as a JSON array of arrays.
 func bindStrings(a *arguments, name string, single *[]string, array *json.RawMessage, get func(*Request) []string) {
 	switch a.form {
 	case singleForm:

@@ -57,7 +57,8 @@ func WithBulkAction(ctx context.Context, selection string) context.Context {
 }
 
 // withSharedAuditEntry makes all calls with the returned context share one audit log entry, for a method that commits in batches. It
-// changes only a context from WithAudit, so that other callers need no privilege on set_audit_context.
+// returns ctx unchanged if that already has a bulk action, or has no actor or reason from WithAudit: callers that do not use WithAudit must
+// not need the privilege to call set_audit_context.
 func withSharedAuditEntry(ctx context.Context) context.Context {
 	if a := auditOf(ctx); a.Audit != (Audit{}) && a.bulkID == uuid.Nil {
 		return WithBulkAction(ctx, "")

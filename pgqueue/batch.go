@@ -102,7 +102,8 @@ func (c *Client) sendValid(ctx context.Context, requests []Request, options Batc
 	return outcomes, nil
 }
 
-// checkAll returns the result of Check for each request. The server is idle until a batch is checked, so a large one uses several cores.
+// checkAll returns the result of Check for each request. Nothing can be sent until all are checked, so a large batch is checked on several
+// cores.
 func checkAll(requests []Request) []error {
 	const minPart = 250 // checking this many requests takes about a millisecond
 	errs := make([]error, len(requests))

@@ -88,8 +88,9 @@ func SpawnChildren[R, T any](ctx context.Context, task *Task[T], name string, re
 	return &Children[R]{IDs: ids, steps: steps, name: name}, nil
 }
 
-// spawn enqueues the children and returns their IDs as JSON. It returns a failure only if nothing was enqueued, because the handler may
-// then take another branch. If children may have been stored, the error is returned as err, which ends the attempt.
+// spawn enqueues the children and returns their IDs as JSON. An error is returned as failure only if it is certain that nothing was
+// enqueued, because the handler may react to a failure by taking another branch. If children may have been stored, the error is returned as
+// err, which ends the attempt.
 func (s *runSteps) spawn(ctx context.Context, client *Client, name string, requests []Request) (_ json.RawMessage, failure, err error) {
 	if len(requests) > maxChildren {
 		return nil, invalidArgument("there are %d children, at most %d are allowed: use several steps", len(requests), maxChildren), nil

@@ -15,7 +15,7 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 type claimResult struct {
 	tasks          int
 	bytes          int  // total size of their payloads and metadata
-	unprefetchable bool // at least one of them could not have been prefetched
+	unprefetchable bool // at least one of them is of a kind that must not be prefetched; see startsWhenClaimed
 }
 
 // claim claims due tasks and starts a run for each, in slots that the caller has reserved. The runs' contexts do not end with ctx, so that

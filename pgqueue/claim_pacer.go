@@ -6,15 +6,15 @@ import (
 )
 
 const (
-	// streamGap is the longest gap between tasks that counts as a stream. During a stream, the worker polls instead of being notified. Less
-	// frequent tasks are found sooner by notifications.
+	// streamGap is the longest gap between tasks that counts as a stream. During a stream, the worker polls instead of being notified. With
+	// longer gaps, notifications find tasks sooner than polling does.
 	streamGap = 10 * time.Millisecond
 	// streamPollInterval is the polling interval during a stream. Polling is cheaper then, because a claim, its outcomes and a notification
 	// cost nearly the same for one task as for many, and PostgreSQL serializes commits that notify.
 	streamPollInterval = 5 * time.Millisecond
 	// A wake-up is futile if the claim after it finds no task. When futile wake-ups in quick succession outnumber useful ones by
-	// maxFutileWakes, the worker polls for pollingPeriod, as during a stream. The new tasks are then rate-limited, delayed or of other
-	// types, so notifications would serialize their producers' commits for nothing.
+	// maxFutileWakes, the worker polls for pollingPeriod, as during a stream. Such wake-ups come from tasks that are rate-limited, delayed
+	// or of other types, so notifications would serialize their producers' commits for nothing.
 	maxFutileWakes = 8
 	// maxFutileTime also starts polling, once futile wake-ups have lasted this long. Counting them is not enough, because claims are slow
 	// when they wait behind the producers' commits.
@@ -33,7 +33,7 @@ type claimPacer struct {
 	streaming       bool
 	found           time.Time // when a claim last returned tasks
 	registeredUntil time.Time // until then, the worker is certainly registered as waiting
-	recheck         bool      // the last claim registered the worker; the next one finds tasks enqueued just before that
+	recheck         bool      // the last claim registered the worker, so claim again for tasks enqueued just before that
 	pause           time.Duration
 
 	wokenSoon   bool // the last wait was ended by a wake-up within idleAfter
@@ -74,8 +74,8 @@ func (p *claimPacer) waitFor() *time.Duration {
 	return &wait
 }
 
-// next waits until the next claim is due. The last claim began at start and returned the given number of tasks, fewer than there were free
-// slots.
+// next waits until the next claim is due. start is when the last claim began, and tasks is how many it returned, which was too few to fill
+// the free slots.
 func (p *claimPacer) next(ctx context.Context, start time.Time, tasks int) {
 	gap := time.Since(p.found)
 	if tasks > 0 {

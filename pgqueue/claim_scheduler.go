@@ -11,7 +11,8 @@ import (
 
 const (
 	// After an empty claim, a busy worker skips a batch type for emptyClaimSkipFactor times as long as that claim took, up to
-	// maxEmptyClaimSkip. Such a claim counts the tasks of a partial batch, which is too expensive to repeat every few milliseconds.
+	// maxEmptyClaimSkip. Such a claim makes the database count the due tasks to see whether they fill a batch, which is too expensive to
+	// repeat every few milliseconds.
 	emptyClaimSkipFactor = 10
 	maxEmptyClaimSkip    = 100 * time.Millisecond
 )
@@ -53,8 +54,8 @@ func newClaimScheduler(w *Worker) *claimScheduler {
 	return t
 }
 
-// claim claims once from each source, until no slot is free or ctx ends. The database calls use claiming, which outlasts ctx, because a
-// cancelled claim may still commit.
+// claim claims once from each source, until no slot is free or ctx ends. The database calls use the context claiming, which outlasts ctx,
+// because a cancelled claim may still commit.
 func (t *claimScheduler) claim(ctx, claiming context.Context, p *claimPacer) (c claimSummary, err error) {
 	t.prioritize()
 	for _, s := range t.sources {
@@ -141,11 +142,12 @@ func (t *claimScheduler) claimBatch(ctx context.Context, s *claimSource, p gen.C
 		s.skipUntil = time.Now().Add(min(emptyClaimSkipFactor*time.Since(start), maxEmptyClaimSkip))
 		return err
 	}
-	// The database has to claim and then return the tasks that exceed MaxBytes, so ask for at most twice as many as fitted this time.
+	// Exceeding MaxBytes wastes work: the database claims the excess tasks and then unclaims them. So if this batch used over half of
+	// MaxBytes, limit the next claim to twice as many tasks.
 	if s.maxTasks = 0; result.bytes > config.MaxBytes/2 {
 		s.maxTasks = min(2*result.tasks, config.Size)
 	}
 	c.tasks += result.tasks
-	c.more = true // even a partial batch may have been cut short by MaxBytes or a crash
+	c.more = true // even after a partial batch, which MaxBytes or the limit on crash suspects may have cut short
 	return err
 }

@@ -17,7 +17,7 @@ import (
 const (
 	// maxUnbatched is how many enqueues are sent individually at the same time. Further concurrent enqueues are batched.
 	maxUnbatched = 4
-	// Up to maxBatches batches are in flight, so that the client and server can work on one while the other commits. A second batch starts
+	// Up to maxBatches batches are in flight, so that the client and server can work on one while another commits. A second batch starts
 	// only if it has minParallelBatch enqueues, because a smaller one costs more than the overlap gains.
 	maxBatches       = 2
 	minParallelBatch = 16
@@ -113,7 +113,8 @@ func (q *coalescer) startBatch() {
 	}
 }
 
-// sendBatch sends one batch from the queue. When that returns, or after batchOverlapAfter, it starts a goroutine for the next batch.
+// sendBatch sends one batch from the queue and wakes its callers. When the database replies, or after batchOverlapAfter if that is sooner,
+// it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
 	for q.shouldLinger() {
 		runtime.Gosched()
@@ -139,8 +140,8 @@ func (q *coalescer) sendBatch() {
 	}
 }
 
-// batchSize returns the batch size for a number of concurrent enqueues: an equal part per batch, or all of them if they are too few to
-// split.
+// batchSize returns how many of the concurrent enqueues go into one batch. They are divided equally among maxBatches batches, unless that
+// would give a batch fewer than minParallelBatch; then one batch takes them all.
 func batchSize(enqueues int) int {
 	if enqueues < maxBatches*minParallelBatch {
 		return enqueues
@@ -188,7 +189,8 @@ func (q *coalescer) take() *coalescedBatch {
 	return b
 }
 
-// withdraw withdraws an enqueue whose caller's context has ended. If it has already been sent, it may still commit.
+// withdraw marks an enqueue whose caller's context has ended, so that it is not sent. If it has already been sent, it may still commit; its
+// batch is cancelled once all callers have withdrawn.
 func (q *coalescer) withdraw(e *coalesced) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -201,7 +203,8 @@ func (q *coalescer) withdraw(e *coalesced) {
 }
 
 // sendCoalesced sends a batch and stores each enqueue's result. It does not wait for keys that other transactions hold, because such a
-// transaction could be waiting for another caller in this batch, which would deadlock.
+// transaction could be waiting for another caller in this batch, which would deadlock. A request whose key is held is marked sendUnbatched
+// instead.
 func (c *Client) sendCoalesced(b *coalescedBatch) {
 	if len(b.enqueues) == 1 {
 		e := b.enqueues[0]

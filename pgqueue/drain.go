@@ -29,8 +29,8 @@ type drainer struct {
 	rejected  int // how many of those failures were not caused by an outage
 }
 
-// start reclaims tasks and runs due schedules before the first claim, so that those tasks run in their normal order. An error is only
-// logged, because finished repeats this work and fails if the error persists.
+// start reclaims the tasks of expired leases and runs due schedules before the first claim, so that those tasks run in their normal order.
+// An error is only logged, because the method finished repeats this work and fails if the error persists.
 func (d *drainer) start(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()

@@ -38,12 +38,12 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 		return nil, err
 	}
 	o := &t.options
-	// Unexported fields may exist only for the key functions.
+	// Arguments with only unexported fields are allowed if the type has key functions, since those may be all that reads the fields.
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
 	if string(payload) == "{}" && (o.UniquePayload || !keysReadArgs) && onlyUnexported(args) {
 		return nil, invalidArgument("%T has only unexported fields, so its payload is always {}: export them or implement json.Marshaler", args)
 	}
-	// The encoder writes this escape for invalid bytes, but raw JSON can contain it too.
+	// encoding/json writes \ufffd for invalid UTF-8. A json.RawMessage can contain that escape too, so confirm by searching args.
 	if o.UniquePayload && bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
 		return nil, invalidArgument("a string is not valid UTF-8, so UniquePayload cannot tell it from others: use []byte for binary data")
 	}
@@ -64,7 +64,8 @@ func onlyUnexported(args any) bool {
 	return true
 }
 
-// hasInvalidUTF8 searches the strings that JSON encodes. seen stops at cycles, which a custom marshaler can hide from the encoder.
+// hasInvalidUTF8 reports whether any string in v that encoding/json would encode is invalid UTF-8. seen stops at cycles, which a custom
+// marshaler can hide from the encoder.
 func hasInvalidUTF8(v reflect.Value, seen map[reflect.Value]bool) bool {
 	if !v.IsValid() || v.IsZero() || seen[v] {
 		return false

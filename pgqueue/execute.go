@@ -43,8 +43,8 @@ type run struct {
 	round           *batchRound
 }
 
-// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to end phaseRunning, and the winner frees the
-// slot.
+// Phases of a run once its handler has started. The handler's goroutine and the watchdog race to change phaseRunning, to phaseReturned and
+// phaseDetached respectively. The winner frees the slot.
 const (
 	phaseRunning = iota + 1
 	phaseReturned
@@ -55,8 +55,8 @@ const (
 func (r *run) keyed() bool { return r.ResourceKeys != nil }
 
 // mayHaveCrashed reports whether the task may have been running in a worker that crashed. A crash costs the tasks of a batch no attempt, so
-// only their lease number shows it. A task's first claim has lease number 1. After a failover it has firstAfterFailover plus the timeline
-// in the low three bits; see pgqueue._next_lease_number.
+// for them the only sign is a lease number above that of a first claim. A first claim has lease number 1 or, after a failover,
+// firstAfterFailover plus the server's timeline in the low three bits; see pgqueue._next_lease_number.
 func (r *run) mayHaveCrashed() bool {
 	const firstAfterFailover, timelineBits = 1<<24 + 8, 0b111
 	return r.Attempt > 1 || r.batched && r.LeaseNumber > 1 && r.LeaseNumber&^timelineBits != firstAfterFailover
@@ -141,7 +141,8 @@ func interrupted(cause error) bool {
 func (w *Worker) queueOutcome(r *run, cause error) {
 	switch {
 	case r.err == nil && r.completed:
-		// This fails the task if the handler did not commit. If it did, the task is SUCCESSFUL and the database ignores the failure.
+		// The handler called CompleteTx, but the worker cannot see whether it committed, so write a failure. If it did commit, the task is
+		// already SUCCESSFUL and the database ignores the failure.
 		r.err = errNotCommitted
 	case r.err != nil && !errors.As(r.err, new(snooze)):
 		if errors.Is(cause, ErrTimeout) || errors.Is(cause, ErrCancelled) {

@@ -18,8 +18,8 @@ import (
 
 const (
 	// firstStallTimeout is how long tasks that have joined a batch wait for those that are still in middleware. The wait must be bounded,
-	// because that middleware may need something that the joined tasks hold, such as a connection. Once a type has stalled, its later
-	// batches wait only for laterStallTimeout.
+	// because that middleware may need something that the joined tasks hold, such as a connection. Once that timeout has passed for a task
+	// type, its later batches wait only for laterStallTimeout.
 	firstStallTimeout = time.Second
 	laterStallTimeout = 20 * time.Millisecond
 )
@@ -239,11 +239,12 @@ func sharedContext(members []*batchMember) (context.Context, context.CancelFunc)
 	}
 }
 
-// afterReturn checks whether a task's cancellation or timeout interrupted the call. If so, the other tasks that failed are repeated.
+// afterReturn runs after the batch handler has returned. If one task's cancellation or timeout interrupted the handler, it marks the other
+// tasks that failed to run again. took is the duration of the call.
 func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, took time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		// Middleware sets deadlines one task at a time, so equal timeouts end at slightly different times. Wait for the deadlines that are
-		// nearly due, or each of them would interrupt another call.
+		// nearly due. Otherwise their tasks would be repeated, only to interrupt the next call too.
 		const tolerance = 20 // nearly due means within 1/20 of the call's duration
 		limit := deadline.Add(took / tolerance)
 		for _, m := range members {
@@ -266,8 +267,9 @@ func (b *batchRound) afterReturn(ctx context.Context, members []*batchMember, to
 	}
 }
 
-// afterPanic fails the task if the call had only one. Otherwise it repeats all, in halves, to isolate the cause. It must run on the stack
-// that panicked, to record the trace.
+// afterPanic handles a panic or runtime.Goexit in the batch handler. If the call had one task, that task fails with err. Otherwise all are
+// marked to run again, in two halves, to isolate the task that causes it. afterPanic must run on the goroutine that panicked, to record the
+// trace.
 func (b *batchRound) afterPanic(members []*batchMember, err error) {
 	trace := string(debug.Stack())
 	for _, m := range members {

@@ -45,13 +45,15 @@ type fetcher struct {
 	busy  bool         // the worker had unfinished tasks at that time
 }
 
-// claim makes one round of claims, and discards the timers that its result makes obsolete.
+// claim makes one round of claims, and resets the state that its result makes obsolete: the cached next due time, the drain's idle time and
+// the failure count.
 func (f *fetcher) claim(ctx, claiming context.Context) (err error) {
 	f.busy = f.w.leases.busy()
 	f.w.claimNow.reset()
 	f.start = time.Now()
 	f.last, err = f.scheduler.claim(ctx, claiming, &f.pacer)
-	// A claim does not report that a partial batch has started to wait, so with batch waits the next due time is always queried again.
+	// A claim does not report that a partial batch has started to wait, so if any batch handler has a Wait, the next due time is always
+	// queried again.
 	if f.last.tasks > 0 || err != nil || f.pacer.timer.batchWait > 0 {
 		f.pacer.timer.forget()
 	}
@@ -81,7 +83,8 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 		f.pacer.found = time.Now()
 		f.pacer.countWake(f.last.tasks)
 		if f.last.prefetched {
-			// The last outcomes of a backlog may release tasks before the database knows that this worker is idle, so poll again soon.
+			// The outcomes of the last prefetched tasks may unblock other tasks before this worker has registered for notifications. It
+			// would not be notified of those, so poll again soon.
 			f.pacer.pause = streamPollInterval
 		}
 	case !w.config.ExitWhenEmpty:
@@ -95,8 +98,9 @@ func (f *fetcher) waitAfterClaim(ctx context.Context, claimErr error) (done bool
 // gatherTime is how long a claim may be delayed so that more slots become free.
 const gatherTime = 2 * time.Millisecond
 
-// awaitSlots waits for a free slot, and returns false if ctx ends. A claim for one task costs nearly as much as one for many, so if more
-// tasks are due, it then waits up to gatherTime for the other slots.
+// awaitSlots waits for a free slot, and returns false if ctx ends. A claim for one task costs nearly as much as one for many, so if more is
+// true, meaning that further tasks may be due, it then waits up to gatherTime for the other slots. If no slot becomes free within
+// prefetchTimeout, it hands back the prefetched tasks.
 func (w *Worker) awaitSlots(ctx context.Context, more bool) bool {
 	soon, cancel := context.WithTimeout(ctx, prefetchTimeout)
 	defer cancel()

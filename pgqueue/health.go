@@ -75,7 +75,8 @@ func (w *Worker) cannotClaim() bool {
 	return since != nil && time.Since(*since) >= w.claimTimeout()
 }
 
-// recordClaim updates the worker's health after a claim, and logs a change that an outage does not explain.
+// recordClaim updates the worker's health after a claim, and logs when claims have failed for claimTimeout although the database is
+// available, and when they succeed again.
 func (w *Worker) recordClaim(err error) {
 	v := &w.health
 	if err == nil {

@@ -13,8 +13,8 @@ import (
 func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 
 // checkJSON rejects what PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers out of numeric's
-// range. It counts numbers at their expanded size: 1e131000 is short here but huge in the database, where it would delay every call in its
-// batch.
+// range. It also rejects values over maxJSONBytes, counting numbers with all their digits written out: 1e131000 is short here but huge in
+// the database, where it would delay every call in its batch.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }

@@ -16,8 +16,8 @@ import (
 const (
 	// maxHeartbeats is how many heartbeats of a lease can be in flight.
 	maxHeartbeats = 3
-	// tasksPerLease is how many tasks a worker claims before it replaces its lease. Closing or reclaiming a lease reads all of its
-	// tasks that are not archived, and under an old snapshot none are.
+	// tasksPerLease is how many tasks a worker claims before it replaces its lease. Closing or reclaiming a lease reads every task claimed
+	// under it that is not archived yet, and nothing is archived while an old snapshot is open.
 	tasksPerLease = 200_000
 	// maxLeases limits the leases that long tasks keep open, because each needs its own heartbeats.
 	maxLeases = 4
@@ -27,7 +27,8 @@ type lease struct {
 	id uuid.UUID
 	// requestedAt is when open_lease was called. The first expiry counts from then.
 	requestedAt time.Time
-	// expiry cancels the lease's tasks before the database can give them to other workers, even if the database is unreachable.
+	// expiry fires if heartbeats stop succeeding. It cancels the handlers under the lease before the database can give their tasks to other
+	// workers, even if the database is unreachable.
 	expiry *time.Timer
 	// renewed is when the newest successful heartbeat was sent. Results can arrive out of order.
 	renewed time.Time
@@ -42,11 +43,11 @@ type lease struct {
 // continue, and its other tasks return to the queue. A lease is also retired after tasksPerLease tasks.
 type leases struct {
 	w              *Worker
-	instance       string          // stored in each lease's details, so that they are listed as one worker
+	instance       string          // stored in each lease's details, so that all these leases are listed as one worker
 	needsAttention signal          // wakes maintain to close a retired lease or open a new one
 	failover       context.Context // ends at the next failover
 
-	// claiming is locked during a claim, so that reconcile can wait for its runs.
+	// claiming is locked during a claim, so that reconcile can wait until that claim's runs have been added to runs.
 	claiming sync.Mutex
 	// heartbeats tracks the heartbeats in flight, including those that renew has stopped waiting for.
 	heartbeats sync.WaitGroup
@@ -115,7 +116,7 @@ func (l *leases) close(ctx context.Context, held *lease, keep []uuid.UUID) (hand
 }
 
 // maintain renews the leases until ctx ends, with one statement per lease regardless of its tasks. It replaces a retired lease immediately.
-// Pauses count from the start of a try, so a try that timed out is repeated without further delay.
+// The time until the next round counts from the start of the current one, so a round that timed out is repeated without further delay.
 func (l *leases) maintain(ctx context.Context) {
 	var reconciler sync.WaitGroup
 	defer reconciler.Wait()
@@ -139,8 +140,8 @@ func (l *leases) maintain(ctx context.Context) {
 	}
 }
 
-// firstRenewal returns when the first heartbeat is due. It counts from the same moment as the expiry, so that a slow start does not cost
-// the lease.
+// firstRenewal returns when the first heartbeat is due. The interval counts from when the lease was requested, as its expiry does, so that
+// a slow start does not let the lease expire.
 func (l *leases) firstRenewal(interval time.Duration) time.Time {
 	if held := l.forClaims(); held != nil {
 		return held.requestedAt.Add(interval)
@@ -159,8 +160,9 @@ func (l *leases) reopen(ctx context.Context) bool {
 	return err == nil
 }
 
-// renew sends a heartbeat for one lease, and waits until it is time to try another connection. The heartbeat stays in flight after that:
-// cancelling it would close its connection, and on a server that is only slow, each retry would take longer than the one before.
+// renew sends a heartbeat for one lease, and reports whether it succeeded within callTimeout. A slower heartbeat stays in flight while
+// maintain sends another on a different connection: cancelling the slow one would close its connection, and on a server that is only slow,
+// each retry would take longer than the one before.
 func (l *leases) renew(ctx context.Context, held *lease) (healthy bool) {
 	result := make(chan bool, 1)
 	l.heartbeats.Go(func() { result <- l.heartbeat(ctx, held) })
@@ -192,8 +194,8 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		}
 		return false
 	case !renewal.Renewed && l.retired(held) && !l.handling(held):
-		// This retired lease was already closed by close_lease, because the outcomes of all tasks that it was to keep had just been
-		// committed. No task is affected.
+		// The lease did not expire: releaseRetired called close_lease to keep only the known tasks, but their outcomes had just been
+		// committed, so the call closed the lease. No task is affected.
 		l.remove(held)
 		return true
 	case !renewal.Renewed:
@@ -219,8 +221,9 @@ func (l *leases) extend(held *lease, sentAt time.Time) {
 	}
 }
 
-// releaseRetired hands back the tasks of retired leases that the worker does not run, and closes the leases under which it runs none. It
-// comes after the heartbeats and has one time limit for all leases, because it can wait for a lock.
+// releaseRetired cleans up the retired leases: it returns to the queue their tasks that this worker is not running, and closes each lease
+// under which nothing runs. It reports whether that succeeded. It can wait for a lock, so it is called after the heartbeats and has one
+// timeout for all leases.
 func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 	limited, cancel := context.WithTimeout(ctx, l.w.callTimeout())
 	defer cancel()
@@ -229,7 +232,8 @@ func (l *leases) releaseRetired(ctx context.Context) (ok bool) {
 			continue
 		}
 		keep, inSync := l.tasks(held)
-		// Keep it open while it has tasks, and until its successor has copied the worker's start time from it.
+		// An inSync lease has nothing to hand back. Keep it open while it has tasks, and until the next lease has been opened, because
+		// open_lease copies the worker's start time from this one.
 		if inSync && (len(keep) > 0 || l.forClaims() == nil) {
 			continue
 		}
@@ -289,7 +293,8 @@ func (l *leases) forClaims() *lease {
 	return l.current
 }
 
-// beginClaim returns the lease to claim under, or nil. A lease stays open until the matching endClaim.
+// beginClaim returns the lease to claim under, or nil. Unless it returns nil, the caller must call endClaim, and the lease is not closed
+// until then.
 func (l *leases) beginClaim() *lease {
 	l.claiming.Lock()
 	l.mu.Lock()
@@ -312,7 +317,8 @@ func (l *leases) endClaim() {
 }
 
 // dueForReplacement reports whether the current lease has claimed tasksPerLease tasks and can retire now. To find the task that causes a
-// crash, the database limits how many suspects run under one lease, so a lease is not replaced while it may have one. It requires l.mu.
+// crash, the database limits how many suspects (tasks that were running in a crashed worker) run under one lease. A second lease would
+// bypass that limit, so a lease is not replaced while it may have a suspect. It requires l.mu.
 func (l *leases) dueForReplacement() bool {
 	if l.current.claimed < l.w.tasksPerLease || len(l.all) >= maxLeases {
 		return false
@@ -404,7 +410,7 @@ func (l *leases) busy() bool {
 	return len(l.runs) > 0 || len(l.all) > 1
 }
 
-// cancel cancels the context of each run for which the function which returns true.
+// cancel cancels, with the given cause, the context of each run r for which which(r) is true.
 func (l *leases) cancel(cause error, which func(r *run) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

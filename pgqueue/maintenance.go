@@ -91,8 +91,9 @@ func (w *Worker) reap(ctx context.Context) (time.Duration, error) {
 	return nextDelay(more || err == nil && w.endAbandoned(ctx), w.config.ReapInterval), err
 }
 
-// wake unblocks tasks that wait for a resource key that has free capacity. The database returns the delay until the next key has capacity:
-// on a fixed interval, a worker that polled slightly too early would find nothing, and its next poll would be almost a second late.
+// wake unblocks tasks that wait for a resource key that has free capacity. It returns the delay that the database computes, until the next
+// key has capacity. With a fixed interval instead, a call that came slightly too early would find nothing, and the next would be almost a
+// second late.
 func (w *Worker) wake(ctx context.Context) (time.Duration, error) {
 	return workerCall(ctx, w, func(db gen.DB) (time.Duration, error) {
 		return gen.WakeStep(ctx, db, gen.WakeStepParams{Namespace: &w.client.namespace})

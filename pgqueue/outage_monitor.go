@@ -27,7 +27,8 @@ func newOutageMonitor(w *Worker) *outageMonitor {
 	return &outageMonitor{w: w, failed: make(chan failedCall, maxQueuedFailures)}
 }
 
-// warn logs the error of one of the worker's own calls. It does not block.
+// warn logs the error of one of the worker's own calls. An error that suggests an outage goes to the outageMonitor instead, which decides
+// what to log. It does not block.
 func (w *Worker) warn(what string, err error) {
 	if !conn.Unavailable(err) {
 		w.log.Warn(what, "error", err)
@@ -39,7 +40,8 @@ func (w *Worker) warn(what string, err error) {
 	}
 }
 
-// repeatWindow is how soon a call must fail again to be logged while the server is available.
+// While the server is available, a failed call is logged as a warning only if the same call also failed within the last repeatWindow, and
+// at most once per repeatWindow.
 const repeatWindow = time.Minute
 
 // watch handles failed calls until ctx ends.

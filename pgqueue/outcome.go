@@ -18,8 +18,8 @@ import (
 // writeFunc writes one kind of outcome, without waiting long for a lock. It returns the tasks that the worker no longer holds.
 type writeFunc func(ctx context.Context, runs []*run) (lost []uuid.UUID, err error)
 
-// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key are kept apart, because its row
-// may be locked.
+// byKind divides runs into batches that one statement can write. Outcomes that also close a resource key get batches of their own, so that
+// a lock on the key's row does not delay the other outcomes.
 func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 	const returned, done, failed, snoozed, closing = 0, 1, 2, 3, 2
 	batches := []outcomeBatch{
@@ -98,8 +98,8 @@ func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	return nil
 }
 
-// warnOfUnrelatedKey warns, once per task type, if a handler closes a resource key that its task does not have. Closing it does not hold
-// back further tasks of that kind, which the handler probably intended.
+// warnOfUnrelatedKey warns, once per task type, if a handler closes a resource key that its task does not have. The handler probably meant
+// to hold back tasks like its own, but closing a key affects only the tasks that have it.
 func (o *outcomeWriter) warnOfUnrelatedKey(r *run, key string) {
 	class, isClass := strings.CutSuffix(key, "*")
 	if slices.ContainsFunc(r.ResourceKeys, func(own string) bool { return own == key || isClass && strings.HasPrefix(own, class) }) {
@@ -147,7 +147,8 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 	return lost, err
 }
 
-// report logs a failure. Permanent failures and panics need an operator's attention and are logged as errors; retries and discards are not.
+// report logs a failure that has been written, passes it to the observer, and counts it if the task has failed permanently. Permanent
+// failures and panics need an operator's attention, so they are logged as errors. Retries and discards get a lower level.
 func (o *outcomeWriter) report(r *run, f gen.Failure) {
 	o.observe(r, f.Status)
 	level, what := slog.LevelInfo, "task failed, will retry"

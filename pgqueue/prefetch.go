@@ -3,8 +3,8 @@ package pgqueue
 import "time"
 
 const (
-	// prefetchTarget is the target for running all tasks of one claim, measured from when the claim returns. If they take longer, the
-	// prefetch size is halved. It bounds how long a task waits in one worker while another worker is idle.
+	// prefetchTarget is the time within which all tasks of one claim should have started, measured from when the claim returns. If they
+	// take longer, the prefetch size is halved. It bounds how long a task waits in one worker while another worker is idle.
 	prefetchTarget = 20 * time.Millisecond
 	// initialPrefetch is the size at which prefetching starts, before it doubles.
 	initialPrefetch = 50
@@ -44,7 +44,8 @@ func (a *prefetcher) sawFreeSlot() {
 // nextSize returns the prefetch size for the claim that begins now. more reports whether the last claim returned all the tasks it asked
 // for.
 func (a *prefetcher) nextSize(more bool) int {
-	// A slow claim gains most from a larger prefetch, so claims may take up to prefetchTimeout, while handlers must meet prefetchTarget.
+	// The size shrinks if the claim itself took over prefetchTimeout, or its tasks took over prefetchTarget to start. The claim has the
+	// higher limit because slow claims gain most from a large prefetch.
 	a.sawFreeSlot()
 	claiming, took := a.returned.Sub(a.claimStart), a.slotFreed.Sub(a.returned)
 	a.claimStart = time.Now()
@@ -61,6 +62,6 @@ func (a *prefetcher) nextSize(more bool) int {
 	return a.size
 }
 
-// startsWhenClaimed reports whether the database would not let this task be prefetched. Asking to prefetch from a queue of such tasks is
-// wasted work.
+// startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database gives such a task only to a free
+// slot, and never as a prefetch. Asking to prefetch from a queue of such tasks is wasted work.
 func (r *run) startsWhenClaimed() bool { return r.keyed() || r.Attempt >= r.MaxAttempts }

@@ -10,10 +10,11 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// reconcile repairs what an asynchronous standby may have missed, after each failover until ctx ends.
+// reconcile runs until ctx ends. After each failover, it repairs the effects of commits that the new primary, as an asynchronous standby,
+// may never have received.
 //
-// A lost outcome leaves a task RUNNING under a live lease with no handler: retiring the lease returns it to the queue.
-// A lost claim leaves a handler without its task: it is cancelled.
+// If an outcome was lost, its task is RUNNING under a live lease but has no handler, so reconcile retires the leases, which returns such
+// tasks to the queue. If a claim was lost, a handler is running a task that this worker does not hold, so reconcile cancels that handler.
 func (l *leases) reconcile(ctx context.Context) {
 	for {
 		select {

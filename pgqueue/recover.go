@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// maxErrorDepth is where a chain of wrapped errors counts as a cycle.
+	// maxErrorDepth is the length at which a chain of wrapped errors is assumed to be a cycle.
 	maxErrorDepth = 10000
-	// maxErrorBytes holds the 65,536 characters that the database keeps of an error, at up to 4 bytes each.
+	// maxErrorBytes is where an error's text is truncated. It is enough for the 65,536 characters that the database keeps of an error, at
+	// up to 4 bytes each.
 	maxErrorBytes = 4 << 16
 )
 

@@ -89,7 +89,7 @@ func (s *slots) taken() int {
 	return s.capacity - s.free
 }
 
-// start executes runs whose slots have been reserved. It takes ownership of the slice.
+// start queues runs whose slots have been reserved, to be executed on other goroutines. It takes ownership of the slice.
 func (s *slots) start(runs []*run) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,7 +110,8 @@ func (s *slots) spawn() {
 	}
 }
 
-// detach frees the slot of a goroutine that will take no more runs.
+// detach frees the slot of a goroutine that will take no more runs, because its handler is stuck or called runtime.Goexit. It starts a
+// replacement if runs are waiting.
 func (s *slots) detach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

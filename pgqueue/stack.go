@@ -26,7 +26,8 @@ func (s stacks) of(r *run) string {
 	return s[fmt.Sprintf("%p", r)]
 }
 
-// handlerStacks dumps all goroutines, which briefly stops the program. Handlers beyond the first 64 MiB of the dump are missing.
+// handlerStacks dumps all goroutines, which briefly stops the program. It returns the stacks of those that run a handler. Handlers beyond
+// the first 64 MiB of the dump are missing.
 func handlerStacks() stacks {
 	const firstSize, maxSize = 1 << 20, 64 << 20
 	var dump []byte

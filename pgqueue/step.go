@@ -83,7 +83,7 @@ func step[R any](
 	case gen.StepStateFailed:
 		return result, steps.replay(name, saved.Result)
 	case gen.StepStateDone:
-		if err := json.Unmarshal(saved.Result, &result); err != nil { // retryable, because a worker with other code may decode it
+		if err := json.Unmarshal(saved.Result, &result); err != nil { // do not discard: another version of the code may decode it
 			return result, fmt.Errorf("pgqueue: decode the result of step %q: %w", name, err)
 		}
 		return result, nil

@@ -13,8 +13,8 @@ import (
 	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
-// stepError is the error of a step's function. It is stored before the handler's next step, sleep or wait, which may depend on it, and
-// deleted if the handler ends with it.
+// stepError is the error of a step's function. If the handler continues after it, the error is stored before the next step, sleep or wait,
+// so that later runs take the same branch. If the handler ends by returning it, the stored error is deleted, so that the step runs again.
 type stepError struct {
 	errcopy.Recorder
 
@@ -26,10 +26,11 @@ type stepError struct {
 func (e *stepError) Error() string { return fmt.Sprintf("step %q: %v", e.name, e.Err) }
 func (e *stepError) Unwrap() error { return e.Err }
 
-// fail returns the error for a step whose function has failed.
+// fail returns the stepError for a step whose function has failed with err, and adds it to s.failures to be stored later.
 func (s *runSteps) fail(ctx context.Context, name string, err error) error {
 	failure := &stepError{Recorder: errcopy.Recorder{Err: err}, name: name}
-	// A snooze asks to run the step again. So does a cancellation because a sibling was suspended, as in errgroup.WithContext.
+	// Do not store the error if it is a snooze, which asks to run the step again. The same applies if ctx was cancelled because another
+	// goroutine of the handler was suspended, as errgroup.WithContext does. An error that wraps itself cannot be stored.
 	if wrapsDeeperThan(err, maxErrorDepth) || IsSnooze(err) || IsSnooze(context.Cause(ctx)) {
 		return failure
 	}
@@ -86,7 +87,8 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	if s.progressErr != nil {
 		return s.progressErr
 	}
-	// The handler may have taken the wrong branch, so ignore its result.
+	// errors.As could not restore a stored error, so the handler may have taken the wrong branch. Ignore its result, delete the stored
+	// errors and run it again without using an attempt.
 	if unrestored := s.unrestored.Load(); unrestored != nil && s.stopped == nil {
 		s.warn("failed steps run again", "reason", *unrestored)
 		return cmp.Or(s.deleteFailures(ctx, nil), Snooze(0))
@@ -97,7 +99,7 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	snoozed, isSnooze := snoozeIn(err)
 	switch {
 	case len(s.suspensions) > 0 && (err == nil || isSnooze && snoozed.suspension):
-		for _, returned := range s.returned { // the first snooze in an error decides its delay
+		for _, returned := range s.returned { // put the shortest snooze first, because the first one in err sets the delay
 			if other, ok := snoozeIn(returned); ok && (other.suspension || errors.Is(err, returned)) && (err == nil || other.delay < RequestedDelay(err)) {
 				err = errors.Join(returned, err)
 			}
@@ -109,8 +111,9 @@ func (r *run) afterSteps(ctx context.Context, err error) error {
 	return s.afterError(ctx, err)
 }
 
-// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. It requires
-// s.mu.
+// afterError deletes the stored step errors that made the handler fail with err, so that the next run repeats those steps. It also reopens
+// the waits for children that made it fail. It returns the error that the run ends with, which is a snooze if onlyReplayed is true. It
+// requires s.mu.
 func (s *runSteps) afterError(ctx context.Context, err error) error {
 	var names []string
 	for _, failure := range s.failures {
@@ -151,7 +154,8 @@ func wrapsOrMentions(err, cause error) bool {
 }
 
 // onlyReplayed reports whether the handler fails because of a stored error, although no step has failed in this run. The step is then
-// repeated without using an attempt. Each such run deletes an error and stores none, so they cannot repeat forever. It requires s.mu.
+// repeated without using an attempt. This cannot loop forever, because each such run deletes a stored error and stores no new one. It
+// requires s.mu.
 func (s *runSteps) onlyReplayed(err error) bool {
 	return !IsSnooze(err) && !errors.As(err, new(discard)) && s.stopped == nil &&
 		!slices.ContainsFunc(s.failures, func(e *stepError) bool { return !e.replayed }) &&

@@ -45,7 +45,7 @@ type runSteps struct {
 	progressErr error   // why Progress could not load the stored value
 
 	// failedWaits are the waits for children that have returned an error since the last step began. No step depends on them yet, so if the
-	// handler fails with one of their errors or with its own, they are deleted and the next run checks the children again.
+	// handler fails with one of their errors or with its own, they are reopened and the next run checks the children again.
 	failedWaits []failedWait
 }
 
@@ -122,8 +122,8 @@ func (s *runSteps) recordReturned(err error) {
 	}
 }
 
-// stop makes every later step, and the run, end with err. A handler would otherwise mistake it for the step's own error, and run a
-// fallback.
+// stop makes every later step, and the run, end with err. It returns err. Without this, a handler could mistake err for a failure of the
+// step's function, and run a fallback.
 func (s *runSteps) stop(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +137,8 @@ func (s *runSteps) stop(err error) error {
 	return err
 }
 
-// begin reserves a name and returns what earlier runs stored under it. For a step, only the Kind and Name of w are set.
+// begin starts a step, sleep or wait. It checks that the run may continue and has not used w.Name yet, stores the errors of the steps that
+// have failed so far, and returns what earlier runs stored under that name. For a step, only the Kind and Name of w are set.
 func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoint.Step, err error) {
 	if err := checkStepName(w.Name); err != nil {
 		return saved, err

@@ -110,8 +110,8 @@ func (s stepStore) Wait(ctx context.Context, w checkpoint.Wait) (gen.SignalWait,
 	})
 }
 
-// Spawn retries busy keys from the client instead of waiting in the database, because the call may occupy one of the worker's own
-// connections.
+// Spawn enqueues children. If another transaction holds one of their keys, it pauses and retries instead of waiting in the database,
+// because the call may occupy one of the worker's own connections.
 func (s stepStore) Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
 	p := gen.SpawnChildrenParams{
 		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Items: items, Wait: new(false), Namespace: &s.client.namespace,
@@ -130,8 +130,8 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 	return retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) ([]gen.ChildTask, error) { return gen.ListChildren(ctx, db, p) })
 }
 
-// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. The end of ctx stops the
-// repeats but not a call, so a step that has had its effect is saved even after a timeout or during shutdown.
+// retryWhileUnavailable repeats an idempotent call while the database is unreachable, for up to a lease's length. When ctx ends, it stops
+// retrying but does not cancel a call, so a step that has had its effect is saved even after a timeout or during shutdown.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w, start := s.run.worker, time.Now()
 	for failures := 1; ; failures++ {

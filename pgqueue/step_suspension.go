@@ -23,8 +23,8 @@ var (
 	goroutineParent = regexp.MustCompile(`\ncreated by .* in goroutine (\d+)\n`)
 )
 
-// currentGoroutine parses the IDs from a stack trace. If Go changes that format, all goroutines count as one, so their waits would run
-// sequentially.
+// currentGoroutine returns the IDs of the calling goroutine and of the one that created it, which it parses from a stack trace. If Go
+// changes that format, all goroutines count as one, so their waits would run sequentially.
 func currentGoroutine() (g goroutine) {
 	stack := debug.Stack()
 	if id, parent := goroutineID.FindSubmatch(stack), goroutineParent.FindSubmatch(stack); id != nil && parent != nil {

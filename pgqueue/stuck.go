@@ -108,7 +108,8 @@ func (l *leases) overdue() (runs []*run) {
 	return runs
 }
 
-// scan returns the handlers that have been overdue for limit, and logs each once.
+// scan returns, by lease, the runs whose handler is still running although its context ended at least limit ago. It logs each handler once,
+// calls the Stuck middleware for it, and updates the count that Health reports.
 func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*run {
 	known, stuck := d.overdue, make(map[*lease][]*run)
 	d.overdue = make(map[*run]*overdue)
@@ -150,14 +151,15 @@ func (d *watchdog) scan(ctx context.Context, limit time.Duration) map[*lease][]*
 	return stuck
 }
 
-// resolve reports the stuck handlers of a lease, and detaches those that an operator or ForceAfter has ended.
+// resolve reports a lease's stuck handlers to the database, and detaches those whose task an operator has force-cancelled. It also detaches
+// those that have been stuck for ForceAfter, after failing their attempt unless a shutdown or a lost lease interrupted them.
 func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error {
 	w := d.w
 	ctx, cancel := context.WithTimeout(ctx, w.callTimeout())
 	defer cancel()
 	p := gen.ReportStuckParams{LeaseID: held.id, Namespace: &w.client.namespace}
 	// Sort oldest first: if two runs of one task are stuck, its ID in the result refers to the older run, because the newer one was claimed
-	// only after an operator had ended that.
+	// only after an operator had ended the older one.
 	slices.SortFunc(stuck, func(a, b *run) int { return a.ClaimedAt.Compare(b.ClaimedAt) })
 	stuck = stuck[:min(len(stuck), maxConcurrency)] // report_stuck's limit, which the tasks of batch handlers can exceed
 	p.TaskIDs, p.LeaseNumbers = taskRefs(stuck)
@@ -182,7 +184,8 @@ func (d *watchdog) resolve(ctx context.Context, held *lease, stuck []*run) error
 	return nil
 }
 
-// force fails the attempt of a stuck handler. It bypasses the outcome writer, because the slot must stay taken until the attempt has ended.
+// force fails the attempt of a stuck handler and detaches it. If the task is locked, it leaves both to a later scan. It bypasses the
+// outcome writer, because the slot must stay taken until the attempt has ended.
 func (d *watchdog) force(ctx context.Context, r *run) error {
 	w, o := d.w, d.overdue[r]
 	// Copy only the needed fields: without an observer, the handler's goroutine may still clear r's payload concurrently.

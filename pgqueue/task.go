@@ -138,7 +138,7 @@ func (t *Task[T]) CompleteTx(ctx context.Context, tx DB) error {
 		t.currentRun().completed = true
 		return nil
 	}
-	if len(t.run.ResourceKeys) > 0 { // a LOST task may normally still complete, but its resource keys may be in use by others
+	if len(t.run.ResourceKeys) > 0 { // complete also accepts a LOST task, whose resource keys other tasks may now hold
 		if err := t.Guard(ctx, tx); err != nil {
 			return err
 		}

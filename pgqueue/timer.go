@@ -17,8 +17,8 @@ const (
 	latencyMargin = 5 * time.Millisecond
 )
 
-// dueTimer ends an idle worker's pause when its next scheduled task is due. It asks the database only after something has happened, so
-// polling an idle queue costs no extra query.
+// dueTimer ends an idle worker's pause when its next scheduled task is due. It caches that time until a claim returns tasks, the worker is
+// woken or the time passes, so polling an idle queue costs no extra query.
 type dueTimer struct {
 	// query returns the time until the next task is due, given the time since the last claim began. Nil disables the timer.
 	query func(ctx context.Context, since time.Duration) time.Duration
@@ -48,8 +48,9 @@ func (d *dueTimer) wait(ctx context.Context, wake signal, claimed time.Time, lim
 	return woken
 }
 
-// dueAt queries when the next task is due. The query covers the time since the last claim plus a margin, counted back from the server's
-// clock. If it takes longer than the margin, it can miss a task that became due just after the claim, so it is repeated with a wider one.
+// dueAt queries when the next task is due, including tasks that have become due since the last claim began, at claimed. The server counts
+// that period back from when it runs the query, so a margin is added for the query's latency. A query that takes longer than the margin can
+// miss a task that became due just after the claim, so it is repeated with a wider margin.
 func (d *dueTimer) dueAt(ctx context.Context, claimed time.Time) time.Time {
 	for margin := latencyMargin; ; {
 		sentAt := time.Now()

@@ -9,10 +9,11 @@ const (
 	// vacuumRows is how many tasks pass through task_live between vacuums. With 1 kB payloads they take 70 MB, which fits the default
 	// shared_buffers.
 	vacuumRows = 25_000
-	// vacuumCheckTasks is how many tasks a worker runs between checks, so that idle workers send none.
+	// vacuumCheckTasks is how many tasks a worker runs before it checks again whether a vacuum is due, so that idle workers never check.
 	vacuumCheckTasks = 100
 	vacuumInterval   = time.Second
-	// vacuumTimeout ends a vacuum whose connection is lost, and is also the pause after an error. Autovacuum still does the job.
+	// vacuumTimeout ends a vacuum whose connection is lost, and is also the pause after an error. Autovacuum still vacuums the table
+	// meanwhile.
 	vacuumTimeout = 5 * time.Minute
 )
 

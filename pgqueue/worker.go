@@ -362,8 +362,8 @@ func (w *Worker) drain(draining context.Context) {
 	}
 }
 
-// callTimeout is the timeout for one of the worker's own calls. A dead connection may never return an error, and the cap keeps a long lease
-// from stalling the worker for as long.
+// callTimeout is the timeout for one of the worker's own calls. A call on a dead connection may never return by itself. The timeout is a
+// third of the lease, capped so that with a long lease such a call does not stall the worker for long.
 func (w *Worker) callTimeout() time.Duration { return min(w.config.Lease/3, maxCallTimeout) }
 
 // claimTimeout is how long a claim may take, and how long claims may fail before the worker is unhealthy.

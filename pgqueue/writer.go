@@ -43,7 +43,7 @@ type outcomeBatch struct {
 	runs  []*run
 	write writeFunc
 
-	locked    bool // their tasks were locked, so check that before writing
+	locked    bool // a write of these runs hit a lock, so check which tasks are locked before the next
 	uncertain bool // an earlier write may have committed without a reply
 	logged    bool
 	since     time.Time // when they were first delayed
@@ -118,8 +118,8 @@ func (o *outcomeWriter) write(ctx context.Context) {
 	}
 }
 
-// collect waits for an outcome, or for a delayed batch to be due, and returns the pending outcomes. It first waits briefly for more to
-// arrive, unless other tasks may be waiting for those it has. last reports that flush has been called.
+// collect waits for an outcome, or for a delayed batch to be due, and returns the pending outcomes. It first waits outcomeDelay for more to
+// arrive, unless one of them frees resource keys, for which other tasks may be waiting. last reports that flush has been called.
 func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	limit := time.Hour
 	if len(o.delayed) > 0 {
@@ -141,9 +141,9 @@ func (o *outcomeWriter) urgent() bool {
 	return slices.ContainsFunc(o.pending, (*run).keyed)
 }
 
-// persist writes a batch, except for the parts that it sets aside. It repeats a failed write for a lease's length, after which the tasks
-// may belong to other workers. That is harmless, because a write ignores tasks that have ended. Each try has more time than the last, in
-// case the server is slow.
+// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write for up to a lease's length, and then
+// gives up, because the tasks may belong to other workers by then. Retrying is safe even if an earlier try committed, because a write
+// ignores tasks that have ended. Each try has more time than the last, in case the server is slow.
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 	start := time.Now()
 	for failures := 1; len(b.runs) > 0; failures++ {
@@ -214,7 +214,9 @@ func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit ti
 	return nil
 }
 
-// delay sets some runs of a batch aside. The pause grows with the time that they have waited, up to a second.
+// delay adds runs, which are part of the batch from, to o.delayed as a new batch. locked means that their tasks are locked. If so, or if
+// from has only one run, the new batch is due after a pause that grows with the time it has waited, up to maxLockPause. Otherwise it is due
+// immediately.
 func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if len(runs) == 0 {
 		return

@@ -55,7 +55,7 @@ func Retry(options pgqueue.RetryOptions) Action {
 	}}
 }
 
-// RunNow ends the backoff or delay of tasks, evenly over the period spread.
+// RunNow ends the backoff or delay of tasks. Their new due times are distributed evenly over the next spread, oldest task first.
 func RunNow(spread time.Duration) Action {
 	return Action{
 		From: statuses(pgqueue.Ready), Default: statuses(states.Retrying),
@@ -115,7 +115,8 @@ func Discard() Action {
 	}}
 }
 
-// Cancel discards READY tasks and asks RUNNING ones to stop. With force it discards those too.
+// Cancel discards READY tasks and asks RUNNING ones to stop. With force it discards the RUNNING ones too, without waiting for their
+// handlers.
 func Cancel(force bool) Action {
 	from := statuses(pgqueue.Ready, pgqueue.Running)
 	return Action{From: from, Default: from, plan: func(ctx context.Context, p *Plan) error {
@@ -147,8 +148,8 @@ func Change(change pgqueue.TaskChange) Action {
 	})
 }
 
-// repair builds the action for a set-based repair function. do must validate its arguments even for an empty list of tasks, which is how
-// Check calls it. unchanged is the reason for a task that needs no change.
+// repair builds an action that passes the tasks to do in chunks. from are the statuses that it accepts, and unchanged is the Reason
+// reported for a task that needs no change. do must validate its arguments even for an empty list of tasks, which is how Check calls it.
 func repair(
 	from []pgqueue.TaskStatus, unchanged string, do func(context.Context, *pgqueue.Client, []pgqueue.TaskID) ([]pgqueue.RepairResult, error),
 ) Action {

@@ -18,7 +18,7 @@ const interruptGrace = 10 * time.Second
 type Options struct {
 	// Selection describes the filter for the audit log. It is empty if the operator named the tasks.
 	Selection string
-	// Concurrency limits the concurrent database calls. Up to 1, the tasks are processed in order.
+	// Concurrency limits the concurrent database calls. If it is 0 or 1, the tasks are processed one call at a time, in order.
 	Concurrency int
 	// OnResult, if set, is called once for each task, and never concurrently. An error stops the action.
 	OnResult func(Result) error
@@ -56,7 +56,7 @@ type run struct {
 }
 
 // pass processes tasks until ctx ends. The database calls use the context calls, which outlasts ctx by interruptGrace. With deferLocked, it
-// returns the locked tasks instead of reporting them.
+// returns the tasks that were skipped because another transaction had locked them, instead of reporting them.
 func (r *run) pass(ctx, calls context.Context, ids []pgqueue.TaskID, deferLocked bool) (locked []pgqueue.TaskID) {
 	slots := make(chan struct{}, max(r.options.Concurrency, 1))
 	var running sync.WaitGroup
@@ -99,7 +99,7 @@ func (r *run) report(result Result) {
 	}
 }
 
-// each makes the plan process every task in a call of its own.
+// each makes the plan call do once per task. If the database rejects a task, that becomes the task's Result; other errors stop the action.
 func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	p.do = func(ctx context.Context, ids []pgqueue.TaskID) ([]Result, error) {
 		result, err := do(ctx, ids[0])

@@ -17,7 +17,7 @@ type Action struct {
 	// Default are the states that a filter without states selects.
 	Default []pgqueue.TaskStatus
 
-	// awaited is the signal that a filter without states selects by, or "*" for any.
+	// awaited restricts a filter that names no states to the tasks that wait for this signal. "*" means any signal, and "" no restriction.
 	awaited string
 	// check validates the action's arguments. It is optional.
 	check func(context.Context, *pgqueue.Client) error
@@ -46,11 +46,11 @@ func (a Action) Check(ctx context.Context, c *pgqueue.Client) error {
 	return a.check(ctx, c)
 }
 
-// Warnings count the tasks that need a note before an action is confirmed.
+// Warnings count the tasks that the operator should be warned about before confirming an action.
 type Warnings struct {
 	// Superseded, Dependent, Compensated, Withdrawn and Expired concern a retry; see retry.Plan.
 	Superseded, Dependent, Compensated, Withdrawn, Expired int
-	// FailureTasks would be cancelled or discarded.
+	// FailureTasks counts the failure tasks (see TaskOptions.OnFailure) that the action would cancel or discard.
 	FailureTasks int
 }
 
@@ -62,7 +62,7 @@ type Plan struct {
 	client *pgqueue.Client
 	ids    []pgqueue.TaskID
 
-	// rounds contain every task. Each must finish before the next starts.
+	// rounds divides ids into lists that are processed one after another. Each list must be finished before the next starts.
 	rounds [][]pgqueue.TaskID
 	// do processes up to chunkSize tasks. After an error, it returns the results of those that it has processed.
 	do        func(context.Context, []pgqueue.TaskID) ([]Result, error)
@@ -97,7 +97,8 @@ type Preview struct {
 	Counts map[string]map[pgqueue.TaskStatus]int64
 }
 
-// Preview reads every task of the plan, and keeps up to this many examples. progress may be nil.
+// Preview reads every task of the plan and counts those that the action would accept. examples limits the length of FitExamples and of
+// UnfitExamples. progress, if not nil, is called with the number of tasks read so far.
 func (p *Plan) Preview(ctx context.Context, examples int, progress func(done int)) (Preview, error) {
 	v := Preview{Counts: map[string]map[pgqueue.TaskStatus]int64{}}
 	err := Summaries(ctx, p.client, p.ids, func(tasks []pgqueue.TaskSummary) error {

@@ -23,7 +23,8 @@ type Page struct {
 	Next *pgqueue.TaskID
 }
 
-// Search calls each with the tasks that match a filter, newest first, until it has found limit of them. A limit of 0 means all.
+// Search finds up to limit tasks that match a filter, newest first, and passes them to the callback one Page at a time. A limit of 0 means
+// all.
 func Search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int, each func(Page) error) error {
 	if limit == 0 {
 		limit = math.MaxInt
@@ -53,7 +54,7 @@ func Find(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, lim
 	return ids, err
 }
 
-// Summaries loads the tasks with these IDs in pages, and calls each for every page.
+// Summaries loads the summaries of the tasks with these IDs, and passes them to the callback one page at a time.
 func Summaries(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, each func([]pgqueue.TaskSummary) error) error {
 	for page := range slices.Chunk(ids, summaryPageSize) {
 		tasks, err := c.ListTasks(ctx, page)

@@ -47,7 +47,7 @@ type Result struct {
 	CopyID *pgqueue.TaskID
 	// Replaced means that Signal replaced a value, or Copy the payload of a waiting LATEST task.
 	Replaced bool
-	// Resumed means that the task was also retried, or its backoff ended.
+	// Resumed means that after changing a signal or step, the action also retried the task or ended its backoff; see SignalOptions.Retry.
 	Resumed bool
 	// Awaited are the signals that the task still waits for after Signal.
 	Awaited []string
@@ -113,7 +113,7 @@ func rejectedResult(id pgqueue.TaskID, err error) Result {
 
 const lockedReason = "another transaction has locked it"
 
-// statusReason is the reason for skipping a task that has this status, which is empty for an unknown task.
+// statusReason returns the Reason for a task that was skipped because of its status. An empty status means that the task does not exist.
 func statusReason(status pgqueue.TaskStatus) string {
 	if status == "" {
 		return "it does not exist"

@@ -15,9 +15,10 @@ type SignalOptions struct {
 	// Replace corrects a stored signal that has another value. It sends nothing to a task without one, so that a broad filter cannot
 	// invent an event.
 	Replace bool
-	// Named says that the operator named the tasks. Only then does Replace also replace a timeout.
+	// Named says that the operator gave the tasks' IDs instead of a filter. Only then does Replace also send the signal to a task whose
+	// wait for it has timed out.
 	Named bool
-	// Retry then retries a task that is FAILED or LOST, or ends its backoff.
+	// Retry makes a task run again after its signal was sent: a FAILED or LOST task is retried, and a READY one has its backoff ended.
 	Retry bool
 }
 

@@ -28,7 +28,7 @@ type Wait struct {
 	Length time.Duration
 	// Signals is set for await_any_signal.
 	Signals []string
-	// Children and Until are set for await_children.
+	// Children and Until are set for await_children: the name of the step that spawned the children, and the condition that ends the wait.
 	Children string
 	Until    gen.ChildCondition
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Child is a child in a Memory. It does not run: Finish ends it.
+// Child is a child task that was spawned in a Memory store. It never runs: a test ends it with Finish.
 type Child struct {
 	ID      uuid.UUID       `json:"-"`
 	Name    string          `json:"task_name"`
@@ -19,10 +19,10 @@ type Child struct {
 	status gen.TaskStatus
 	result json.RawMessage
 	err    *string
-	ended  int // its position among the children that have ended
+	ended  int // 1 for the first child to end, 2 for the second, and so on; 0 while it is pending
 }
 
-// Spawn implements Store. It ignores keys.
+// Spawn implements Store. It ignores the items' uniqueness keys, so every item creates a child.
 func (m *Memory) Spawn(_ context.Context, name string, items json.RawMessage) ([]gen.Receipt, error) {
 	var children []*Child
 	if err := json.Unmarshal(items, &children); err != nil {

@@ -145,7 +145,7 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 		return result, rejected("signal %q can no longer be sent, because a wait with its name has timed out", wait.Signals[closed])
 	}
 	if _, started := m.deadlines[wait.Name]; !started {
-		// List the name, unless this is a wait for children that is already stored and is only starting again.
+		// Add the wait to m.names, unless it is already there: DeleteErrors can reopen a wait for children, which then gets a new deadline.
 		if m.deadlines[wait.Name] = m.now + wait.Length; m.steps[wait.Name].Kind != gen.StepKindChildWait {
 			m.names = append(m.names, wait.Name)
 		}
@@ -168,7 +168,7 @@ func (m *Memory) Wait(_ context.Context, wait Wait) (result gen.SignalWait, err 
 	return result, nil
 }
 
-// closed reports whether the deadline of await_signal has passed for a signal. It requires m.mu.
+// closed reports whether it is too late to send a signal, because an await_signal for it has passed its deadline. It requires m.mu.
 func (m *Memory) closed(signal string) bool {
 	step := m.steps[signal]
 	return step.Kind == gen.StepKindSignal && step.Signals == nil && m.deadlines[signal] <= m.now

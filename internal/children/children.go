@@ -12,7 +12,7 @@ import (
 // maxShown bounds the children that a task's page lists for one step.
 const maxShown = 20
 
-// Step has the children of one spawn_children call as its members.
+// Step is one spawn_children call of a task. The embedded Group lists the children as its Members.
 type Step struct {
 	group.Group
 

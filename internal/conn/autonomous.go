@@ -79,7 +79,8 @@ func (a autonomous) batch(ctx context.Context, sql string, args []any, prepare b
 	return batch, nil
 }
 
-// readEnumsAsText lets pgx scan columns of types that it does not know. Those are enums and void, whose binary form is their text.
+// readEnumsAsText marks the columns whose type pgx does not know as being in text format, so that pgx can scan them. Those types are enums
+// and void, whose binary form equals their text form.
 func (a autonomous) readEnumsAsText(fields []pgconn.FieldDescription) {
 	for i, field := range fields {
 		if _, known := a.conn.TypeMap().TypeForOID(field.DataTypeOID); !known {

@@ -17,7 +17,7 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// Purpose selects a call's pool and its kind of transaction. All run at READ COMMITTED, whatever the session's default is.
+// Purpose selects a call's pool and its kind of transaction. All calls run at READ COMMITTED, whatever the session's default is.
 type Purpose int
 
 const (
@@ -97,8 +97,8 @@ func (d *DB) ForWorker(ctx context.Context) (db *DB, release func(), err error) 
 	return &own, own.pools.disconnect, nil
 }
 
-// Do runs f on the primary: on the namespace's node if there is one, and otherwise on the pool's server. It repeats f only if nothing was
-// written.
+// Do runs f on the primary: on the namespace's Citus node if there is one, and otherwise on the pool's server. It calls f a second time
+// only if a read-only server rejected the first call, which therefore wrote nothing.
 func (d *DB) Do(ctx context.Context, purpose Purpose, f func(gen.DB) error) error {
 	if at := d.locator.current(); at != nil {
 		start, sent := time.Now(), false
@@ -144,7 +144,7 @@ func (d *DB) NextFailover() context.Context { return d.route.failover.next() }
 // SuspectFailover probes for a new primary in the background.
 func (d *DB) SuspectFailover(ctx context.Context) { d.route.startProbe(ctx) }
 
-// Track makes a failover close one of the application's connections.
+// Track registers one of the application's connections, so that it is closed when another server becomes the primary.
 func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 	_, err := d.route.tracker.track(ctx, conn.PgConn())
 	return err
@@ -153,8 +153,9 @@ func (d *DB) Track(ctx context.Context, conn *pgx.Conn) error {
 // pingTimeout is how long a server may take to return a constant before it counts as unavailable.
 const pingTimeout = 3 * time.Second
 
-// Ping returns an error if a worker cannot reach a writable server. It takes no lock, so a busy or blocked queue does not fail it. Nor does
-// a connection limit, or the loss of existing connections.
+// Ping returns an error if a worker cannot reach a writable server. It takes no lock, so it succeeds even if the queue is busy or blocked.
+// A server that is at its connection limit counts as reachable. If the first try fails, Ping resets the workers' pool and tries again, in
+// case only the existing connections were broken.
 func (d *DB) Ping(ctx context.Context) error {
 	if d.ping(ctx, pingTimeout) == nil {
 		return nil

@@ -44,8 +44,9 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkSession distinguishes transaction pooling from session pooling, without using LISTEN. It stores a token in the session. A pooler
-// that shares sessions either gives that session to a second connection, or gives this connection a different one.
+// checkSession returns errSharedSession if conn goes through a transaction pooler rather than a session pooler. It finds that out without
+// LISTEN, by storing a token in the session and reading it from two connections. A pooler that shares sessions either gives that session to
+// a second connection, or gives this connection a different one.
 func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
 	limited, cancel := context.WithTimeout(ctx, listenCheckInterval)

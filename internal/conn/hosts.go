@@ -29,7 +29,8 @@ type host struct {
 	port uint16
 }
 
-// multiHost reports whether config names several hosts. A single host also has a fallback with sslmode=prefer.
+// multiHost reports whether config names several hosts. Counting Fallbacks is not enough: with sslmode=prefer, they list the same host
+// again, without TLS.
 func multiHost(config *pgx.ConnConfig) bool {
 	return slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 }
@@ -68,10 +69,11 @@ func (t *tracker) configure(config *pgxpool.Config) {
 	}
 }
 
-// preferLastHost tries the most recently reached host first, so that only one connection attempt waits for an unresponsive host.
+// preferLastHost reorders c's hosts so that the most recently reached one is tried first, and adds hooks that record which one c reaches.
+// That way only one connection attempt waits for an unresponsive host.
 func (t *tracker) preferLastHost(c *pgx.ConnConfig) {
 	if c.ValidateConnect == nil {
-		return // without target_session_attrs, that host could be a standby
+		return // without target_session_attrs, the host reached last could be a standby
 	}
 	hosts := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
 	t.mu.Lock()

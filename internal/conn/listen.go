@@ -27,7 +27,8 @@ type Subscription struct {
 	Log    *slog.Logger
 }
 
-// Listen serves a subscription until ctx ends, from the pool's server and from the namespace's node. It needs a DB from ForWorker.
+// Listen calls s.Wake for matching notifications until ctx ends. It listens on the pool's server and, with a Router, also on the
+// namespace's Citus node. It needs a DB from ForWorker.
 func (d *DB) Listen(ctx context.Context, s *Subscription) {
 	var node sync.WaitGroup
 	defer node.Wait()
@@ -37,7 +38,8 @@ func (d *DB) Listen(ctx context.Context, s *Subscription) {
 	d.pools.listen(ctx, s, s.Direct)
 }
 
-// listen follows the namespace from node to node, until ctx ends or the router is closed.
+// listen serves s on the namespace's Citus node, and switches to the new node whenever the namespace moves, until ctx ends or the router is
+// closed.
 func (l *locator) listen(ctx context.Context, s *Subscription) {
 	ctx, stop := until(ctx, l.router.alive)
 	defer stop()
@@ -165,7 +167,8 @@ func (l *listener) receive(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // next runs LISTEN for each subscribed channel that is not yet in channels, adds it there, and waits for a notification. It returns the
-// subscriptions that it waited for, and the notification. That is nil if the subscriptions change or listenCheckInterval passes first.
+// subscriptions that it waited for, and the notification. The notification is nil if the subscriptions change or listenCheckInterval passes
+// first.
 func (l *listener) next(ctx context.Context, conn *pgx.Conn, channels map[string]bool) (subscriptions []*Subscription, n *pgconn.Notification, err error) {
 	waiting, cancel := context.WithTimeout(ctx, listenCheckInterval)
 	defer cancel()

@@ -47,7 +47,7 @@ func (l *locator) current() *location {
 	return l.at.Load()
 }
 
-// refresh looks the namespace up. A failure only costs speed, so it is logged.
+// refresh looks up the namespace's node and schedules the next lookup. A failure is only logged, because it just makes calls slower.
 func (l *locator) refresh(ctx context.Context) {
 	start := time.Now()
 	if err := l.lookUp(ctx); err == nil {

@@ -11,8 +11,9 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings. The statements that prefix executes are sent before
-// each statement of f, in the same round trip and transaction, so a transaction pooler keeps them on one session. prefix gets no results.
+// DoPrefixed is [DB.Do] for a [Statement] that depends on transaction-local settings. prefix is called once, with a DB that only records
+// its statements and returns no results. They are then sent before each statement of f, in the same round trip and transaction, so a
+// transaction pooler keeps them on one session.
 func (d *DB) DoPrefixed(ctx context.Context, prefix, f func(gen.DB) error) error {
 	var first recorder
 	if err := prefix(&first); err != nil {
@@ -71,7 +72,8 @@ func (p *prefixed) Query(ctx context.Context, sql string, args ...any) (pgx.Rows
 	return p.open.Query()
 }
 
-// send sends a batch, and reads the results of its prefix.
+// send finishes the previous batch, and sends the prefix and sql as a new one. It reads the prefix's results, so that the next result in
+// p.open is that of sql.
 func (p *prefixed) send(ctx context.Context, sql string, args []any) error {
 	if err := p.finish(); err != nil {
 		return err

@@ -90,8 +90,8 @@ func (r *failoverRoute) move() {
 func (r *failoverRoute) newPool(ctx context.Context, size, keep int32) (*pgxpool.Pool, error) {
 	config := r.pool.Config()
 	config.MaxConns, config.MinConns, config.MinIdleConns = size, keep, 0
-	// Each health check reverses the order of idle connections. With a shorter period, all would be reused before they are old enough to
-	// close.
+	// pgxpool reuses the most recently released connection first, and each health check reverses that order. So the period must exceed
+	// MaxConnIdleTime, or all connections would be reused in turn and none would be idle for long enough to be closed.
 	config.MaxConnIdleTime, config.HealthCheckPeriod = 5*time.Second, 10*time.Second
 	config.PingTimeout = time.Second // a dead idle connection must not use up a call's whole timeout
 	r.tracker.configure(config)
@@ -201,10 +201,10 @@ func (r *failoverRoute) acquireTracked(ctx context.Context, pool *pgxpool.Pool) 
 	}
 }
 
-// startProbe starts a probe, unless one is running or has just finished.
+// startProbe starts a probe for a new primary in the background, unless one is running or has just finished.
 //
-// The probe skips an unresponsive host quickly. If it fails and connect_timeout allows more time, a second one uses that, in case
-// connecting is slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
+// The probe gives each host at most hostTimeout. If it fails and the pool's connect_timeout is longer, a second probe uses that timeout, in
+// case connecting is just slow. Quick probes continue meanwhile, so that a long timeout does not delay a failover.
 func (r *failoverRoute) startProbe(ctx context.Context) {
 	if r.probing.Swap(true) {
 		return
@@ -222,8 +222,8 @@ func (r *failoverRoute) startProbe(ctx context.Context) {
 	}()
 }
 
-// probe opens a connection, which shows the tracker the current primary. If that works while the user's pool is stuck, it opens the spare
-// pool.
+// probe opens a new connection, from which the tracker learns whether the primary has changed. If that connection succeeds while the
+// application's pool is stuck on an unresponsive host, probe opens the spare pool.
 func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration) error {
 	config := r.pool.Config()
 	config.ConnConfig.ConnectTimeout = connectTimeout
@@ -248,8 +248,8 @@ func (r *failoverRoute) probe(ctx context.Context, connectTimeout time.Duration)
 	})
 }
 
-// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts it short. It reports whether ctx is
-// still alive.
+// backoff pauses after a number of consecutive failures, doubling from 100 ms to 10 s. A failover cuts the pause short. backoff reports
+// whether ctx is still alive.
 func (r *failoverRoute) backoff(ctx context.Context, failures int) bool {
 	if at := r.movedAt.Load(); at != nil && time.Since(*at) < stallTimeout {
 		failures = 1 // the failover itself may have ended the last attempt

@@ -32,8 +32,8 @@ type session struct {
 	aborted bool
 }
 
-// replaces reports whether s, a session on a new primary, makes the session old obsolete. A session through the same pooler is not, because
-// the pooler reconnects its own server sessions.
+// replaces reports whether s, a session on a new primary, makes the session old obsolete. A session through the same pooler stays usable,
+// because the pooler reconnects its own server sessions.
 func (s session) replaces(old session) bool {
 	return s.server != old.server && s.cluster == old.cluster && (!old.pooled || s.address != old.address)
 }
@@ -57,8 +57,8 @@ func newTracker(onMove func()) *tracker {
 	return &tracker{onMove: onMove, primaries: map[string]string{}, sessions: map[*pgconn.PgConn]session{}, reached: map[host]time.Time{}}
 }
 
-// track makes sure that conn is closed when its server is replaced, and reports whether that has already happened.
-// It queries the server only the first time it sees a connection.
+// track makes sure that conn is closed when its server is replaced, and reports whether conn has already been closed for that reason. It
+// queries the server only the first time it sees a connection.
 func (t *tracker) track(ctx context.Context, conn *pgconn.PgConn) (aborted bool, err error) {
 	t.mu.Lock()
 	s, known := t.sessions[conn]

@@ -6,10 +6,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// vacuumDue is true if task_live has had $1 inserts since its last vacuum and has as many dead rows, and the session's role may vacuum it.
+// vacuumDue returns true if task_live has had at least $1 inserts since its last vacuum and has at least $1 dead rows. The session's role
+// must be allowed to vacuum it, its autovacuum_enabled option must not be off, and no other vacuum may be running on it.
 //
 // The inserts must also be 20% of all rows. A vacuum reads whole indexes, and removes nothing while an old snapshot is open, so this keeps
-// its cost per task constant. The statistics are the server's, so all workers share one schedule. On Citus they stay at zero.
+// its cost per task constant. The statistics are the server's, so all workers share one schedule. On Citus they stay at zero, so a vacuum
+// is never due.
 const vacuumDue = `
 select case when s.inserted >= $1 and s.dead >= $1 and s.inserted >= (s.live + s.dead) / 5 then
 	(pg_catalog.pg_has_role(c.relowner, 'usage') or pg_catalog.pg_has_role(d.datdba, 'usage') or case

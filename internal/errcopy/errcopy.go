@@ -25,10 +25,10 @@ const (
 type Error struct {
 	Message string `json:"message"`
 	Type    string `json:"type,omitempty"`
-	// Methods is true if the type has methods besides those of Error, and so may have implemented an interface that the copy lacks.
+	// Methods is true if the original has methods besides Error, Unwrap and Is, and so may implement an interface that the copy does not.
 	Methods bool `json:"methods,omitempty"`
 	// Fields holds the non-zero fields of a struct, or any other value under the name "". A field of type error holds an index into Causes.
-	// It is null if the value cannot be restored.
+	// Fields is nil if the original cannot be restored.
 	Fields map[string]json.RawMessage `json:"fields"`
 	Causes []*Error                   `json:"causes,omitempty"`
 	// Matches are further targets for which errors.Is is true.
@@ -39,8 +39,8 @@ type Error struct {
 	unrestorable func(errorType string)
 }
 
-// Recorder notes what errors.Is and errors.As find in an error. Results that come from its own methods cannot be derived from a copy.
-// It is safe for concurrent use.
+// Recorder wraps an error and notes what errors.Is and errors.As find in it. Copy includes these results, because those that come from the
+// error's custom Is and As methods cannot be derived from its fields. It is safe for concurrent use.
 type Recorder struct {
 	Err error
 
@@ -79,7 +79,7 @@ func (r *Recorder) As(target any) bool {
 // a later run.
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
-// Copy returns a copy of Err, or nil if nothing has been recorded that the previous copy lacks.
+// Copy returns a copy of Err with the results recorded so far. After the first call, it returns nil unless there are new results.
 func (r *Recorder) Copy() *Error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,7 +148,8 @@ func hasOtherMethods(err error) bool {
 	return others > 0
 }
 
-// Decode reads a copy. If errors.As asks it for a type that the original may have had and that cannot be restored, it calls unrestorable.
+// Decode parses the JSON of an Error. The result later calls unrestorable if errors.As asks it for a type that the original may have had,
+// but that cannot be restored from the copy.
 func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
 	e := &Error{}
 	if json.Unmarshal(text, e) != nil { // another client's format

@@ -32,8 +32,8 @@ func Replace(ctx context.Context, c *pgqueue.Client, options pgqueue.ScopeOption
 
 func equal[T comparable](a, b *T) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// Close calls CloseScope, which reopens the key if length is 0. changed is false if the key itself was not closed then, or otherwise if it
-// was already closed for longer.
+// Close closes a key for length with CloseScope, or reopens it if length is 0. changed is false if that had no effect: the key to reopen
+// had no closure of its own, or the key to close was already closed for longer.
 func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Duration) (changed bool, err error) {
 	before, err := c.DeclaredScope(ctx, key)
 	if err != nil {
@@ -49,8 +49,8 @@ func Close(ctx context.Context, c *pgqueue.Client, key string, length time.Durat
 	return after.ClosedUntil == nil || !after.ClosedUntil.Equal(*before.ClosedUntil), err
 }
 
-// Blocking returns the resource key that keeps a task from starting, or nil. A task records its key only when a claim reaches it,
-// so the keys of a task that looks claimable are checked too.
+// Blocking returns the resource key that keeps a task from starting, or nil. A task's waits_for names that key only after a claim has tried
+// to start the task. So for a due task that seems unblocked, Blocking checks each of its keys.
 func Blocking(ctx context.Context, c *pgqueue.Client, task *pgqueue.TaskInfo) (*resource.Key, error) {
 	var names []string
 	recorded, waits := resource.WaitedFor(task.Status, task.WaitsFor)

@@ -91,8 +91,8 @@ func splitISO(text string) (terms []term, negative bool, err error) {
 	return terms, m[1] == "-", nil
 }
 
-// splitTerms splits Go's and PostgreSQL's spellings. Go has no spaces and one sign for the whole duration, which is
-// returned as negative. In PostgreSQL each term has its own sign.
+// splitTerms splits a duration in Go's or PostgreSQL's spelling into terms. Go's has no spaces and one sign for the whole duration, and the
+// result negative reports whether that is a minus. In PostgreSQL's, each term has its own sign.
 func splitTerms(text string) (terms []term, negative bool, err error) {
 	for rest := text; rest != ""; {
 		if m := unitTerm.FindStringSubmatch(rest); m != nil {

@@ -12,7 +12,8 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
-	// invalidByte is never valid UTF-8. It stands for broken UTF-16, where U+FFFD would make different keys equal.
+	// invalidByte is never valid UTF-8. It is written in place of invalid UTF-16, so that the text stays invalid. Writing U+FFFD instead
+	// could make two different task keys equal.
 	invalidByte = 0xff
 )
 
@@ -50,7 +51,7 @@ type utf16Reader struct {
 	out   bytes.Buffer
 }
 
-// Read converts the input that has arrived, so that a line from a pipe does not wait for the next one.
+// Read converts to UTF-8 only the input that has already arrived, so that a line from a pipe does not wait for the next one.
 func (r *utf16Reader) Read(p []byte) (int, error) {
 	for r.out.Len() == 0 || r.in.Buffered() >= 4 {
 		if err := r.convert(); err != nil {

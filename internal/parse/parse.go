@@ -41,7 +41,7 @@ func ID(text string) (uuid.UUID, error) {
 }
 
 var (
-	// The limits keep the arithmetic cheap for any input.
+	// The bounds on the number of digits keep JSONInt's exact arithmetic cheap for any input.
 	decimalNumber = regexp.MustCompile(`^[+-]?\d{1,40}(\.\d{0,40})?([eE][+-]?\d{1,3})?$`)
 	groupedNumber = regexp.MustCompile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}$`)
 	errNotWhole   = errors.New("it must be a whole number")

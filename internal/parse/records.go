@@ -10,10 +10,10 @@ import (
 	"iter"
 )
 
-// maxBuffered limits a line of JSON Lines, and a whole file in any other format.
+// maxBuffered is the maximum size in bytes of a line of JSON Lines, and a whole file in any other format.
 const maxBuffered = 64 << 20
 
-// ErrFormat is wrapped by the error for a file in the wrong format. It comes before any record.
+// ErrFormat is wrapped by the error for a file in the wrong format. Records yields that error before it has yielded any record.
 var ErrFormat = errors.New("the file is neither JSON Lines nor a JSON array")
 
 // Record is one entry of a file. The caller validates it: a line of JSON Lines can be any text.
@@ -107,7 +107,7 @@ func continues(line []byte, nextIndented bool) bool {
 // splitDocument splits a sequence of JSON values that starts on the given line, replacing each array with its items.
 func splitDocument(text []byte, line int) ([]Record, error) {
 	var records []Record
-	counted := 0 // the offset that line refers to
+	counted := 0 // the offset in text up to which line has counted the newlines
 	lineAt := func(offset int) int {
 		line += bytes.Count(text[counted:offset], []byte("\n"))
 		counted = offset

@@ -2,5 +2,6 @@ package parse
 
 import "regexp"
 
-// CodeSpan matches a command between backticks in a remedy. Its quoted names can contain backticks too.
+// CodeSpan matches a command between backticks in the remedy text of a diagnostic finding. Quoted names within the command may contain
+// backticks.
 var CodeSpan = regexp.MustCompile("`(?:'[^']*'|\"[^\"]*\"|[^`'\"])*`")

@@ -57,8 +57,8 @@ func (m Moment) From(now time.Time) time.Time {
 	return m.At
 }
 
-// TimeOrAge parses a bound of a filter: a [Time], or a positive [Duration] with an optional "ago".
-// A time without a zone is in local, and a bare date is the start of that day.
+// TimeOrAge parses a bound of a filter: a [Time], or a positive [Duration] with an optional "ago". A time without a zone is read in the
+// zone given by local, and a bare date is the start of that day.
 func TimeOrAge(text string, local *time.Location) (Moment, error) {
 	const expected = "it must be an age such as 30m, 2h or 7d, or a time such as 2030-01-31 or 2030-01-31T09:00:00Z"
 	text = squeeze(text)
@@ -126,7 +126,7 @@ func readTime(text string, local *time.Location, zoneOptional bool) (time.Time, 
 	return time.Time{}, errors.New("it has no zone; add Z for UTC, an offset or a region")
 }
 
-// readDate returns midnight UTC of a date in upper case, which may start with its weekday.
+// readDate parses a date and returns its midnight in UTC. text must be in upper case, and may start with the weekday.
 func readDate(text string) (time.Time, error) {
 	text = strings.ReplaceAll(text, ", ", " ")
 	first, rest, _ := strings.Cut(text, " ")

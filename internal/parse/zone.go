@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// abbreviations gives the UTC offset, in minutes, of those with one usual meaning. CST, CDT, IST, BST and AST have several.
+// abbreviations gives the UTC offset, in minutes, of each time zone abbreviation that has one usual meaning. CST, CDT, IST, BST and AST
+// have several.
 var abbreviations = map[string]int{
 	"UTC": 0, "UT": 0, "UCT": 0, "GMT": 0, "Z": 0, "ZULU": 0,
 	"WET": 0, "WEST": 60, "CET": 60, "CEST": 120, "EET": 120, "EEST": 180, "MSK": 180,
@@ -77,8 +78,8 @@ func digits(text string) (n int) {
 	return n
 }
 
-// instants returns the times at which a zone's clocks show the date and time of wall, earliest first. wall holds them as if in UTC. Around
-// a clock change there are none or two.
+// instants returns the times at which a zone's clocks show the date and time of wall, earliest first. wall holds them as if in UTC. The
+// result is empty if a clock change skips that time, and has two elements if one repeats it.
 func instants(wall time.Time, zone *time.Location) []time.Time {
 	var found []time.Time
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {

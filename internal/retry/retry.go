@@ -1,5 +1,5 @@
-// Package retry plans the retry of a set of tasks for package bulk. Retrying a member also revives the tasks that were discarded because
-// of it, so the order of the calls matters.
+// Package retry plans the retry of a set of tasks for package bulk. Retrying a group member also revives the tasks that were discarded
+// because of it, so the order of the calls matters.
 package retry
 
 import (
@@ -22,7 +22,7 @@ const (
 type Plan struct {
 	// Rounds contain every task. Finish each round before the next; the tasks of one round can be retried concurrently.
 	Rounds [][]pgqueue.TaskID
-	// Superseded counts the tasks that would run an old payload.
+	// Superseded counts the tasks that were discarded in favor of a newer LATEST task, and whose retry would run the old payload.
 	Superseded int
 	// Dependent counts the tasks that would wait for their group.
 	Dependent int
@@ -109,7 +109,8 @@ func (p *Plan) explain(ctx context.Context, id pgqueue.TaskID) (pgqueue.TaskExpl
 }
 
 // order divides the tasks into p.Rounds. A task that was discarded because of a group member comes after that member, whose retry revives
-// it. With IgnoreMembers the order is reversed, because a task that is revived that way would wait for its members.
+// it. With IgnoreMembers the order is reversed: the task must get its own retry first, because after a revival it would wait for its
+// members.
 func (p *Plan) order(ids []pgqueue.TaskID) {
 	planned := make(map[pgqueue.TaskID]bool, len(ids))
 	for _, id := range ids {
@@ -181,7 +182,8 @@ func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *task) (pgq
 		}
 	}
 	retried, err := p.client.RetryWith(ctx, id, p.options)
-	// The task can also have been revived by a cascade through tasks outside the plan.
+	// Count the task as retried if it is no longer DISCARDED: an earlier retry can also revive it indirectly, through a chain of group
+	// members that are not in the plan.
 	if errors.Is(err, pgqueue.ErrInvalidState) && !rejectedForFailureTask(err) && !p.rejected[id] && !p.options.IgnoreMembers && len(before.WaitsFor) > 0 {
 		return revived, nil
 	}

@@ -19,7 +19,7 @@ var All = []pgqueue.TaskStatus{
 	pgqueue.Ready, pgqueue.Running, pgqueue.Successful, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded, Retrying, Scheduled, Blocked,
 }
 
-// Within reports whether all tasks in a state have one of the statuses.
+// Within reports whether state is one of statuses. A wait state counts as READY, which is the status of its tasks.
 func Within(state pgqueue.TaskStatus, statuses ...pgqueue.TaskStatus) bool {
 	if state == Retrying || state == Scheduled || state == Blocked {
 		state = pgqueue.Ready

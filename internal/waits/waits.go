@@ -40,7 +40,7 @@ type Reason struct {
 	text string
 }
 
-// kinds is indexed by the words before and after the ID.
+// kinds maps the words before and after the ID in a waits_for value, such as "group ID open", to its Kind.
 var kinds = map[[2]string]Kind{
 	{"task", ""}: Task, {"member", ""}: Member, {"group", "open"}: GroupOpen, {"group", "success"}: GroupSuccess, {"group", "end"}: GroupEnd,
 }
@@ -121,8 +121,8 @@ func (r Reason) String() string {
 	}
 }
 
-// Describe says what a READY task waits for, or which member caused a task to be discarded. Otherwise it is empty: a settled task keeps
-// its reasons only for a retry.
+// Describe says what a READY task waits for, or which member caused a task to be discarded. In other cases it returns "": a settled task
+// keeps its reasons only for a retry.
 func (r Reason) Describe(status gen.TaskStatus) string {
 	switch {
 	case r.Kind == Member && status != gen.TaskStatusReady:
